@@ -2,11 +2,11 @@ import { defineConfig } from 'vitest/config';
 
 /** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
 const PURE = [
-  'src/{base,config,gossip,paxos,protocol,server,sim,state,storage}/**/*.test.ts',
-  'src/replica/{*,gossip/*}.test.ts',
+  'src/{admin,base,config,gossip,paxos,protocol,server,sim,state,storage}/**/*.test.ts',
+  'src/{replica,cluster/gossip}/**/*.test.ts',
   'src/client/core/*.test.ts',
 ];
-const ENTRY = ['src/entry/**/*.test.ts'];
+const ENTRY = ['src/{entry,runtime,datadir}/**/*.test.ts'];
 
 export default defineConfig({
   test: {

@@ -17,7 +17,7 @@ export interface CheckArguments {
   readonly acceptLoss?: boolean;
 }
 
-interface Place {
+interface MemberBootstrap {
   readonly dataDir: string;
   readonly dataLogDir?: string;
 }
@@ -35,7 +35,7 @@ export async function runCheck(
     return ExitCode.dataDirectory;
   }
   const { dataLogDir } = options;
-  const place: Place = dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir };
+  const place: MemberBootstrap = dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir };
   let report = await checkAlone(place);
   let loss: RecoveryReport | null = null;
   if (options.acceptLoss === true && !isWhole(report)) {
@@ -60,7 +60,7 @@ function noLogAdvice(dataDir: string): string {
 }
 
 /** Checks under the lock of the directory: what a running server appends would look torn. */
-async function checkAlone(place: Place): Promise<CheckReport> {
+async function checkAlone(place: MemberBootstrap): Promise<CheckReport> {
   const disk = new NodeDisk();
   const lock = await disk.lock(pathsOf(place.dataDir).own).catch((error: unknown) => {
     // A copy of the data that nobody can write to needs no lock.
@@ -75,7 +75,7 @@ async function checkAlone(place: Place): Promise<CheckReport> {
 }
 
 /** Opens the storage as a server would that has been told to accept the loss, and closes it. */
-async function cutAtDamage(place: Place): Promise<RecoveryReport> {
+async function cutAtDamage(place: MemberBootstrap): Promise<RecoveryReport> {
   const storage = await openStorage(new NodeDisk(), {
     ...place,
     checksums: new NodeChecksums(),

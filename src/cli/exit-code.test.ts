@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { QuorumPortError } from '../entry/advice.ts';
+import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import { DiskError } from '../io/disk.ts';
 import { NodeDisk } from '../io/node/disk.ts';
-import { ReplacedError } from '../replica/peers/founding.ts';
+import { QuorumPortError } from '../runtime/system-errors.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { explain } from './exit-code.ts';

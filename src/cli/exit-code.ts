@@ -1,5 +1,5 @@
-import { adviceOn, QuorumPortError } from '../entry/advice.ts';
 import { isDiskError } from '../io/disk.ts';
+import { adviceOn, QuorumPortError } from '../runtime/system-errors.ts';
 import { StorageError } from '../storage/errors.ts';
 
 /** Those of ZooKeeper's server process, for scripts that tell them apart, and one of Quoll's own. */

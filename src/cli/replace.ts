@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import { type LocalAccess, localAccessPath, parseLocalAccess } from '../entry/local-access.ts';
 import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
+import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
 import { AdminLink, type Answer, type FrameLink, LinkError } from './admin-link.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
 import { printFailure, type Terminal } from './terminal.ts';

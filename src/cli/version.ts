@@ -1,1 +1,1 @@
-export { VERSION } from '../entry/build.ts';
+export { VERSION } from '../base/build.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { connect, open } from '../entry/client.ts';
-import { digestOf, TestRun } from '../entry/running-server.test-helper.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
+import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
 import type { Client } from './client.ts';
 import { type Codec, json } from './data.ts';
 import {

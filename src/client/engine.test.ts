@@ -4,10 +4,10 @@ import { connect as connectTcp, createServer as createTcp } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
-import { TestRun } from '../entry/running-server.test-helper.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { connectClient, type World } from './open.ts';
 
 let run: TestRun;

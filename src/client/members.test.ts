@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Prng } from '../base/prng.ts';
 import { connect } from '../entry/client.ts';
-import { TestEnsemble as GossipingEnsemble } from '../entry/ensemble.test-helper.ts';
 import { startEnsemble, type TestEnsemble, type TestOptions } from '../entry/testing.ts';
 import type { Network, Stream, StreamHandler } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
+import { TestEnsemble as GossipingEnsemble } from '../runtime/ensemble.test-helper.ts';
 import type { Client } from './client.ts';
 import type { Engine } from './engine.ts';
 import { membersIn } from './member-list.ts';

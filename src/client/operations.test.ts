@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
-import { TestRun } from '../entry/running-server.test-helper.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { Op, WatcherType } from '../protocol/constants.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { connectClient } from './open.ts';
 import { WatchQueue } from './watch.ts';
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
-import { TestEnsemble } from '../entry/ensemble.test-helper.ts';
-import { TestRun } from '../entry/running-server.test-helper.ts';
+import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { CuttingProxy } from './client.test-helper.ts';
 import type { Client } from './client.ts';
 import type { SessionState } from './core/deliveries.ts';

@@ -1,7 +1,7 @@
 /** Runs in a thread of its own: the server of `embedded.ts`, whatever its program is doing. */
 import type { LogFields, Logger } from '../io/logger.ts';
 import { ownThread } from '../io/node/thread.ts';
-import { adviceOn } from './advice.ts';
+import { adviceOn } from '../runtime/system-errors.ts';
 import type { Assignment, Ending, FromServer, LogLine, ToServer } from './embedded-messages.ts';
 import { type RunningServer, startServer } from './server.ts';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../runtime/running-server.test-helper.ts';
 import { connect } from './client.ts';
-import { freePorts } from './running-server.test-helper.ts';
 
 /** The two files that a thread needs, as the package has them. */
 const built = mkdtempSync(join(tmpdir(), 'quoll-embedded-'));

@@ -1,3 +1,4 @@
+import type { ProcessFacts } from '../admin/collect-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
@@ -15,9 +16,8 @@ import {
   openFileDescriptors,
 } from '../io/node/process-facts.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
-import { type RunningServer, startReplica } from './assembly.ts';
-import type { ProcessFacts } from './facts.ts';
-import { drawToken, offerLocalAccess } from './local-access.ts';
+import { drawToken, offerLocalAccess } from '../runtime/local-access.ts';
+import { type RunningServer, startReplica } from '../runtime/start.ts';
 
 export type { RunningServer };
 

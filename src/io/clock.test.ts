@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SimClock } from '../sim/clock.ts';
 import { ProgramClock } from '../testing/clock.ts';
 import { Program } from '../testing/program.ts';
 import type { Clock } from './clock.ts';
+import { SimClock } from './memory/clock.ts';
 import { NodeClock } from './node/clock.ts';
 
 /** A clock, and a way to let it reach a time. */

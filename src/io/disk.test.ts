@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
 import { type Disk, type DiskFile, isDiskError } from './disk.ts';
+import { SimDisk } from './memory/disk.ts';
 import { NodeDisk } from './node/disk.ts';
 
 const made: string[] = [];

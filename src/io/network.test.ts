@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { sealedBy } from '../replica/peers/sealed-network.test-helper.ts';
+import { sealedBy } from '../cluster/transport/encrypted-network.test-helper.ts';
 import { NetworkWorld, SimNetwork } from '../sim/network.ts';
 import { SimProcess } from '../sim/process.ts';
 import { World } from '../sim/world.ts';

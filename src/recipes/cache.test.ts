@@ -3,7 +3,7 @@ import type { Client } from '../client/client.ts';
 import { ClosedError, OperationTimeoutError } from '../client/errors.ts';
 import type { NodeData } from '../client/reply.ts';
 import { connect, open, Perm } from '../entry/client.ts';
-import { digestOf, TestRun } from '../entry/running-server.test-helper.ts';
+import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
 import { Cache } from './cache.ts';
 import type { Change } from './change-queue.ts';
 import { CYCLES, traces } from './recipes.test-helper.ts';

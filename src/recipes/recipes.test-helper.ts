@@ -4,7 +4,7 @@ import type { Client } from '../client/client.ts';
 import type { SessionState } from '../client/core/deliveries.ts';
 import type { ClientOptions } from '../client/open.ts';
 import { connect } from '../entry/client.ts';
-import { TestRun } from '../entry/running-server.test-helper.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
 
 /** Sessions that expire soon, for tests that wait for that. */
 export const QUICK: readonly string[] = [

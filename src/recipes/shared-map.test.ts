@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../client/client.ts';
 import { OperationTimeoutError } from '../client/errors.ts';
 import { connect } from '../entry/client.ts';
-import { TestRun } from '../entry/running-server.test-helper.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { SimulatedEnsemble } from '../sim/real-clients.test-helper.ts';
 import { LiveConfig } from './live-config.ts';
 import { SharedMap } from './shared-map.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LONE_CONFIGURATION } from '../entry/voters.ts';
+import { LONE_CONFIGURATION } from '../cluster/voters.ts';
 import type { Membership } from '../state/membership.ts';
 import { isFromVoter } from './electorate.ts';
 

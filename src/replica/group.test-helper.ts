@@ -1,19 +1,19 @@
 import { viewOf } from '../base/bytes.ts';
+import { SimClock } from '../io/memory/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Message } from '../paxos/messages.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
 import { loneOptions } from '../paxos/testing/lone.ts';
 import { Op } from '../protocol/constants.ts';
-import { SimClock } from '../sim/clock.ts';
 import { Identities } from '../state/identities.ts';
 import type { Outcome } from '../state/outcome.ts';
 import { State } from '../state/state.ts';
 import { encodeWrite } from '../state/testing/commands.ts';
-import type { Attachment, Client } from './attachment.ts';
 import type { PeerPort } from './peer-port.ts';
 import { Replica } from './replica.ts';
-import { SessionIds } from './session-ids.ts';
+import type { Attachment, Client } from './sessions/attachment.ts';
+import { SessionIds } from './sessions/session-ids.ts';
 import type { PathWatch } from './watches.ts';
 
 type Done = (error: Error | null) => void;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
-import { SimClock } from '../sim/clock.ts';
+import { SimClock } from '../io/memory/clock.ts';
 import { CommandKind } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.ts';
-import { Intake } from './intake.ts';
 import { AGES_MARK, Leadership } from './leadership.ts';
 import { NO_PEERS } from './peer-port.ts';
+import { ProposalQueue } from './pipeline/proposal-queue.ts';
 
 const SELF = 1;
 const TICK_MS = 100;
@@ -20,7 +20,7 @@ class Bench {
   readonly state: State;
   /** What the others that are connected can follow. */
   readonly levels: Map<number, number> = new Map();
-  readonly intake: Intake = new Intake(this.clock, 0);
+  readonly intake: ProposalQueue = new ProposalQueue(this.clock, 0);
   readonly told: string[] = [];
   readonly paxos = {
     probes: 0,

@@ -4,10 +4,10 @@ import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import type { State } from '../state/state.ts';
-import { Expiry, type Lease } from './expiry.ts';
-import { EXPIRY_SLACK } from './freshness.ts';
-import type { Intake } from './intake.ts';
 import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
+import type { ProposalQueue } from './pipeline/proposal-queue.ts';
+import { Expiry, type Lease } from './sessions/expiry.ts';
+import { EXPIRY_SLACK } from './sessions/freshness.ts';
 
 /** A report of touches, to be confirmed. */
 interface Report {
@@ -53,7 +53,7 @@ export class Leadership {
   expiry: Expiry;
   private readonly state: State;
   private readonly paxos: Confirming;
-  private readonly intake: Intake;
+  private readonly intake: ProposalQueue;
   private readonly clock: Clock;
   private readonly peers: PeerPort;
   private readonly tickTimeMs: number;
@@ -79,7 +79,7 @@ export class Leadership {
   constructor(options: {
     state: State;
     paxos: Confirming;
-    intake: Intake;
+    intake: ProposalQueue;
     clock: Clock;
     peers: PeerPort;
     tickTimeMs: number;

@@ -1,7 +1,7 @@
 import type { Ballot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
-import type { StateDigest } from './digest-votes.ts';
-import type { Chunk } from './outbox.ts';
+import type { StateDigest } from './digests/digest-votes.ts';
+import type { Chunk } from './pipeline/outbox.ts';
 
 /** A session that a replica reports as alive to the leader. */
 export interface Touch {

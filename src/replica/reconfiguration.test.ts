@@ -17,7 +17,7 @@ import {
   openEpochBody,
 } from '../state/testing/commands.ts';
 import { type Client, Harness } from '../state/testing/harness.ts';
-import { openEntry } from './applier.ts';
+import { openEntry } from './pipeline/applier.ts';
 import { type Proposal, proposalFor } from './reconfiguration.ts';
 
 const SUPER = new Identities([{ scheme: 'super', id: '' }]);

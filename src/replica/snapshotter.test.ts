@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DiskError } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
-import { SimClock } from '../sim/clock.ts';
+import { SimClock } from '../io/memory/clock.ts';
 import { State } from '../state/state.ts';
 import { Snapshotter } from './snapshotter.ts';
 

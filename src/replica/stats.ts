@@ -6,7 +6,7 @@ export interface SlowAppends {
   readonly report: (tookMs: number, bytes: number) => void;
 }
 
-/** What one replica counts; `server/metrics/series.ts` has the names. */
+/** What one replica counts; `admin/metrics/series.ts` has the names. */
 export class ReplicaStats {
   commandsProposed = 0;
   commandsApplied = 0;

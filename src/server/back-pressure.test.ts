@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { OUTPUT_PART_BYTES } from '../base/limits.ts';
+import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
-import type { Attachment } from '../replica/attachment.ts';
-import type { InstantPeer } from '../sim/instant-network.ts';
+import type { Attachment } from '../replica/sessions/attachment.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import {
   connectRequest,

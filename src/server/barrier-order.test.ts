@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
-import type { Client } from '../replica/attachment.ts';
+import type { Client } from '../replica/sessions/attachment.ts';
 import { createBody, pathBody, replies, request, setBody } from './server.test-helper.ts';
 import { concat, TestServer } from './test-server.test-helper.ts';
 

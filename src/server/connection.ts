@@ -4,7 +4,7 @@ import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
 import { Err, Op, Perm, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
-import type { Attachment, Client } from '../replica/attachment.ts';
+import type { Attachment, Client } from '../replica/sessions/attachment.ts';
 import type { Flushable } from '../replica/turn.ts';
 import type { PathWatch } from '../replica/watches.ts';
 import type { Acl } from '../state/acl.ts';

@@ -1,5 +1,5 @@
 import type { Reader } from '../base/reader.ts';
-import type { Attachment } from '../replica/attachment.ts';
+import type { Attachment } from '../replica/sessions/attachment.ts';
 import type { Connection } from './connection.ts';
 
 const PASSWORD_BYTES = 16;

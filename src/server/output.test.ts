@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InstantPeer } from '../sim/instant-network.ts';
+import { InstantPeer } from '../io/memory/instant-network.ts';
 import { Output, OutputPool } from './output.ts';
 
 const MIB = 1_048_576;

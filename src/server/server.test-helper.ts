@@ -1,6 +1,6 @@
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import type { InstantPeer } from '../sim/instant-network.ts';
+import type { InstantPeer } from '../io/memory/instant-network.ts';
 
 /** One frame of the server, taken apart as far as every reply allows. */
 export interface Frame {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import type { Writer } from '../base/writer.ts';
+import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
-import type { InstantPeer } from '../sim/instant-network.ts';
 import {
   connectRequest,
   createBody,

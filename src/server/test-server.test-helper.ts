@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
+import { SimClock } from '../io/memory/clock.ts';
+import { InstantNetwork, type InstantPeer } from '../io/memory/instant-network.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import type { Entry } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { loneOptions } from '../paxos/testing/lone.ts';
 import { NO_PEERS } from '../replica/peer-port.ts';
 import { Replica, type ReplicaOptions } from '../replica/replica.ts';
-import { SessionIds } from '../replica/session-ids.ts';
-import { SimClock } from '../sim/clock.ts';
-import { InstantNetwork, type InstantPeer } from '../sim/instant-network.ts';
+import { SessionIds } from '../replica/sessions/session-ids.ts';
 import { CommandFlag } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';

@@ -1,7 +1,7 @@
 import type { Model } from '../state/testing/model.ts';
 import { checkAnswers } from './checkers/answers.ts';
 import { checkConfigurations } from './checkers/configurations.ts';
-import { checkConvergence, type Standing } from './checkers/convergence.ts';
+import { type Bootstrap, checkConvergence } from './checkers/convergence.ts';
 import { checkEphemerals } from './checkers/ephemerals.ts';
 import { checkExactlyOnce } from './checkers/exactly-once.ts';
 import { checkExpiry } from './checkers/expiry.ts';
@@ -26,7 +26,7 @@ export interface Terms {
   /** There is one server, which no read can find lagging. */
   readonly isAlone: boolean;
   readonly nearWraps: boolean;
-  readonly standings: readonly Standing[];
+  readonly standings: readonly Bootstrap[];
   /** Of the versions that run, and have run together for long enough; empty if they have not. */
   readonly runningLevels: readonly number[];
   /** When it ended, and for how long nothing had been wrong any more. */

@@ -1,4 +1,4 @@
-import type { Observer } from '../replica/observer.ts';
+import type { ReplicaHooks } from '../replica/hooks.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import { CLIENT_PORT, KEY_FILE, type Role, simulatedConfig } from './config.ts';
 import { DecidedLog } from './decided.ts';
@@ -188,7 +188,7 @@ export class Cluster {
     for (const task of tasks) task();
   }
 
-  private observerOf(id: number): Observer {
+  private observerOf(id: number): ReplicaHooks {
     const { world } = this.surroundings;
     return {
       onGossipFailed: (error) => {

@@ -1,5 +1,5 @@
 import type { Prng } from '../base/prng.ts';
-import type { Operation, Schedule } from './disk.ts';
+import type { Operation, Schedule } from '../io/memory/disk.ts';
 import type { SimProcess } from './process.ts';
 
 /** Microseconds that an operation takes on a good disk, besides its bytes. */

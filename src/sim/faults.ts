@@ -1,6 +1,6 @@
 import type { Prng } from '../base/prng.ts';
+import { SECTOR_BYTES } from '../io/memory/inode.ts';
 import type { Cluster } from './cluster.ts';
-import { SECTOR_BYTES } from './inode.ts';
 import type { NetworkWorld } from './network.ts';
 import type { Operator } from './operator.ts';
 import type { SimProcess } from './process.ts';

@@ -1,23 +1,23 @@
 import type { Prng } from '../base/prng.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import { type RunningServer, startReplica } from '../entry/assembly.ts';
-import type { MessageSizes, StorageSizes } from '../entry/ports.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
+import { SimDisk } from '../io/memory/disk.ts';
+import { SimSecrets } from '../io/memory/secrets.ts';
 import type { Secrets } from '../io/secrets.ts';
-import type { Observer } from '../replica/observer.ts';
+import type { ReplicaHooks } from '../replica/hooks.ts';
+import type { MessageSizes, StorageSizes } from '../runtime/io.ts';
+import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
 import { KEY_FILE, KEY_LINES } from './config.ts';
 import { SimDatagrams } from './datagrams.ts';
-import { SimDisk } from './disk.ts';
 import { type DiskSpeed, timedBy } from './disk-timing.ts';
 import { type Host, type NetworkWorld, SimNetwork } from './network.ts';
 import { SimProcess } from './process.ts';
 import { type MachineClock, ProcessClock } from './process-clock.ts';
-import { SimSecrets } from './secrets.ts';
 import type { World } from './world.ts';
 
 /** What all machines of a simulation share. */
@@ -44,7 +44,7 @@ export interface ServerOptions {
   readonly forgetfulDisk: boolean;
   readonly setup: ServerSetup;
   /** Told of what this server decides and applies, whichever process it runs in. */
-  readonly observer: Observer;
+  readonly observer: ReplicaHooks;
   /** The process has ended without being told to: with an error, or null for a clean end. */
   readonly onExit: (server: SimServer, error: unknown) => void;
 }

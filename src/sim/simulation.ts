@@ -1,10 +1,10 @@
 import { AssertionError } from '../base/assert.ts';
+import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { Err } from '../protocol/constants.ts';
-import { ReplacedError } from '../replica/peers/founding.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { Actor } from './actor.ts';

@@ -13,7 +13,7 @@ export class Identities {
   readonly encoded: Uint8Array;
   /** An identity of scheme `super` passes every check. */
   readonly isSuper: boolean;
-  /** Somebody on the machine of a member, who may read its data (`entry/local-access.ts`). */
+  /** Somebody on the machine of a member, who may read its data (`runtime/local-access.ts`). */
   readonly isLocal: boolean;
 
   constructor(list: readonly Identity[]) {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DiskError, type DiskFile } from '../io/disk.ts';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import { loadOrCreateIdentity } from './identity.ts';
 import { loadIncarnation, saveIncarnation } from './incarnation.ts';

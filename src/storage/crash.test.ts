@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import type { Storage } from './storage.ts';
 import {
   crashEach,

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import { StorageError } from './errors.ts';
 import {

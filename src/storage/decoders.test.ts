@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { StorageError } from './errors.ts';
 import { writeAll } from './files.ts';
 import {

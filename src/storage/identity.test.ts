@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { loadOrCreateIdentity } from './identity.ts';
 import { checksums, DATA_DIR, recover } from './test-fixture.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { SimDisk } from '../io/memory/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
-import { SimDisk } from '../sim/disk.ts';
 import { loadIncarnation, saveIncarnation } from './incarnation.ts';
 
 const checksums = new NodeChecksums();

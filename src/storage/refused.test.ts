@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Operation, SimDisk } from '../sim/disk.ts';
+import { type Operation, SimDisk } from '../io/memory/disk.ts';
 import { loadOrCreateIdentity } from './identity.ts';
 import {
   append,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { append, cutTail, ManualClock, recover, settle, snapshotAtTail } from './test-fixture.ts';
 import type { ScrubbedDamage } from './types.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { joined, snapshotsIn, sourceOf } from './test-fixture.ts';
 
 test('slices may be kept, and what stands 20 bytes into them begins at multiples of 16', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { DiskFile } from '../io/disk.ts';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { Reserve } from './reserve.ts';
 import { append, cutTail, ManualClock, recover, settle, snapshotAtTail } from './test-fixture.ts';
 import type { LogEntry, StorageOptions } from './types.ts';

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { AssertionError } from '../base/assert.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError } from '../base/reader.ts';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import { openStorage } from './storage.ts';
 import {

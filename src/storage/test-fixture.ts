@@ -1,8 +1,8 @@
 import type { Clock } from '../io/clock.ts';
 import type { Disk } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
+import type { SimDisk } from '../io/memory/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
-import type { SimDisk } from '../sim/disk.ts';
 import { chainHash } from './record.ts';
 import { Reserve } from './reserve.ts';
 import { Snapshots } from './snapshots.ts';

@@ -1,6 +1,6 @@
 import type { ServerConfig } from '../config/server-config.ts';
-import { type RunningServer, startReplica } from '../entry/assembly.ts';
-import type { Observer } from '../replica/observer.ts';
+import type { ReplicaHooks } from '../replica/hooks.ts';
+import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { ProgramClock } from './clock.ts';
 import { type Exchange, ProgramNetwork } from './network.ts';
 import { Program } from './program.ts';
@@ -139,7 +139,7 @@ export class Member {
     });
   }
 
-  private observer(): Observer {
+  private observer(): ReplicaHooks {
     return {
       onRecovering: () => {},
       onDecided: () => {},

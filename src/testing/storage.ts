@@ -1,6 +1,6 @@
-import type { StorageSizes } from '../entry/ports.ts';
 import type { Disk } from '../io/disk.ts';
-import { SimDisk } from '../sim/disk.ts';
+import { SimDisk } from '../io/memory/disk.ts';
+import type { StorageSizes } from '../runtime/io.ts';
 import { setImmediate } from './clock.ts';
 import { ProgramDisk } from './disk.ts';
 import type { Program } from './program.ts';

@@ -9,7 +9,7 @@ import { loneOptions } from '../../src/paxos/testing/lone.ts';
 import { Op } from '../../src/protocol/constants.ts';
 import { NO_PEERS } from '../../src/replica/peer-port.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { SessionIds } from '../../src/replica/session-ids.ts';
+import { SessionIds } from '../../src/replica/sessions/session-ids.ts';
 import { Connection } from '../../src/server/connection.ts';
 import { connectRequest, request } from '../../src/server/server.test-helper.ts';
 import { createServerContext } from '../../src/server/test-context.test-helper.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as client from '../../src/entry/client.ts';
-import { TestRun } from '../../src/entry/running-server.test-helper.ts';
+import { TestRun } from '../../src/runtime/running-server.test-helper.ts';
 
 const ROOT = new URL('../../', import.meta.url).pathname;
 const EXAMPLES = join(ROOT, '.tmp', `docs-${process.pid}`);

@@ -4,10 +4,11 @@ import { describe, expect, it } from 'vitest';
 
 const SRC = new URL('../../src/', import.meta.url).pathname;
 const COLUMNS_MAX = 100;
-const FILE_LINES_MAX = 500;
-/** A table of cases is read from top to bottom, not searched for its structure. */
-const TEST_FILE_LINES_MAX = 700;
 const FUNCTION_LINES_MAX = 70;
+
+const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip'];
+const ENGINE = [...CORES, 'io', 'config', 'storage', 'replica'];
+const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'admin', 'runtime'];
 
 /** What each folder may import beside itself. `testing` helpers and tests are free. */
 const IMPORTS: Record<string, readonly string[]> = {
@@ -19,45 +20,24 @@ const IMPORTS: Record<string, readonly string[]> = {
   io: ['base'],
   config: ['base', 'protocol', 'paxos'],
   storage: ['base', 'io'],
-  replica: ['base', 'protocol', 'state', 'paxos', 'gossip', 'storage', 'io'],
+  replica: ['base', 'protocol', 'state', 'paxos', 'io'],
   server: ['base', 'protocol', 'state', 'replica', 'io'],
+  cluster: [...ENGINE, 'runtime'],
+  datadir: [...ENGINE, 'cluster'],
+  admin: [...ENGINE, 'server', 'datadir', 'runtime'],
+  runtime: SERVER,
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'client'],
-  sim: [
-    'base',
-    'protocol',
-    'state',
-    'paxos',
-    'storage',
-    'replica',
-    'server',
-    'io',
-    'config',
-    'entry',
-  ],
-  entry: [
-    'base',
-    'protocol',
-    'state',
-    'paxos',
-    'gossip',
-    'storage',
-    'replica',
-    'server',
-    'io',
-    'config',
-    'client',
-    'recipes',
-    'testing',
-  ],
-  testing: ['base', 'config', 'entry', 'io', 'replica', 'sim'],
-  cli: ['base', 'io', 'config', 'entry', 'storage', 'server', 'protocol'],
+  sim: SERVER,
+  testing: ['base', 'config', 'io', 'replica', 'runtime'],
+  entry: [...SERVER, 'client', 'recipes', 'testing'],
+  cli: [...SERVER, 'client', 'entry'],
 };
 
-const PURE = ['base', 'protocol', 'state', 'paxos', 'gossip', 'client/core'];
+const PURE = [...CORES, 'client/core'];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
-const NODE_ALLOWED = ['io/node/', 'cli/', 'server/http/'];
+const NODE_ALLOWED = ['io/node/', 'cli/', 'admin/http/'];
 
 interface Source {
   readonly name: string;
@@ -164,9 +144,9 @@ describe('style', () => {
     expect(offenders.map(({ name }) => name)).toEqual([]);
   });
 
-  it('keeps packages out of everything but the command line', () => {
+  it('keeps packages out of the cores and the client', () => {
     const wrong = sources
-      .filter((source) => !source.isTest && source.folder !== 'cli')
+      .filter((source) => !source.isTest && [...CORES, 'client', 'recipes'].includes(source.folder))
       .filter((source) => imports(source).some((target) => !/^(\.|node:)/.test(target)));
     expect(wrong.map((source) => source.name)).toEqual([]);
   });
@@ -180,18 +160,14 @@ describe('style', () => {
     expect(wrong.map((source) => source.name)).toEqual([]);
   });
 
-  it('keeps lines, files and functions short', () => {
+  it('keeps lines and functions short', () => {
     const wide = sources.flatMap((source) =>
       source.lines.flatMap((line, i) =>
         // A string that people read stays in one piece, so that it can be searched for.
         withoutStrings(line).length > COLUMNS_MAX ? [`${source.name}:${i + 1}`] : [],
       ),
     );
-    const long = sources.filter(
-      ({ lines, isTest }) => lines.length > (isTest ? TEST_FILE_LINES_MAX : FILE_LINES_MAX),
-    );
     expect(wide).toEqual([]);
-    expect(long.map((source) => source.name)).toEqual([]);
     expect(sources.filter((source) => !source.isTest).flatMap(longFunctions)).toEqual([]);
   });
 

@@ -76,7 +76,7 @@ export const TAKING_TURNS: Partial<Options> = {
  */
 export const DEEP_PIPELINE: readonly Edit[] = [
   edit(
-    'replica/proposer.ts',
+    'replica/pipeline/proposer.ts',
     'const SLOTS_UNDECIDED_MAX = 2;',
     'const SLOTS_UNDECIDED_MAX = 1_000;',
   ),

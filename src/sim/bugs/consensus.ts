@@ -104,7 +104,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'rules 1 and 4',
     edits: [
       edit('paxos/paxos.ts', 'if (!core.slots.agreesWith(after)) return false;', ''),
-      edit('replica/peers/fetcher.ts', 'f64(slot + 1);', 'f64(slot + 2);'),
+      edit('cluster/catch-up/fetcher.ts', 'f64(slot + 1);', 'f64(slot + 2);'),
     ],
     focus: { ...LEADERS_CHANGE, ...LITTLE_MEMORY },
   },
@@ -159,7 +159,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'found by seed 223 of another bug; docs/found-bugs.md',
     edits: [
       edit(
-        'entry/fetch-source.ts',
+        'runtime/fetch-source.ts',
         'return replica.paxos.deliveredSlot;',
         'return replica.paxos.decidedSlot;',
       ),
@@ -219,7 +219,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
         'return this.openingSlot > 0;',
       ),
       edit(
-        'replica/proposer.ts',
+        'replica/pipeline/proposer.ts',
         'if (solitary === null || state.slot < paxos.lastSlot) return false;',
         'if (solitary === null) return false;',
       ),

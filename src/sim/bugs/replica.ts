@@ -18,7 +18,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'rule 6; FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
-        'replica/relay.ts',
+        'replica/pipeline/relay.ts',
         'return way === this.way && this.leader !== null;',
         'return way > 0 && this.leader !== null;',
       ),
@@ -41,7 +41,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
-        'replica/outbox.ts',
+        'replica/pipeline/outbox.ts',
         'this.repeated = Math.max(this.repeated, last);\n    this.sent = 0;',
         'this.repeated = Math.max(this.repeated, last);\n    this.sent = 0;\n    this.chunks.sort((a, b) => b.number - a.number);',
       ),
@@ -54,12 +54,12 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'docs/found-bugs.md',
     edits: [
       edit(
-        'replica/outbox.ts',
+        'replica/pipeline/outbox.ts',
         'if (chunk.number > this.repeated) this.gathering',
         'this.gathering',
       ),
       // Dropping from the intake what is applied is the second line of defence.
-      edit('replica/delivery.ts', 'intake.forget(serverId, sequence);', 'void intake;'),
+      edit('replica/pipeline/delivery.ts', 'intake.forget(serverId, sequence);', 'void intake;'),
     ],
     // With five, the others are a quorum without the new leader and its slow disk.
     focus: {
@@ -106,7 +106,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'rule 17; etcd #20418',
     edits: [
       edit(
-        'replica/barriers.ts',
+        'replica/pipeline/read-index-queue.ts',
         'if (group !== undefined) group.slot ??= slot;',
         'if (group !== undefined) for (const other of this.asked) other.slot ??= slot;',
       ),
@@ -127,9 +127,13 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'rule 41; ATC 2010, 2.3',
     edits: [
-      edit('replica/delivery.ts', '    watches.match(outcome.changes, outcome.zxid);\n', ''),
       edit(
-        'replica/delivery.ts',
+        'replica/pipeline/delivery.ts',
+        '    watches.match(outcome.changes, outcome.zxid);\n',
+        '',
+      ),
+      edit(
+        'replica/pipeline/delivery.ts',
         'deliver(outcome: Outcome, appliedMs: number): void {',
         `deliver(outcome: Outcome, appliedMs: number): void {
     this.deliverFirst(outcome, appliedMs);

@@ -73,7 +73,11 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: "programmer's guide, ZooKeeper Sessions",
     edits: [
-      edit('replica/expiry.ts', 'else expired(lease);', 'else if (last < 0) expired(lease);'),
+      edit(
+        'replica/sessions/expiry.ts',
+        'else expired(lease);',
+        'else if (last < 0) expired(lease);',
+      ),
     ],
     focus: { safetyMs: 5_000, steps: ['write', 'abandon'], faults: ['partition'] },
   },
@@ -140,13 +144,13 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'rule 6; ZooKeeper SESSION_MOVED',
     edits: [
       edit(
-        'replica/local-sessions.ts',
+        'replica/sessions/local-sessions.ts',
         'this.attachments.delete(high, low);\n      before.client.onDetached();',
         'this.attachments.delete(high, low);',
       ),
       // No report names such a session: it would wait for one for good.
       edit(
-        'replica/freshness.ts',
+        'replica/sessions/freshness.ts',
         'const { timeoutMs, lease, confirmedMs } = attachment;',
         'const { timeoutMs, lease } = attachment;\n    const { confirmedMs } = this;',
       ),
@@ -159,13 +163,13 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'rule 19; "No zombie sessions" of the design',
     edits: [
       edit(
-        'replica/freshness.ts',
+        'replica/sessions/freshness.ts',
         'if (this.confirmedMs === Number.POSITIVE_INFINITY) return true;',
         'if (nowMs > 0) return true;',
       ),
       // The answer would wait instead of the question.
       edit(
-        'replica/freshness.ts',
+        'replica/sessions/freshness.ts',
         'if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;',
         'if (nowMs > 0) return true;',
       ),

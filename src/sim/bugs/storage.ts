@@ -30,7 +30,7 @@ const CONNECTIONS_STAY = [
     'for (const end of ends) if (end.isKept !== true) end.destroy();',
   ),
   edit(
-    'entry/life.ts',
+    'runtime/replica-instance.ts',
     `    this.clientPort.quiesce();
     await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
     this.company?.cut();`,
@@ -41,7 +41,7 @@ const CONNECTIONS_STAY = [
     this.company?.cut();`,
   ),
   edit(
-    'entry/life.ts',
+    'runtime/replica-instance.ts',
     'this.company?.start(this.replica, config, this.gossip);',
     `for (const connection of place?.kept ?? []) {
       const { attachment } = connection;
@@ -106,7 +106,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: "rule 22; Michael et al., DISC'17",
     edits: [
       edit(
-        'entry/place.ts',
+        'runtime/member-bootstrap.ts',
         'const fresh = secrets.randomBytes(16);',
         'const fresh = new Uint8Array(16).fill(config.serverId);',
       ),
@@ -119,7 +119,11 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: "rule 24; Protocol-Aware Recovery, FAST'18",
     edits: [
-      edit('entry/life.ts', 'damaged: storage.isDamaged || isIncomplete,', 'damaged: false,'),
+      edit(
+        'runtime/replica-instance.ts',
+        'damaged: storage.isDamaged || isIncomplete,',
+        'damaged: false,',
+      ),
     ],
     faultEdits: LIES_ABOUT_THE_LOG,
     focus: { ...PROCESSES_DIE, faults: ['kill', 'powerOff', 'powerOffAll'], lyingDisksMax: 1 },

@@ -1,7 +1,7 @@
 import type { DecidedLog } from '../decided.ts';
 
 /** A server at the end of a run. */
-export interface Standing {
+export interface Bootstrap {
   readonly id: number;
   /** Its disk has lied or is gone, and it may have nothing to show. */
   readonly isExcused: boolean;
@@ -19,7 +19,7 @@ export interface Standing {
 export function checkConvergence(
   decided: DecidedLog,
   members: ReadonlySet<number>,
-  standings: readonly Standing[],
+  standings: readonly Bootstrap[],
   untilUs: number,
 ): string[] {
   const target = decided.entries.findLast(({ atUs }) => atUs <= untilUs)?.slot ?? 0;

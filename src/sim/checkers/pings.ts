@@ -8,7 +8,7 @@ const ANSWERED_SHARE = 1 / 4;
 /**
  * No zombie sessions: once the closing of a session has been decided, no server goes on answering
  * its pings, or its client would trust it for ever. A server that is cut off may, for a quarter of
- * the time-out (see `replica/freshness.ts`), and one that lags for `lagUs`.
+ * the time-out (see `replica/sessions/freshness.ts`), and one that lags for `lagUs`.
  *
  * Source: rule 19, and "No zombie sessions" of the design.
  */

@@ -2,7 +2,13 @@ import { Barrier } from '../../recipes/barrier.ts';
 import { DoubleBarrier } from '../../recipes/double-barrier.ts';
 import type { Holding } from '../../recipes/grant.ts';
 import { Mutex } from '../../recipes/mutex.ts';
-import { type Exercise, type Life, PROGRAMS, type Turn, unlessLost } from './drill.test-helper.ts';
+import {
+  type Exercise,
+  PROGRAMS,
+  type ReplicaInstance,
+  type Turn,
+  unlessLost,
+} from './drill.test-helper.ts';
 
 const NOT_YET = Number.POSITIVE_INFINITY;
 
@@ -10,7 +16,7 @@ const NOT_YET = Number.POSITIVE_INFINITY;
 export function barrier(): Exercise {
   const breaches: string[] = [];
   let setUs = NOT_YET;
-  const keep = async (life: Life, gate: Barrier, { signal }: Holding): Promise<void> => {
+  const keep = async (life: ReplicaInstance, gate: Barrier, { signal }: Holding): Promise<void> => {
     await gate.set({ signal });
     setUs = life.nowUs;
     await life.pause(100);
@@ -18,7 +24,7 @@ export function barrier(): Exercise {
     await gate.remove({ signal });
     await life.pause(50);
   };
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const gate = new Barrier(life.zk, '/barrier');
     const keys = new Mutex(life.zk, '/keys');
     if (life.index === 0) return () => unlessLost(keys.run((lock) => keep(life, gate, lock)));
@@ -34,13 +40,13 @@ export function barrier(): Exercise {
 
 /** One program from `enter` to the end of `leave`. */
 class Visit {
-  readonly life: Life;
+  readonly life: ReplicaInstance;
   enteredUs: number = NOT_YET;
   leavesUs: number = NOT_YET;
   leftUs: number = NOT_YET;
   private sessionId = 0n;
 
-  constructor(life: Life) {
+  constructor(life: ReplicaInstance) {
     this.life = life;
   }
 
@@ -73,10 +79,14 @@ export function doubleBarrier(): Exercise {
   const visits: (Visit | null)[] = Array.from({ length: PROGRAMS }, () => null);
   /** When each ended its visit before the present one, at the latest. */
   const thereUntilUs: number[] = Array.from({ length: PROGRAMS }, () => -1);
-  const breach = ({ name, nowUs }: Life, what: string, others: readonly string[]): void => {
+  const breach = (
+    { name, nowUs }: ReplicaInstance,
+    what: string,
+    others: readonly string[],
+  ): void => {
     if (others.length > 0) breaches.push(`${name} ${what} ${others} at ${nowUs} µs`);
   };
-  const visit = async (life: Life, gate: DoubleBarrier): Promise<void> => {
+  const visit = async (life: ReplicaInstance, gate: DoubleBarrier): Promise<void> => {
     const own = new Visit(life);
     const sinceUs = life.nowUs;
     visits[life.index] = own;
@@ -98,7 +108,7 @@ export function doubleBarrier(): Exercise {
       inside.map((other) => other?.life.name ?? ''),
     );
   };
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const gate = new DoubleBarrier(life.zk, '/together', PROGRAMS);
     // The znode of a program that has died counts: who takes its place waits until it has gone.
     const place = new Mutex(life.zk, `/places/${life.index}`);

@@ -1,7 +1,13 @@
 import { Cluster } from '../../recipes/cluster.ts';
 import { Counter } from '../../recipes/counter.ts';
 import { SharedMap } from '../../recipes/shared-map.ts';
-import { type Exercise, type Life, settled, type Turn, unlessLost } from './drill.test-helper.ts';
+import {
+  type Exercise,
+  type ReplicaInstance,
+  settled,
+  type Turn,
+  unlessLost,
+} from './drill.test-helper.ts';
 import { Book } from './holding.test-helper.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -37,15 +43,15 @@ class Tally {
 export function counter(): Exercise {
   const breaches: string[] = [];
   const tally = new Tally(breaches);
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const shared = new Counter(life.zk, '/counter');
     return async () => {
       await tally.count(shared.increment());
       await life.pause(100);
     };
   };
-  const end = async ([life]: readonly Life[]): Promise<void> => {
-    tally.check((await new Counter((life as Life).zk, '/counter').get()).value);
+  const end = async ([life]: readonly ReplicaInstance[]): Promise<void> => {
+    tally.check((await new Counter((life as ReplicaInstance).zk, '/counter').get()).value);
   };
   return { breaches, begin, end };
 }
@@ -54,14 +60,14 @@ export function counter(): Exercise {
 export function sharedMap(): Exercise {
   const breaches: string[] = [];
   const tally = new Tally(breaches);
-  const maps = new Map<Life, SharedMap<number>>();
-  const change = ({ prng }: Life, map: SharedMap<number>): Promise<unknown> => {
+  const maps = new Map<ReplicaInstance, SharedMap<number>>();
+  const change = ({ prng }: ReplicaInstance, map: SharedMap<number>): Promise<unknown> => {
     const [key, value] = [prng.pick(KEYS), prng.below(5)];
     if (prng.chance(0.3)) return map.set(key, value);
     if (prng.chance(0.3)) return map.delete(key);
     return map.compareAndSet(key, map.get(key), prng.chance(0.3) ? undefined : value);
   };
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const map = new SharedMap<number>(life.zk, '/map');
     maps.set(life, map);
     const started = map.start();
@@ -72,8 +78,8 @@ export function sharedMap(): Exercise {
       await life.pause(100);
     };
   };
-  const end = async (lives: readonly Life[]): Promise<void> => {
-    const { zk } = lives[0] as Life;
+  const end = async (lives: readonly ReplicaInstance[]): Promise<void> => {
+    const { zk } = lives[0] as ReplicaInstance;
     const truth = await new SharedMap<number>(zk, '/map').start();
     tally.check(truth.get(COUNT) ?? 0);
     const wanted = textOf(truth);
@@ -81,7 +87,7 @@ export function sharedMap(): Exercise {
       lives
         .map((life) => `${life.name} has ${textOf(maps.get(life) as SharedMap<number>)}`)
         .filter((found) => !found.endsWith(` ${wanted}`));
-    breaches.push(...(await settled(lives[0] as Life, others)));
+    breaches.push(...(await settled(lives[0] as ReplicaInstance, others)));
   };
   return { breaches, begin, end };
 }
@@ -90,10 +96,10 @@ export function sharedMap(): Exercise {
 export function cluster(): Exercise {
   const breaches: string[] = [];
   const book = new Book(breaches);
-  const clusters = new Map<Life, Cluster>();
-  const join = (life: Life): ReturnType<Cluster['join']> =>
+  const clusters = new Map<ReplicaInstance, Cluster>();
+  const join = (life: ReplicaInstance): ReturnType<Cluster['join']> =>
     (clusters.get(life) as Cluster).join(`program-${life.index}`, life.name);
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const known = new Cluster(life.zk, '/cluster');
     clusters.set(life, known);
     const started = known.start();
@@ -104,7 +110,7 @@ export function cluster(): Exercise {
       await member.leave();
     };
   };
-  const end = async (lives: readonly Life[]): Promise<void> => {
+  const end = async (lives: readonly ReplicaInstance[]): Promise<void> => {
     const members = await Promise.all(lives.map(join));
     const leader = members.find(({ election }) => election.isLeader)?.id;
     const all = textOf(new Map(lives.map((life, i) => [members[i]?.id ?? '', life.name])));
@@ -113,7 +119,7 @@ export function cluster(): Exercise {
         .map((life) => ({ life, known: clusters.get(life) as Cluster }))
         .map(({ life, known }) => `${life.name} knows ${textOf(known)} led by ${known.leader}`)
         .filter((found) => !found.endsWith(` ${all} led by ${leader}`));
-    breaches.push(...(await settled(lives[0] as Life, others)));
+    breaches.push(...(await settled(lives[0] as ReplicaInstance, others)));
   };
   return { breaches, begin, end };
 }

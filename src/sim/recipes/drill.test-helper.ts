@@ -21,7 +21,7 @@ const KINDS = [
 ];
 
 /** One life of a program that uses a recipe: from its start until it is killed. */
-export class Life {
+export class ReplicaInstance {
   /** Which of the programs it is, the same in each of its lives. */
   readonly index: number;
   readonly name: string;
@@ -60,9 +60,9 @@ export interface Exercise {
   /** Where it was not kept. */
   readonly breaches: string[];
   /** A program begins its life, in which it takes one turn after the other. */
-  begin(life: Life): Turn;
+  begin(life: ReplicaInstance): Turn;
   /** Looks at what is left, when all is well again and every program has done its last turn. */
-  end?(lives: readonly Life[]): Promise<void>;
+  end?(lives: readonly ReplicaInstance[]): Promise<void>;
 }
 
 const LOSSES = [ConnectionLossError, SessionExpiredError, OperationTimeoutError, LockLostError];
@@ -78,7 +78,7 @@ export async function unlessLost<T>(call: Promise<T>): Promise<T | null> {
 }
 
 /** Asks again for ten seconds, as what follows data needs a moment; returns the last answer. */
-export async function settled(life: Life, faults: () => string[]): Promise<string[]> {
+export async function settled(life: ReplicaInstance, faults: () => string[]): Promise<string[]> {
   const untilUs = life.nowUs + 10_000_000;
   while (faults().length > 0 && life.nowUs < untilUs) await life.pause(50);
   return faults();
@@ -92,10 +92,10 @@ export class Drill {
   readonly errors: unknown[] = [];
   private readonly exercise: Exercise;
   private readonly ensemble: SimulatedEnsemble;
-  private readonly lives: Life[] = [];
+  private readonly lives: ReplicaInstance[] = [];
   private readonly turns: number[] = Array.from({ length: PROGRAMS }, () => 0);
   private isLastTurn = false;
-  private readonly done = new Set<Life>();
+  private readonly done = new Set<ReplicaInstance>();
 
   constructor(seed: number, exercise: Exercise) {
     this.exercise = exercise;
@@ -135,12 +135,12 @@ export class Drill {
       { sessionTimeoutMs: world.prng.between(600, 4_000) },
       rate,
     );
-    const life = new Life(index, zk, processes.at(-1) as SimProcess);
+    const life = new ReplicaInstance(index, zk, processes.at(-1) as SimProcess);
     this.lives[index] = life;
     this.live(life, index).catch((error: unknown) => this.errors.push(error));
   }
 
-  private async live(life: Life, index: number): Promise<void> {
+  private async live(life: ReplicaInstance, index: number): Promise<void> {
     const turn = this.exercise.begin(life);
     while (!this.isLastTurn) {
       await turn();
@@ -189,6 +189,6 @@ export class Drill {
   }
 }
 
-function nameOf({ name }: Life): string {
+function nameOf({ name }: ReplicaInstance): string {
   return name;
 }

@@ -7,7 +7,7 @@ import { PriorityQueue } from '../../recipes/priority-queue.ts';
 import { Queue } from '../../recipes/queue.ts';
 import { Semaphore } from '../../recipes/semaphore.ts';
 import type { WorkQueue } from '../../recipes/work-queue.ts';
-import { type Exercise, type Life, type Turn, unlessLost } from './drill.test-helper.ts';
+import { type Exercise, type ReplicaInstance, type Turn, unlessLost } from './drill.test-helper.ts';
 
 type Held = Pick<Holding, 'isHeld' | 'fencingToken'>;
 
@@ -20,7 +20,7 @@ export class Book {
     this.breaches = breaches;
   }
 
-  async hold(life: Life, holding: Held): Promise<void> {
+  async hold(life: ReplicaInstance, holding: Held): Promise<void> {
     const { fencingToken: token } = holding;
     for (let steps = life.prng.below(20); steps > 0 && holding.isHeld; steps--) {
       if (token < this.greatest) {
@@ -37,7 +37,7 @@ export class Book {
 export function locks(): Exercise {
   const breaches: string[] = [];
   const [held, led] = [new Book(breaches), new Book(breaches)];
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const mutex = new Mutex(life.zk, '/lock');
     return async () => {
       await mutex.run((lock) => held.hold(life, lock));
@@ -53,8 +53,8 @@ export function locks(): Exercise {
 export function semaphore(): Exercise {
   const LEASES = 2;
   const breaches: string[] = [];
-  const grants = new Map<Holding, Life>();
-  const begin = (life: Life): Turn => {
+  const grants = new Map<Holding, ReplicaInstance>();
+  const begin = (life: ReplicaInstance): Turn => {
     const leases = new Semaphore(life.zk, '/semaphore', LEASES);
     const work = async (grant: Holding): Promise<void> => {
       grants.set(grant, life);
@@ -80,7 +80,7 @@ interface Item {
 type Put = (id: string) => Promise<void>;
 
 /** One of the queues, and the way to put something into it. */
-type OpenQueue = (life: Life) => { readonly queue: WorkQueue<Item>; readonly put: Put };
+type OpenQueue = (life: ReplicaInstance) => { readonly queue: WorkQueue<Item>; readonly put: Put };
 
 const inOrder: OpenQueue = ({ zk }) => {
   const queue = new Queue(zk, '/queue', json<Item>());
@@ -112,7 +112,7 @@ export function queue(seed: number): Exercise {
   const there = new Set<string>();
   const taken = new Set<string>();
   const done = new Set<string>();
-  const consume = async (life: Life, from: WorkQueue<Item>): Promise<void> => {
+  const consume = async (life: ReplicaInstance, from: WorkQueue<Item>): Promise<void> => {
     const job = await from.take();
     const { id, dueMs } = job.data;
     if (done.has(id)) breaches.push(`${life.name} gets ${id}, which is done`);
@@ -122,14 +122,14 @@ export function queue(seed: number): Exercise {
     if (life.prng.chance(0.1)) await job.release();
     else if ((await unlessLost(job.done().then(() => true))) === true) done.add(id);
   };
-  const produce = async (life: Life, put: Put): Promise<boolean> => {
+  const produce = async (life: ReplicaInstance, put: Put): Promise<boolean> => {
     const id = `${life.name}:${books.size}`;
     books.set(id, new Book(breaches));
     if ((await unlessLost(put(id).then(() => true))) === null) return false;
     there.add(id);
     return true;
   };
-  const begin = (life: Life): Turn => {
+  const begin = (life: ReplicaInstance): Turn => {
     const { queue: from, put } = open(life);
     return async () => {
       // There are as many as want one, so that nobody waits for what does not come.
@@ -137,9 +137,9 @@ export function queue(seed: number): Exercise {
       await consume(life, from);
     };
   };
-  const end = async ([life]: readonly Life[]): Promise<void> => {
-    const { queue: from } = open(life as Life);
-    while ((await from.size()) > 0) await consume(life as Life, from);
+  const end = async ([life]: readonly ReplicaInstance[]): Promise<void> => {
+    const { queue: from } = open(life as ReplicaInstance);
+    while ((await from.size()) > 0) await consume(life as ReplicaInstance, from);
     const missing = [...there].filter((id) => !taken.has(id));
     if (missing.length > 0) breaches.push(`nobody got ${missing}`);
   };

@@ -1,0 +1,261 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { type LogFields, silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import type { Peer } from '../../io/network.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import { NodeNetwork } from '../../io/node/network.ts';
+import { Turn } from '../../replica/turn.ts';
+import { PeerListener } from '../transport/listener.ts';
+import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import {
+  type Ensemble,
+  EnsembleBootstrap,
+  ReplacedError,
+  serveBootstrap,
+} from './ensemble-bootstrap.ts';
+
+const stops: (() => Promise<void> | void)[] = [];
+
+afterEach(async () => {
+  for (const stop of stops.splice(0)) await stop();
+});
+
+function identityOf(id: number): Uint8Array {
+  return new Uint8Array(16).fill(id);
+}
+
+/** A blank replica, and where it listens. */
+class Blank {
+  readonly listener: PeerListener;
+  readonly said: { message: string; fields: LogFields }[] = [];
+  readonly id: number;
+  readonly clock: NodeClock = new NodeClock();
+  /** Where it is said to be, too, and nobody is. */
+  readonly deadAddresses: Peer[] = [];
+  private readonly io;
+
+  constructor(id: number) {
+    this.id = id;
+    const { clock } = this;
+    const note = (fields: LogFields, message: string) => this.said.push({ message, fields });
+    this.io = {
+      network: new NodeNetwork(),
+      checksums: new NodeChecksums(),
+      turn: new Turn(clock),
+      logger: { ...silentLogger, info: note, warn: note },
+      nowMs: () => clock.monotonicMs(),
+    };
+    this.listener = new PeerListener(this.io, id);
+    stops.push(() => this.listener.close());
+  }
+
+  async listen(): Promise<this> {
+    await this.listener.open('127.0.0.1', 0);
+    return this;
+  }
+
+  /** Nothing gets through to `far` before `isOpen` says so. */
+  reaches(far: Blank, isOpen: () => boolean): void {
+    const { network } = this.io;
+    const connect = network.connect.bind(network);
+    network.connect = (peer, open, failed) => {
+      if (peer.port !== far.listener.port || isOpen()) return connect(peer, open, failed);
+      this.clock.afterTurn(() => failed(new Error('not yet')));
+      return () => {};
+    };
+  }
+
+  founding(
+    others: readonly Blank[],
+    text = 'the same',
+    observers: readonly Blank[] = [],
+  ): EnsembleBootstrap {
+    const founding = new EnsembleBootstrap({
+      io: this.io,
+      clock: this.clock,
+      listener: this.listener,
+      serverId: this.id,
+      identity: identityOf(this.id),
+      line: '',
+      text,
+      voters: [this, ...others].map(({ id }) => id),
+      others: [...others, ...observers].map(({ id, listener, deadAddresses }) => ({
+        serverId: id,
+        addresses: [{ host: '127.0.0.1', port: listener.port }, ...deadAddresses],
+        identity: null,
+      })),
+    });
+    stops.push(() => founding.stop());
+    return founding;
+  }
+}
+
+const ONE_VOTE = { weight: 1, group: 0 };
+const SIZES = { electionSize: 0, writeSize: 0, hierarchical: false };
+
+function ensembleOf(...members: [id: number, identity: number, isVoter: boolean][]): Ensemble {
+  const voters = members.filter(([, , isVoter]) => isVoter).map(([id]) => ({ id, ...ONE_VOTE }));
+  return {
+    clusterId: identityOf(99),
+    founder: 1,
+    genesis: null,
+    configuration: { id: 1, quorums: { ...SIZES, voters }, observers: [] },
+    members: members.map(([serverId, identity, isVoter]) => ({
+      serverId,
+      identity: identityOf(identity),
+      isVoter,
+    })),
+  };
+}
+
+async function twoBlanks(): Promise<[Blank, Blank]> {
+  return [await new Blank(1).listen(), await new Blank(2).listen()];
+}
+
+describe('blank replicas', () => {
+  it('found an ensemble when all are there; the lowest id does it, with all identities', async () => {
+    const [one, two] = await twoBlanks();
+    void two.founding([one]).enter();
+    const entrance = await one.founding([two]).enter();
+    expect(entrance.kind).toBe('found');
+    if (entrance.kind !== 'found') return;
+    expect([...entrance.identities]).toEqual([
+      [1, identityOf(1)],
+      [2, identityOf(2)],
+    ]);
+  });
+
+  it('say who is not there, and whose lines are others, and found nothing', async () => {
+    const [one, two] = await twoBlanks();
+    const three = await new Blank(3).listen();
+    void two.founding([one, three], 'another one').enter();
+    void one.founding([two, three]).enter();
+    await expect.poll(() => one.said.length, { timeout: 10_000 }).toBe(2);
+    expect(one.said.map(({ message, fields }) => [message, fields.servers])).toEqual([
+      ['waits for servers that are not there', [3]],
+      ['other servers have other server lines, groups, weights or quorum sizes', [2]],
+    ]);
+    expect(one.said[0]?.fields.listensOn).toBe('127.0.0.1');
+  });
+
+  it('enter an ensemble that knows them, or that has no voter of their id', async () => {
+    for (const members of [
+      ensembleOf([1, 1, true], [2, 2, true]),
+      ensembleOf([1, 1, true], [2, 0, false]),
+      ensembleOf([1, 1, true]),
+    ]) {
+      const [one, two] = await twoBlanks();
+      serveBootstrap(one.listener, () => ({
+        identity: identityOf(1),
+        text: 'whatever',
+        ensemble: members,
+      }));
+      expect(await two.founding([one]).enter()).toMatchObject({ kind: 'enter', from: 1 });
+    }
+  });
+
+  it('ask at once whoever asks them, and not only when their next round comes', async () => {
+    const [one, two] = await twoBlanks();
+    one.clock.every = () => () => {};
+    const entrance = one.founding([two]).enter();
+    await expect.poll(() => two.said.length).toBe(1);
+    void two.founding([one]).enter();
+    expect((await entrance).kind).toBe('found');
+  });
+
+  it('ask again a server that took a question, hung, and lost its power before it answered', () => {
+    const clock = new SimClock();
+    const network = new NamedNetwork(clock);
+    network.names.set('zk2', '10.0.0.2');
+    network.listening.add('10.0.0.2');
+    const nowMs = () => clock.monotonicMs();
+    const logger = silentLogger;
+    const io = { network, checksums: NO_CHECKSUMS, turn: new Turn(clock), logger, nowMs };
+    const founding = new EnsembleBootstrap({
+      ...{ io, clock, listener: new PeerListener(io, 1), serverId: 1, identity: identityOf(1) },
+      ...{ line: '', text: '', voters: [1, 2] },
+      others: [{ serverId: 2, addresses: [{ host: 'zk2', port: 2888 }], identity: null }],
+    });
+    void founding.enter();
+    clock.advance(1_000);
+    expect(network.reached).toHaveLength(1);
+    clock.advance(10_000);
+    expect(network.reached.length).toBeGreaterThan(1);
+    founding.stop();
+  });
+
+  it('stay out of one that knows another replica under their id: its votes are not here', async () => {
+    const [one, two] = await twoBlanks();
+    const ensemble = ensembleOf([1, 1, true], [2, 22, true]);
+    serveBootstrap(one.listener, () => ({ identity: identityOf(1), text: 'whatever', ensemble }));
+    await expect(two.founding([one]).enter()).rejects.toThrow(ReplacedError);
+  });
+
+  it('found nothing where an observer knows of an ensemble that others of their ids have founded', async () => {
+    const [one, two] = await twoBlanks();
+    const three = await new Blank(3).listen();
+    const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
+    let hasAnswered = false;
+    const note = { identity: identityOf(3), text: 'the same', ensemble };
+    serveBootstrap(
+      three.listener,
+      () => note,
+      () => {
+        hasAnswered = true;
+      },
+    );
+    one.reaches(two, () => hasAnswered);
+    void two.founding([one]).enter();
+    await expect(one.founding([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
+  });
+
+  it.each([
+    ['that is being started has said what it knows', []],
+    ['with a dead address has said what it knows at the other', [{ host: '127.0.0.1', port: 1 }]],
+  ])('found nothing before an observer %s', async (_, deadAddresses) => {
+    const [one, two] = await twoBlanks();
+    const three = await new Blank(3).listen();
+    three.deadAddresses.push(...deadAddresses);
+    const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
+    let asked = 0;
+    const note = { identity: identityOf(3), text: 'the same', ensemble };
+    serveBootstrap(three.listener, () => (++asked > 3 ? note : null));
+    void two.founding([one]).enter();
+    await expect(one.founding([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
+  });
+
+  it('tell a leader that is further away, too, which replica they are, before they give up', async () => {
+    const [one, two] = await twoBlanks();
+    const three = await new Blank(3).listen();
+    const ensemble = ensembleOf([1, 1, true], [2, 22, true], [3, 3, true]);
+    const heardBy: number[] = [];
+    for (const { id, listener } of [one, three]) {
+      const note = () => ({ identity: identityOf(id), text: 'whatever', ensemble });
+      serveBootstrap(listener, note, () => heardBy.push(id));
+    }
+    two.reaches(three, () => heardBy.includes(1));
+    await expect(two.founding([one, three]).enter()).rejects.toThrow(ReplacedError);
+    expect(heardBy).toContain(3);
+  });
+
+  it('enter if the latest configuration lets them in, whatever one that lags has said', async () => {
+    const [one, two] = await twoBlanks();
+    const three = await new Blank(3).listen();
+    const before = ensembleOf([1, 1, true], [2, 22, true], [3, 3, true]);
+    const since = ensembleOf([1, 1, true], [2, 2, true], [3, 3, true]);
+    const latest = { ...since, configuration: { ...since.configuration, id: 2 } };
+    let hasAnswered = false;
+    const note = { identity: identityOf(1), text: 'whatever' };
+    serveBootstrap(
+      one.listener,
+      () => ({ ...note, ensemble: before }),
+      () => {
+        hasAnswered = true;
+      },
+    );
+    serveBootstrap(three.listener, () => ({ ...note, ensemble: latest }));
+    two.reaches(three, () => hasAnswered);
+    expect(await two.founding([one, three]).enter()).toMatchObject({ kind: 'enter', from: 3 });
+  });
+});

@@ -1,0 +1,352 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Peer } from '../../io/network.ts';
+import {
+  type Configuration,
+  decodeConfiguration,
+  encodeConfiguration,
+} from '../../paxos/configuration.ts';
+import { dial } from '../transport/dial.ts';
+import { FrameType } from '../transport/frames.ts';
+import { type Hello, ID_BYTES, Purpose, sameId, takeId } from '../transport/hello.ts';
+import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
+import type { PeerAddress } from '../transport/peers.ts';
+
+const ASK_EVERY_MS = 200;
+/** Whoever hangs, or loses its power, behind a question that it has taken never ends it. */
+const ANSWER_MS_MAX = 5_000;
+/** What was heard longer ago may no longer hold. */
+const NOTE_MS_MAX = 2_000;
+/** Who has not answered by then may be down. */
+const HEARD_BY_ALL_MS_MAX = 2_000;
+/** Servers that are started together need not hear of each other's absence. */
+const SAY_EVERY_ROUNDS = 10;
+
+/** Who bears an id in an ensemble that exists. */
+export interface KnownMember {
+  readonly serverId: number;
+  readonly identity: Uint8Array;
+  readonly isVoter: boolean;
+}
+
+/** What a replica says of its ensemble to one that asks. */
+export interface BootstrapNote {
+  readonly identity: Uint8Array;
+  /** The ensemble that it would found, as its configuration files have it. */
+  readonly text: string;
+  /** Null while there is no ensemble. */
+  readonly ensemble: Ensemble | null;
+}
+
+export interface Ensemble {
+  readonly clusterId: Uint8Array;
+  readonly members: readonly KnownMember[];
+  /** The body of slot 1; null once it has been trimmed. */
+  readonly genesis: Uint8Array | null;
+  readonly founder: number;
+  /**
+   * Who decides, as far as the one who answers knows. Whoever enters begins with it: by its own
+   * files it would be a voter, and together with others like it elect a leader of strangers.
+   */
+  readonly configuration: Configuration;
+}
+
+/** How a blank replica comes to its ensemble. */
+export type Entrance =
+  /** It found one: itself included, these are the founders. */
+  | { readonly kind: 'found'; readonly identities: ReadonlyMap<number, Uint8Array> }
+  | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
+
+/** Another replica bears this one's id: its disk was wiped, or its myid is wrong. */
+export class ReplacedError extends Error {
+  override readonly name = 'ReplacedError';
+}
+
+/** What is known against entering. */
+interface Objection {
+  readonly error: ReplacedError;
+  readonly configurationId: number;
+  readonly sinceMs: number;
+}
+
+export interface EnsembleBootstrapOptions {
+  readonly io: PeerIo;
+  readonly clock: Clock;
+  readonly listener: PeerListener;
+  readonly serverId: number;
+  readonly identity: Uint8Array;
+  readonly line: string;
+  readonly text: string;
+  /** Everyone that the configuration files name, this replica included. */
+  readonly voters: readonly number[];
+  readonly others: readonly PeerAddress[];
+}
+
+/**
+ * An ensemble forms only when every configured voter is reachable, blank, and would found the same
+ * one; the voter with the lowest id then founds it, and the others enter. A blank replica that
+ * meets an ensemble enters it if its id is free, or if the ensemble knows it by its identity. If
+ * another replica bears its id it must not: what that one promised is not on this disk (rule 22).
+ */
+export class EnsembleBootstrap {
+  private readonly options: EnsembleBootstrapOptions;
+  private readonly notes = new Map<
+    number,
+    { readonly note: BootstrapNote; readonly heardMs: number }
+  >();
+  /** Why others do not tell, as they say. */
+  private readonly refusals = new Map<number, string>();
+  private objection: Objection | null = null;
+  /** What was last said of why there is no ensemble yet. */
+  private said = '';
+  private rounds = 0;
+  private isOver = false;
+  private stopAsking: () => void = () => {};
+  /** Addresses where nobody was there to answer, or not in time. */
+  private readonly dead = new Set<string>();
+  /** Questions under way, by address. */
+  private readonly asking = new Map<string, () => void>();
+  private settle: (result: Entrance | ReplacedError) => void = () => {};
+
+  constructor(options: EnsembleBootstrapOptions) {
+    this.options = options;
+  }
+
+  /** Asks everyone, again and again, until it is clear. */
+  async enter(): Promise<Entrance> {
+    const { listener, clock, identity, text } = this.options;
+    const note = { identity, text, ensemble: null };
+    // Who asks has just been started, and who wants to talk belongs to an ensemble by now: both are
+    // asked at once, for the next round may be a while away.
+    serveBootstrap(
+      listener,
+      () => note,
+      ({ serverId }) => {
+        if (!this.notes.has(serverId)) this.ask();
+      },
+    );
+    listener.serve(Purpose.messages, () => {
+      this.ask();
+      return NOT_READY;
+    });
+    const result = await new Promise<Entrance | ReplacedError>((resolve) => {
+      this.settle = resolve;
+      this.stopAsking = clock.every(ASK_EVERY_MS, () => this.ask());
+      this.ask();
+    });
+    this.stop();
+    if (result instanceof ReplacedError) throw result;
+    return result;
+  }
+
+  stop(): void {
+    this.isOver = true;
+    this.stopAsking();
+    for (const end of this.asking.values()) end();
+    this.asking.clear();
+  }
+
+  private ask(): void {
+    if (this.isOver) return;
+    if (++this.rounds % SAY_EVERY_ROUNDS === 0) this.sayWhatLacks();
+    for (const other of this.options.others) {
+      for (const address of other.addresses) {
+        const key = keyOf(other.serverId, address);
+        if (!this.asking.has(key)) this.askOne(key, other.serverId, address);
+      }
+    }
+    this.endOnceHeard();
+    this.judge();
+  }
+
+  private askOne(key: string, toServerId: number, address: Peer): void {
+    const { io, clock, serverId, identity, line } = this.options;
+    const purpose = Purpose.founding;
+    const hello: Hello = { purpose, clusterId: null, serverId, identity, toServerId, line };
+    let stopWaiting = (): void => {};
+    let reason = '';
+    const done = (): void => {
+      stopWaiting();
+      this.asking.delete(key);
+      if (reason === NOT_READY) this.dead.delete(key);
+      else this.dead.add(key);
+    };
+    const handler = {
+      onFrame: (type: number, payload: Reader) => {
+        if (type === FrameType.founding) this.hear(toServerId, decodeNote(payload));
+        if (type !== FrameType.refused) return;
+        reason = payload.ustring() ?? '';
+        this.refusals.set(toServerId, reason);
+      },
+      onClose: done,
+    };
+    const end = dial(io, clock, address, hello, () => handler, done);
+    stopWaiting = clock.after(ANSWER_MS_MAX, end);
+    this.asking.set(key, () => {
+      stopWaiting();
+      end();
+    });
+  }
+
+  private get unheard(): PeerAddress[] {
+    return this.options.others.filter(({ serverId }) => !this.notes.has(serverId));
+  }
+
+  /** Of several addresses one may be dead, or quicker to refuse than its server is to answer. */
+  private isAbsent({ serverId, addresses }: PeerAddress): boolean {
+    return addresses.every((address) => this.dead.has(keyOf(serverId, address)));
+  }
+
+  /** Nobody can mend what he is not told. */
+  private sayWhatLacks(): void {
+    const { io, voters, serverId, text, listener } = this.options;
+    const others = voters.filter((id) => id !== serverId);
+    const silent = this.unheard
+      .filter((other) => voters.includes(other.serverId) || !this.isAbsent(other))
+      .map((other) => other.serverId);
+    const unlike = others.filter((id) => (this.notes.get(id)?.note.text ?? text) !== text);
+    const refused = Object.fromEntries(this.refusals);
+    const lacks = JSON.stringify([silent, unlike, refused]);
+    if (lacks === this.said) return;
+    this.said = lacks;
+    if (silent.length > 0) {
+      const why = this.refusals.size > 0 ? { refused } : {};
+      // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.
+      const fields = { servers: silent, ...why, listensOn: listener.address };
+      io.logger.warn(fields, 'waits for servers that are not there');
+    }
+    if (unlike.length > 0) {
+      const message = 'other servers have other server lines, groups, weights or quorum sizes';
+      io.logger.warn({ servers: unlike, here: text }, message);
+    }
+  }
+
+  private hear(from: number, note: BootstrapNote): void {
+    this.refusals.delete(from);
+    this.notes.set(from, { note, heardMs: this.options.io.nowMs() });
+    if (note.ensemble === null) this.judge();
+    else this.judgeEnsemble(from, note.ensemble);
+  }
+
+  /** Who lags may not know that this replica has been let in: the latest configuration counts. */
+  private judgeEnsemble(from: number, ensemble: Ensemble): void {
+    const { serverId, identity, io } = this.options;
+    const { id: configurationId } = ensemble.configuration;
+    if (configurationId > (this.objection?.configurationId ?? 0)) {
+      const known = ensemble.members.find((member) => member.serverId === serverId);
+      if (known?.isVoter !== true || sameId(known.identity, identity)) {
+        this.settle({ kind: 'enter', ensemble, from });
+        return;
+      }
+      const sinceMs = this.objection?.sinceMs ?? io.nowMs();
+      this.objection = { error: replacedError(serverId), configurationId, sinceMs };
+    }
+    this.endOnceHeard();
+  }
+
+  /**
+   * Ends only when all others have heard who this is. `quoll replace` takes the identity from the
+   * leader: were the first answer enough, a leader that is further away than another member would
+   * never hear it, however often this server is started.
+   */
+  private endOnceHeard(): void {
+    const { objection, notes } = this;
+    if (objection === null) return;
+    const { others, io } = this.options;
+    const isLate = io.nowMs() - objection.sinceMs > HEARD_BY_ALL_MS_MAX;
+    if (isLate || others.every((other) => notes.has(other.serverId))) this.settle(objection.error);
+  }
+
+  /** The founder alone acts; the others wait until it has founded, and enter. */
+  private judge(): void {
+    const { io, voters, serverId, identity, text } = this.options;
+    if (serverId !== Math.min(...voters)) return;
+    // An observer may be all that is left of the ensemble, and have the data: one that is there, or
+    // is being started, has its say first.
+    if (this.objection !== null) return;
+    if (this.unheard.some((other) => !this.isAbsent(other))) return;
+    const identities = new Map([[serverId, identity]]);
+    for (const id of voters) {
+      if (id === serverId) continue;
+      const heard = this.notes.get(id);
+      if (heard === undefined || io.nowMs() - heard.heardMs > NOTE_MS_MAX) return;
+      const { note } = heard;
+      if (note.ensemble !== null || note.text !== text) return;
+      identities.set(id, note.identity);
+    }
+    this.settle({ kind: 'found', identities });
+  }
+}
+
+function keyOf(serverId: number, { host, port }: Peer): string {
+  return `${serverId} ${host} ${port}`;
+}
+
+function replacedError(serverId: number): ReplacedError {
+  return new ReplacedError(
+    `server ${serverId} is blank, but its ensemble knows it as another replica, whose votes ` +
+      'are not on this disk: it must not vote in its place. If its disk is lost for good, run ' +
+      `"quoll replace ${serverId}" against a server that serves and start this one again`,
+  );
+}
+
+/** Answers those that ask, with what `note` says at that moment; null: they have to ask again. */
+export function serveBootstrap(
+  listener: PeerListener,
+  note: () => BootstrapNote | null,
+  onStranger: (hello: Hello) => void = () => {},
+): void {
+  listener.serve(Purpose.founding, (hello, frames) => {
+    onStranger(hello);
+    const said = note();
+    if (said === null) return NOT_READY;
+    encodeNote(frames.begin(FrameType.founding), said);
+    frames.end();
+    return null;
+  });
+}
+
+/**
+ * ```
+ * note := identity:16 text:ustring isThere:bool
+ *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
+ *          configuration]
+ * ```
+ */
+function encodeNote(writer: Writer, note: BootstrapNote): void {
+  writer.raw(note.identity);
+  writer.ustring(note.text);
+  writer.bool(note.ensemble !== null);
+  if (note.ensemble === null) return;
+  const { clusterId, founder, members, genesis, configuration } = note.ensemble;
+  writer.raw(clusterId);
+  writer.i32(founder);
+  writer.i32(members.length);
+  for (const { serverId, identity, isVoter } of members) {
+    writer.i32(serverId);
+    writer.raw(identity);
+    writer.bool(isVoter);
+  }
+  writer.buffer(genesis);
+  encodeConfiguration(writer, configuration);
+}
+
+function decodeNote(reader: Reader): BootstrapNote {
+  const identity = takeId(reader);
+  const text = reader.ustring() ?? '';
+  if (!reader.bool()) return { identity, text, ensemble: null };
+  const clusterId = takeId(reader);
+  const founder = reader.i32();
+  const count = reader.i32();
+  if (count < 0 || count * (ID_BYTES + 5) > reader.remaining) {
+    throw new DecodeError(`${count} members`);
+  }
+  const members: KnownMember[] = [];
+  for (let i = 0; i < count; i++) {
+    members.push({ serverId: reader.i32(), identity: takeId(reader), isVoter: reader.bool() });
+  }
+  const genesis = reader.buffer();
+  const configuration = decodeConfiguration(reader);
+  return { identity, text, ensemble: { clusterId, founder, members, genesis, configuration } };
+}

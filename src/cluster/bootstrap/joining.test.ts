@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { silentLogger } from '../../io/logger.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { Turn } from '../../replica/turn.ts';
+import { NetworkWorld, SimNetwork } from '../../sim/network.ts';
+import { SimProcess } from '../../sim/process.ts';
+import { ProcessClock } from '../../sim/process-clock.ts';
+import { World } from '../../sim/world.ts';
+import { Joining } from './joining.ts';
+
+it('whoever finds no ensemble says so once, and goes on looking', async () => {
+  const world = new World(1);
+  const process = new SimProcess(world, 'blank');
+  const host = new NetworkWorld(world).addHost('localhost');
+  const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
+  const said: object[] = [];
+  const io = {
+    ...{ network: new SimNetwork(process, host), checksums: new NodeChecksums() },
+    ...{ turn: new Turn(clock), nowMs: () => clock.monotonicMs() },
+    logger: { ...silentLogger, warn: (fields: object) => void said.push(fields) },
+  };
+  const hello = { serverId: 1, identity: new Uint8Array(16), line: '' };
+  const addresses = [{ host: 'localhost', port: 7 }];
+  const joining = new Joining({ io, clock, addresses, hello });
+  void joining.find();
+  await world.run(60_000_000);
+  expect(said).toEqual([{ asked: { 'localhost:7': 'does not answer' } }]);
+  joining.stop();
+});

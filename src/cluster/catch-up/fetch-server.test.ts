@@ -1,0 +1,161 @@
+import { expect, test, vi } from 'vitest';
+import { Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
+import type { Greeting } from '../transport/hello.ts';
+import type { Acceptance, PeerListener } from '../transport/listener.ts';
+import { type FetchSource, serveFetches } from './fetch-server.ts';
+
+const HASH = new Uint8Array(32);
+
+function entryAt(slot: number): Entry {
+  const body = new Uint8Array(1);
+  return { slot, round: 1, replica: 1, kind: EntryKind.batch, body, hash: HASH };
+}
+
+/** A member whose log and snapshot reach so far, and the types of the frames that it sends. */
+class Bench {
+  readonly frames: number[] = [];
+  written = 0;
+  opened = 0;
+  /** How often all of the snapshot was read, to see whether it is whole. */
+  verified = 0;
+  /** Slots that are decided as soon as the log is read. */
+  decidesWhileReading = 0;
+  decidedLate = 0;
+  readonly clock: SimClock = new SimClock();
+  /** What the other side has not taken. */
+  bufferedBytes = 0;
+  isEnded = false;
+  private readonly source: FetchSource;
+  private accepts: Acceptance = () => '';
+  private end: () => void = () => {};
+
+  constructor(readable: readonly number[], snapshotSlot: number, decidedSlot: number) {
+    const read = async (_: Uint8Array, at: number) => 10 - at;
+    const bench = this;
+    this.source = {
+      clock: this.clock,
+      beginning: { slot: 0, hash: HASH },
+      get decidedSlot() {
+        return decidedSlot + bench.decidedLate;
+      },
+      readLog: async (slot) => {
+        bench.decidedLate = bench.decidesWhileReading;
+        const entries = readable.filter((each) => each >= slot).map(entryAt);
+        return entries[0]?.slot === slot ? entries : null;
+      },
+      openNewestSnapshot: async () => {
+        this.opened++;
+        const close = async () => void this.opened--;
+        const isWhole = async () => ++this.verified > 0;
+        return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isWhole, close };
+      },
+      writeSnapshot: () => void this.written++,
+    };
+    const listener = {
+      serve: (_: number, accepts: Acceptance) => {
+        this.accepts = accepts;
+      },
+    };
+    serveFetches(listener as unknown as PeerListener, this.source, () => null, silentLogger);
+  }
+
+  async fetch(slot: number): Promise<void> {
+    const request = new Writer();
+    request.f64(slot);
+    const done = new Promise<void>((resolve) => {
+      this.end = resolve;
+    });
+    this.accept().onFrame(FrameType.fetch, new Reader(request.written()));
+    await done;
+  }
+
+  accept(): FrameHandler {
+    const bench = this;
+    const stream = {
+      get bufferedBytes() {
+        return bench.bufferedBytes;
+      },
+      begin: (type: number) => {
+        this.frames.push(type);
+        return new Writer();
+      },
+      end: () => {},
+      finish: () => this.end(),
+      destroy: () => {
+        this.isEnded = true;
+        if (typeof handler === 'object') handler?.onClose();
+        this.end();
+      },
+    };
+    const handler = this.accepts({ serverId: 2 } as Greeting, stream as unknown as FrameStream);
+    if (handler === null || typeof handler === 'string') throw new Error(`${handler}`);
+    return handler;
+  }
+}
+
+test('entries are sent as far as the log reaches back', async () => {
+  const bench = new Bench([3, 4, 5], 2, 5);
+  await bench.fetch(4);
+  expect(bench.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
+});
+
+/** Found by seed 223 of a planted bug that was not planted: slot 7 had two values. */
+test('what was read before it was decided is read again', async () => {
+  const bench = new Bench([3, 4, 5], 2, 4);
+  bench.decidesWhileReading = 1;
+  await bench.fetch(4);
+  expect(bench.frames).toEqual([FrameType.entries, FrameType.entries, FrameType.fetchEnd]);
+});
+
+test('a snapshot is sent to who needs more than the log has', async () => {
+  const bench = new Bench([5], 4, 5);
+  await bench.fetch(3);
+  const { snapshot, snapshotChunk, fetchEnd } = FrameType;
+  expect(bench.frames).toEqual([snapshot, snapshotChunk, fetchEnd]);
+  expect([bench.opened, bench.written]).toEqual([0, 0]);
+});
+
+/**
+ * Found by seed 253989259: slot 304 could be read, slot 303 was damaged and covered by the snapshot
+ * at 303. All others had 303, so the leader had no quorum, and nothing brought the next snapshot.
+ */
+test('a snapshot is written when neither the log nor the newest one helps', async () => {
+  const bench = new Bench([304], 303, 304);
+  await bench.fetch(304);
+  expect(bench.frames).toEqual([FrameType.fetchEnd]);
+  expect([bench.opened, bench.written]).toEqual([0, 1]);
+});
+
+/** A member whose disk is full comes ten times a second, and reading a snapshot takes seconds. */
+test('a snapshot that somebody asks for again and again is checked, once', async () => {
+  const bench = new Bench([5], 4, 5);
+  await bench.fetch(3);
+  expect(bench.verified).toBe(0);
+  for (let i = 0; i < 5; i++) await bench.fetch(3);
+  expect(bench.verified).toBe(1);
+});
+
+test('one that takes nothing for two minutes is let go, and the snapshot with it', async () => {
+  const bench = new Bench([5], 4, 5);
+  bench.bufferedBytes = 5_000_000;
+  const done = bench.fetch(3);
+  await vi.waitFor(() => expect(bench.frames).toContain(FrameType.snapshotChunk));
+  bench.clock.advance(119_000);
+  expect([bench.isEnded, bench.opened]).toEqual([false, 1]);
+  bench.clock.advance(1_000);
+  await done;
+  await vi.waitFor(() => expect(bench.opened).toBe(0));
+  expect(bench.isEnded).toBe(true);
+});
+
+test('one that asks for nothing is let go, too', () => {
+  const bench = new Bench([5], 4, 5);
+  bench.accept();
+  bench.clock.advance(120_000);
+  expect(bench.isEnded).toBe(true);
+});

@@ -1,0 +1,125 @@
+import { expect, test } from 'vitest';
+import { Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { Turn } from '../../replica/turn.ts';
+import { FrameType } from '../transport/frames.ts';
+import { decodeHello, Purpose } from '../transport/hello.ts';
+import { joined, NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import { Fetcher, type SnapshotSink } from './fetcher.ts';
+
+const IDENTITY = new Uint8Array(16).fill(3);
+
+/** Fetches from servers 2, 3, … whose hosts are given; nothing listens anywhere yet. */
+function fetcherOf(...hosts: readonly (readonly string[])[]) {
+  return fetcherInto(null, ...hosts);
+}
+
+function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly string[])[]) {
+  const clock = new SimClock();
+  const network = new NamedNetwork(clock);
+  for (const host of hosts.flat()) network.names.set(host, host);
+  const fetcher = new Fetcher({
+    io: {
+      network,
+      checksums: NO_CHECKSUMS,
+      turn: new Turn(clock),
+      logger: silentLogger,
+      nowMs: () => clock.monotonicMs(),
+    },
+    clock,
+    hello: { clusterId: IDENTITY, serverId: 1, identity: IDENTITY, line: '' },
+    peers: () =>
+      hosts.map((names, i) => ({
+        serverId: i + 2,
+        addresses: names.map((host) => ({ host, port: 2888 })),
+        identity: null,
+      })),
+    target: {
+      learnFrom: { slot: 41, hash: new Uint8Array(32) },
+      learn: () => false,
+      isBehindDisk: false,
+      beginInstall: async () => sink,
+    },
+  });
+  return { clock, network, fetcher };
+}
+
+test('a peer is tried at each of its addresses, and asked for what is missing', () => {
+  const { clock, network, fetcher } = fetcherOf(['a', 'b', 'c']);
+  network.listening.add('c');
+  fetcher.start(2);
+  clock.settle();
+  expect(network.reached).toEqual(['a', 'b', 'c']);
+  const reader = new Reader(joined(network.sent));
+  reader.skip(8);
+  expect(reader.u8()).toBe(FrameType.hello);
+  expect(decodeHello(reader)).toMatchObject({ purpose: Purpose.fetch, toServerId: 2 });
+  reader.skip(8);
+  expect([reader.u8(), reader.f64()]).toEqual([FrameType.fetch, 42]);
+});
+
+test('an address that swallows everything holds the others up for two seconds', () => {
+  const { clock, network, fetcher } = fetcherOf(['a', 'b']);
+  network.silent.add('a');
+  network.listening.add('b');
+  fetcher.start(2);
+  clock.advance(1_900);
+  expect(network.reached).toEqual(['a']);
+  clock.advance(200);
+  expect(network.reached).toEqual(['a', 'b']);
+});
+
+test('when no address answers, the next peer is asked, then the first again with names anew', () => {
+  const { clock, network, fetcher } = fetcherOf(['a', 'b'], ['c']);
+  fetcher.start(2);
+  clock.settle();
+  fetcher.start(2);
+  clock.settle();
+  network.names.set('a', '10.0.0.9');
+  clock.advance(1_000);
+  fetcher.start(2);
+  clock.settle();
+  expect(network.reached).toEqual(['a', 'b', 'c', '10.0.0.9', 'b']);
+});
+
+test('who is told of what it lacks all the time, and can not take it, asks each once a second', () => {
+  const { clock, network, fetcher } = fetcherOf(['a'], ['b'], ['c']);
+  for (let i = 0; i < 25; i++) {
+    fetcher.start(3);
+    clock.advance(100);
+  }
+  expect(network.reached.join('')).toBe('bcabcabca');
+});
+
+test('who is told to stop dials no further', () => {
+  const { clock, network, fetcher } = fetcherOf(['a', 'b']);
+  fetcher.start(2);
+  fetcher.stop();
+  clock.advance(10_000);
+  expect(network.reached).toEqual([]);
+});
+
+test('a snapshot goes on when its own disk has stood still for long', async () => {
+  const nothing = async (): Promise<void> => {};
+  const sink = { write: () => new Promise<void>(() => {}), finish: nothing, abort: nothing };
+  const { clock, network, fetcher } = fetcherInto(sink, ['a']);
+  network.listening.add('a');
+  fetcher.start(2);
+  clock.settle();
+  const announced = new Writer();
+  announced.f64(50);
+  announced.raw(new Uint8Array(32));
+  announced.f64(1);
+  announced.f64(1_000);
+  network.say(FrameType.snapshot, announced.written());
+  network.say(FrameType.snapshotChunk, new Uint8Array(100));
+  await settled();
+  clock.advance(20_000);
+  expect([fetcher.isBusy, network.isCut]).toEqual([true, false]);
+});
+
+async function settled(): Promise<void> {
+  for (let i = 0; i < 10; i++) await Promise.resolve();
+}

@@ -1,0 +1,136 @@
+import { OBSERVERS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Anchor, Entry } from '../../paxos/entry.ts';
+import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
+import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';
+import type { PeerIo, PeerListener } from '../transport/listener.ts';
+import { ObserverLink } from './observer-link.ts';
+import { Tail } from './tail.ts';
+
+const CHECK_EVERY_MS = 500;
+const HELD_UP = 'the disk here does not answer: another server has to feed it';
+const BEHIND = 'this server is behind itself: another one has to feed it';
+const UNREACHED = 'this server does not reach the leader: another one has to feed it';
+/** A connection that broke is back before so many checks, by the second address if need be. */
+const UNREACHED_CHECKS = 6;
+
+export interface ObserversOptions {
+  readonly io: PeerIo;
+  readonly clock: Clock;
+  readonly listener: PeerListener;
+  readonly identity: Uint8Array;
+  /** Why a replica may not connect; null: it may. */
+  readonly refuse: (hello: Hello) => string | null;
+  /** What has been applied at the start. */
+  readonly applied: Anchor;
+  /** Log or a snapshot is being fetched here. */
+  readonly isCatchingUp: () => boolean;
+  /** Nothing that observers want of the leader gets there otherwise, though it is heard here. */
+  readonly reachesLeader: () => boolean;
+}
+
+/** A member's side of the observers that hang on it and that nobody has configured. */
+export class Observers {
+  private readonly options: ObserversOptions;
+  private readonly links = new Map<number, ObserverLink>();
+  private readonly tail: Tail;
+  private stopChecks: () => void = () => {};
+  private lastCheckMs = 0;
+  private unreachedChecks = 0;
+  /** Why observers are better off elsewhere: they get what is durable here, and nothing comes. */
+  private trouble: string | null = null;
+
+  constructor(options: ObserversOptions) {
+    this.options = options;
+    this.tail = new Tail(options.applied);
+  }
+
+  get count(): number {
+    return this.links.size;
+  }
+
+  start(replica: Replica): void {
+    const { listener, clock, io } = this.options;
+    this.lastCheckMs = io.nowMs();
+    listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
+    this.stopChecks = clock.every(CHECK_EVERY_MS, () => this.check(replica));
+  }
+
+  stop(): void {
+    this.stopChecks();
+    this.options.listener.serve(Purpose.observing, null);
+    for (const link of [...this.links.values()]) link.close();
+  }
+
+  /** Entries are decided and durable here. */
+  decided(entries: readonly Entry[]): void {
+    if (this.links.size === 0) {
+      const last = entries[entries.length - 1];
+      if (last !== undefined) this.tail.skip(last);
+      return;
+    }
+    this.tail.add(entries);
+    for (const link of this.links.values()) link.push();
+  }
+
+  private accept(replica: Replica, hello: Greeting, frames: FrameStream): FrameHandler | string {
+    const { identity, io } = this.options;
+    const reason = this.options.refuse(hello) ?? this.refuse(hello, replica.state.level);
+    if (reason !== null) return reason;
+    const origin = hello.serverId;
+    const { tail } = this;
+    const link = new ObserverLink({
+      hello,
+      frames,
+      replica,
+      tail,
+      nowMs: io.nowMs,
+      onClosed: () => this.links.delete(origin),
+    });
+    this.links.set(origin, link);
+    frames.begin(FrameType.welcome).raw(identity);
+    frames.end();
+    link.open();
+    return link;
+  }
+
+  /**
+   * Marks name their observer by a number of 31 bits, so two with the same one can't hang here. One
+   * that comes back while its former connection seems alive waits until that has been found dead:
+   * it may just as well be a copy of its directory.
+   */
+  private refuse(hello: Greeting, level: number): string | null {
+    if (hello.level < level) return 'it is of an older version than this ensemble works as';
+    if (this.trouble !== null) return this.trouble;
+    const present = this.links.get(hello.serverId);
+    if (present === undefined) {
+      return this.links.size < OBSERVERS_MAX ? null : 'it has as many observers as it can take';
+    }
+    if (sameId(present.identity, hello.identity)) {
+      return 'an observer of the same identity is connected: if it is another process, its data directory is a copy, which must not be started';
+    }
+    return `another observer has the number ${hello.serverId}`;
+  }
+
+  private check(replica: Replica): void {
+    const nowMs = this.options.io.nowMs();
+    // After a stall of this process signs of life wait in the sockets: they are heard first.
+    const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
+    this.lastCheckMs = nowMs;
+    // The disk's answer, too, may lie ready.
+    if (!wasStalled) this.trouble = this.troubleOf(replica);
+    for (const link of [...this.links.values()]) {
+      if (this.trouble !== null) link.close();
+      else link.check(nowMs, wasStalled);
+    }
+  }
+
+  private troubleOf({ heldUpMs }: Replica): string | null {
+    this.unreachedChecks = this.options.reachesLeader() ? 0 : this.unreachedChecks + 1;
+    if (heldUpMs > HELD_UP_MS_MAX) return HELD_UP;
+    if (this.unreachedChecks >= UNREACHED_CHECKS) return UNREACHED;
+    return this.options.isCatchingUp() ? BEHIND : null;
+  }
+}

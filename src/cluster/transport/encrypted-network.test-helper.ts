@@ -1,0 +1,20 @@
+import { type Logger, silentLogger } from '../../io/logger.ts';
+import type { Network } from '../../io/network.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeCiphers } from '../../io/node/ciphers.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { EncryptedNetwork } from './encrypted-network.ts';
+
+/** The network of a server whose file has these keys. */
+export function sealedBy(
+  keys: readonly Uint8Array[],
+  network: Network,
+  logger: Logger = silentLogger,
+): EncryptedNetwork {
+  return new EncryptedNetwork({
+    ...{ network, logger, keys, nowMs: () => 0 },
+    ciphers: new NodeCiphers(),
+    checksums: new NodeChecksums(),
+    secrets: new NodeSecrets(),
+  });
+}

@@ -1,0 +1,67 @@
+import { afterEach, expect, it } from 'vitest';
+import { type Logger, silentLogger } from '../../io/logger.ts';
+import type { Listener } from '../../io/network.ts';
+import { End } from '../../io/network-end.test-helper.ts';
+import { NodeNetwork } from '../../io/node/network.ts';
+import { sealedBy } from './encrypted-network.test-helper.ts';
+import type { EncryptedNetwork } from './encrypted-network.ts';
+
+const [OLD, NEW] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
+let listener: Listener | null = null;
+
+afterEach(() => listener?.close());
+
+async function listen(network: EncryptedNetwork): Promise<End[]> {
+  const ends: End[] = [];
+  listener = await network.listen({ host: '127.0.0.1', port: 0, backlog: undefined }, (stream) => {
+    const end = new End(stream);
+    ends.push(end);
+    return end;
+  });
+  return ends;
+}
+
+function dial(network: EncryptedNetwork): Promise<End> {
+  const peer = { host: '127.0.0.1', port: listener?.port ?? 0 };
+  return new Promise((resolve, reject) => {
+    const open = (stream: ConstructorParameters<typeof End>[0]): End => {
+      const end = new End(stream);
+      end.say('hello');
+      resolve(end);
+      return end;
+    };
+    network.connect(peer, open, reject);
+  });
+}
+
+it('ends the connections that hang on a key which is no more in the file, and no others', async () => {
+  const server = sealedBy([NEW, OLD], new NodeNetwork());
+  const ends = await listen(server);
+  const [old, fresh] = [await dial(sealedBy([OLD], new NodeNetwork())), await dial(server)];
+  await expect.poll(() => ends.map(({ text }) => text)).toEqual(['hello', 'hello']);
+  server.setKeys([NEW]);
+  await old.until(() => old.closed > 0);
+  fresh.say('!');
+  await expect.poll(() => ends.map(({ text }) => text)).toContain('hello!');
+  expect(fresh.closed).toBe(0);
+});
+
+it('seals with the key of when it opens, not of when it was dialled', async () => {
+  const ends = await listen(sealedBy([NEW], new NodeNetwork()));
+  const network = sealedBy([OLD, NEW], new NodeNetwork());
+  const dialled = dial(network);
+  network.setKeys([NEW]);
+  await dialled;
+  await expect.poll(() => ends.map(({ text }) => text)).toEqual(['hello']);
+});
+
+it('tells of strangers once in a while, however many come', async () => {
+  const logged: string[] = [];
+  const logger: Logger = { ...silentLogger, warn: (_fields, message) => logged.push(message) };
+  await listen(sealedBy([NEW], new NodeNetwork(), logger));
+  for (let i = 0; i < 3; i++) {
+    const stranger = await dial(sealedBy([OLD], new NodeNetwork()));
+    await stranger.until(() => stranger.closed > 0);
+  }
+  expect(logged).toEqual(['refused a connection: that server has another gossip.keyFile']);
+});

@@ -1,0 +1,112 @@
+import type { Checksums } from '../../io/checksums.ts';
+import type { Ciphers } from '../../io/ciphers.ts';
+import type { Logger } from '../../io/logger.ts';
+import type {
+  Listener,
+  ListenOptions,
+  Network,
+  Peer,
+  Stream,
+  StreamHandler,
+} from '../../io/network.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import { EncryptedStream, type SealContext, type SealTrouble } from './encrypted-stream.ts';
+import { refusalFrame } from './frames.ts';
+
+/** Whoever dials again and again, or lets dial, does not fill the log. */
+const SILENCE_MS = 60_000;
+const REFUSAL = 'a key is needed here: give this server the gossip.keyFile that the others have';
+
+const TROUBLES: Readonly<Record<SealTrouble, string>> = {
+  plain: 'refused a connection that is not sealed: that server has no gossip.keyFile',
+  wrongKey: 'refused a connection: that server has another gossip.keyFile',
+  refused: 'another server refuses the key of this one: they need the same gossip.keyFile',
+  silent: 'another server took a sealed connection for noise: it may have no gossip.keyFile',
+};
+
+export interface EncryptedNetworkOptions {
+  readonly network: Network;
+  readonly ciphers: Ciphers;
+  readonly checksums: Checksums;
+  readonly secrets: Secrets;
+  readonly logger: Logger;
+  readonly nowMs: () => number;
+  /**
+   * The first seals, all open. One of no bytes stands for none: where it is first, connections are
+   * plain, and where it is at all, plain ones are taken.
+   */
+  readonly keys: readonly Uint8Array[];
+}
+
+/** Connections between replicas for those only who have a key. */
+export class EncryptedNetwork implements Network {
+  private readonly options: EncryptedNetworkOptions;
+  private readonly context: SealContext;
+  private readonly streams = new Set<EncryptedStream>();
+  private readonly quietUntilMs = new Map<SealTrouble, number>();
+  private keys: readonly Uint8Array[];
+
+  constructor(options: EncryptedNetworkOptions) {
+    const { ciphers, secrets, checksums, keys } = options;
+    this.options = options;
+    this.keys = keys;
+    this.context = {
+      ciphers,
+      secrets,
+      keys: () => this.keys,
+      refusal: refusalFrame(checksums, REFUSAL),
+      onTrouble: (trouble, stream) => this.complain(trouble, stream),
+      onClose: (stream) => this.streams.delete(stream),
+    };
+  }
+
+  /** Connections that hang on a key which is no more among them end: it may have been stolen. */
+  setKeys(keys: readonly Uint8Array[]): void {
+    this.keys = keys;
+    const names = new Set(keys.map(nameOf));
+    for (const stream of [...this.streams]) {
+      if (stream.key !== null && !names.has(nameOf(stream.key))) stream.destroy();
+    }
+  }
+
+  listen(
+    options: ListenOptions,
+    accept: (stream: Stream) => StreamHandler | null,
+  ): Promise<Listener> {
+    return this.options.network.listen(options, (stream) => {
+      const sealed = new EncryptedStream(stream, this.context, null);
+      sealed.handler = accept(sealed);
+      if (sealed.handler === null) return null;
+      this.streams.add(sealed);
+      return sealed;
+    });
+  }
+
+  connect(
+    peer: Peer,
+    open: (stream: Stream) => StreamHandler,
+    failed: (error: Error) => void,
+  ): () => void {
+    const begin = (stream: Stream): StreamHandler => {
+      // Not the first of when it was dialled: that one may be gone, and `setKeys` did not see it.
+      const [key] = this.keys;
+      if (key === undefined) throw new Error('there is no key to seal with');
+      const sealed = new EncryptedStream(stream, this.context, key);
+      sealed.handler = open(sealed);
+      this.streams.add(sealed);
+      return sealed;
+    };
+    return this.options.network.connect(peer, begin, failed);
+  }
+
+  private complain(trouble: SealTrouble, { remoteAddress, remotePort }: Stream): void {
+    const nowMs = this.options.nowMs();
+    if (nowMs < (this.quietUntilMs.get(trouble) ?? 0)) return;
+    this.quietUntilMs.set(trouble, nowMs + SILENCE_MS);
+    this.options.logger.warn({ from: remoteAddress, port: remotePort }, TROUBLES[trouble]);
+  }
+}
+
+function nameOf(key: Uint8Array): string {
+  return String.fromCharCode(...key);
+}

@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import { type Logger, silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import type { Network, Stream, StreamHandler } from '../../io/network.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { Turn } from '../../replica/turn.ts';
+import { serveJoining } from '../bootstrap/joining.ts';
+import { FrameStream, FrameType } from './frames.ts';
+import { ANYBODY, encodeHello, type Hello, Purpose } from './hello.ts';
+import { PeerListener } from './listener.ts';
+
+/** The listener's end of a connection whose other end never closes it. */
+class Held implements Stream {
+  readonly remoteAddress = '127.0.0.1';
+  readonly remotePort = 1;
+  readonly written: Uint8Array[] = [];
+  isOpen = true;
+
+  write(bytes: Uint8Array): boolean {
+    this.written.push(bytes.slice());
+    return true;
+  }
+
+  pause(): void {}
+
+  resume(): void {}
+
+  end(): void {}
+
+  destroy(): void {
+    this.isOpen = false;
+  }
+}
+
+async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentLogger) {
+  const clock = new SimClock();
+  let accept: (stream: Stream) => StreamHandler | null = () => null;
+  const network: Network = {
+    listen: (_options, accepting) => {
+      accept = accepting;
+      return Promise.resolve({ address: '', port: 1, close: () => Promise.resolve() });
+    },
+    connect: () => () => {},
+  };
+  const turn = new Turn(clock);
+  const nowMs = (): number => clock.monotonicMs();
+  const io = { network, checksums: new NodeChecksums(), turn, logger, nowMs };
+  const listener = new PeerListener(io, 1);
+  await listener.open(undefined, 1);
+  const note = { clusterId: new Uint8Array(16), founder: 1, membershipText: '', genesis: null };
+  serveJoining(listener, () => note);
+  const asker = new Held();
+  const frames = new FrameStream(asker, io, { onFrame: () => {}, onClose: () => {} });
+  const hello = { serverId: 7, identity: new Uint8Array(16), line: '', toServerId: ANYBODY };
+  encodeHello(frames.begin(FrameType.hello), {
+    ...hello,
+    purpose: Purpose.joining,
+    clusterId: null,
+    ...greeting,
+  });
+  frames.end();
+  clock.settle();
+  const [question] = asker.written as [Uint8Array];
+  /** Connects, and says who it is after so long. */
+  const ask = (afterMs = 0): Held => {
+    const held = new Held();
+    const handler = accept(held);
+    const greet = (): void => {
+      if (held.isOpen) handler?.onData(question.slice());
+    };
+    if (afterMs === 0) greet();
+    else clock.after(afterMs, greet);
+    clock.settle();
+    return held;
+  };
+  return { clock, listener, ask };
+}
+
+describe('the port for other servers', () => {
+  it('answers whoever asks, and is not held open by those who never hang up', async () => {
+    const { clock, listener, ask } = await listening();
+    const all = Array.from({ length: 200 }, () => ask());
+    expect(all.every(({ written }) => written.length === 1)).toBe(true);
+    expect(all.filter(({ isOpen }) => isOpen).length).toBeLessThanOrEqual(64);
+    clock.advance(6_000);
+    listener.sweep();
+    expect(all.filter(({ isOpen }) => isOpen)).toEqual([]);
+  });
+
+  it('lets some in of very many that come from far away at once', async () => {
+    const { clock, ask } = await listening();
+    const all: Held[] = [];
+    // With a key a greeting takes a round trip: here as long as 100 others need to come.
+    for (let i = 0; i < 2_000; i++) {
+      all.push(ask(50));
+      clock.advance(0.5);
+    }
+    expect(all.filter(({ written }) => written.length > 0).length).toBeGreaterThan(200);
+  });
+
+  it('says once a minute that it refuses a server, however often that comes', async () => {
+    const said: string[] = [];
+    const logger = { ...silentLogger, warn: (_: unknown, message: string) => said.push(message) };
+    const { clock, ask } = await listening({ toServerId: 5 }, logger);
+    for (let i = 0; i < 100; i++) {
+      ask();
+      clock.advance(500);
+    }
+    expect(said).toEqual(['refused a connection of another server']);
+    clock.advance(60_000);
+    ask();
+    expect(said.length).toBe(2);
+  });
+
+  it('takes it for nothing special that a server comes before it is ready', async () => {
+    const said: string[] = [];
+    const note = (level: string) => () => said.push(level);
+    const logger = { ...silentLogger, info: note('info'), warn: note('warn') };
+    const { ask } = await listening({ toServerId: 1, purpose: Purpose.messages }, logger);
+    ask();
+    expect(said).toEqual(['info']);
+  });
+});

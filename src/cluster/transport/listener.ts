@@ -1,0 +1,161 @@
+import { Prng } from '../../base/prng.ts';
+import type { Reader } from '../../base/reader.ts';
+import type { Checksums } from '../../io/checksums.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Listener, Network, Stream } from '../../io/network.ts';
+import type { Turn } from '../../replica/turn.ts';
+import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
+import { ANYBODY, decodeHello, type Greeting, Purpose } from './hello.ts';
+
+/** Takes over a connection after its greeting, or says why not; null: it has been answered. */
+export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
+
+export interface PeerIo {
+  readonly network: Network;
+  readonly checksums: Checksums;
+  readonly turn: Turn;
+  readonly logger: Logger;
+  readonly nowMs: () => number;
+  /** The behaviour level that others are told; absent: what this version can follow. */
+  readonly level?: number | undefined;
+}
+
+/** To those that come before there is anybody to take their connection. */
+export const NOT_READY = 'this server is not ready yet';
+
+/** A server that starts or ends is not ready for a moment, and nothing is wrong. */
+export function logRefusal(
+  logger: Logger,
+  fields: { readonly reason: string; readonly server: number; readonly from?: string },
+  message: string,
+): void {
+  if (fields.reason === NOT_READY) logger.info(fields, message);
+  else logger.warn(fields, message);
+}
+
+const COMPLAIN_EVERY_MS = 60_000;
+/** Strangers may give any number of reasons. */
+const COMPLAINTS_MAX = 64;
+
+/** Connections of replicas that never say who they are, at most. */
+const STRANGERS_MAX = 64;
+const GREETING_MS_MAX = 5_000;
+
+/** The port for other replicas. What a connection is for decides who gets it. */
+export class PeerListener {
+  private readonly io: PeerIo;
+  private readonly serverId: number;
+  private readonly acceptances = new Map<number, Acceptance>();
+  private readonly strangers = new Set<FrameStream>();
+  private readonly known = new Set<FrameStream>();
+  private readonly lots = new Prng(1);
+  /** What has been said lately. */
+  private readonly quietUntilMs = new Map<string, number>();
+  private listener: Listener | null = null;
+
+  constructor(io: PeerIo, serverId: number) {
+    this.io = io;
+    this.serverId = serverId;
+  }
+
+  async open(host: string | undefined, port: number): Promise<void> {
+    const options = { host, port, backlog: undefined };
+    this.listener = await this.io.network.listen(options, (stream) => this.accept(stream));
+  }
+
+  get port(): number {
+    return this.listener?.port ?? 0;
+  }
+
+  /** Where it listens, as the operating system has it: a name may mean something unexpected. */
+  get address(): string {
+    return this.listener?.address ?? '';
+  }
+
+  /** Who takes connections of this purpose; null: nobody any more. */
+  serve(purpose: number, acceptance: Acceptance | null): void {
+    if (acceptance === null) this.acceptances.delete(purpose);
+    else this.acceptances.set(purpose, acceptance);
+  }
+
+  /** Ends connections that did not greet in time; call it now and then. */
+  sweep(): void {
+    const nowMs = this.io.nowMs();
+    for (const frames of this.strangers) {
+      if (nowMs - frames.heardMs > GREETING_MS_MAX) frames.destroy();
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const frames of [...this.strangers, ...this.known]) frames.destroy();
+    await this.listener?.close();
+  }
+
+  private accept(stream: Stream): FrameStream | null {
+    this.sweep();
+    // One goes, so that those who say nothing can't keep out those who would. Not the oldest: when
+    // a thousand observers far away come again and again, nobody would have the time to greet.
+    if (this.strangers.size >= STRANGERS_MAX) this.lots.pick([...this.strangers]).destroy();
+    const frames: FrameStream = new FrameStream(stream, this.io, {
+      onFrame: (type, payload) => this.greet(frames, type, payload),
+      onClose: () => this.strangers.delete(frames),
+    });
+    this.strangers.add(frames);
+    return frames;
+  }
+
+  private greet(frames: FrameStream, type: number, payload: Reader): void {
+    if (type !== FrameType.hello) {
+      frames.destroy();
+      return;
+    }
+    const hello = decodeHello(payload);
+    const accepted = this.decide(hello, frames);
+    if (accepted === null) {
+      // Who only asks has shown nothing: it stays among the strangers, who are few and soon go.
+      frames.finish();
+      frames.handler = {
+        onFrame: () => frames.destroy(),
+        onClose: () => this.strangers.delete(frames),
+      };
+      return;
+    }
+    if (typeof accepted !== 'string') {
+      this.strangers.delete(frames);
+      this.known.add(frames);
+      frames.trust();
+      frames.handler = {
+        onFrame: (frameType, body) => accepted.onFrame(frameType, body),
+        onClose: () => {
+          this.known.delete(frames);
+          accepted.onClose();
+        },
+      };
+      return;
+    }
+    this.complain(frames.stream.remoteAddress, hello.serverId, accepted);
+    frames.begin(FrameType.refused).ustring(accepted);
+    frames.end();
+    frames.finish();
+  }
+
+  /** Whoever is refused comes again twice a second, for as long as nobody does something. */
+  private complain(from: string, server: number, reason: string): void {
+    const nowMs = this.io.nowMs();
+    const { quietUntilMs } = this;
+    for (const [known, untilMs] of quietUntilMs) if (nowMs >= untilMs) quietUntilMs.delete(known);
+    const what = `${server} ${reason}`;
+    if (quietUntilMs.has(what) || quietUntilMs.size >= COMPLAINTS_MAX) return;
+    quietUntilMs.set(what, nowMs + COMPLAIN_EVERY_MS);
+    logRefusal(this.io.logger, { from, server, reason }, 'refused a connection of another server');
+  }
+
+  private decide(hello: Greeting, frames: FrameStream): FrameHandler | string | null {
+    const isAnybody = hello.purpose === Purpose.joining && hello.toServerId === ANYBODY;
+    if (hello.toServerId !== this.serverId && !isAnybody) {
+      return `this is server ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
+    }
+    const acceptance = this.acceptances.get(hello.purpose);
+    return acceptance === undefined ? NOT_READY : acceptance(hello, frames);
+  }
+}

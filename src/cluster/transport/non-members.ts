@@ -1,0 +1,23 @@
+import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import { type Hello, sameId } from './hello.ts';
+
+/** Replicas that have shown up and are no members, by the id that they bear. */
+export class NonMembers {
+  private readonly identities = new Map<number, Uint8Array>();
+
+  /** Anybody may say anything here; no other ids can become members. */
+  note({ serverId, identity }: Hello): void {
+    if (serverId >= 1 && serverId <= SERVER_ID_MAX) this.identities.set(serverId, identity);
+  }
+
+  /**
+   * Who is about to become the member with this id; `present` bears it now. A stranger that has
+   * become the member is none any more: when its disk is lost in its turn, it would be taken for
+   * the next replica, `quoll replace` would succeed and replace nothing.
+   */
+  identityOf(serverId: number, present: Uint8Array | null): Uint8Array | undefined {
+    const identity = this.identities.get(serverId);
+    if (identity === undefined) return undefined;
+    return present !== null && sameId(present, identity) ? undefined : identity;
+  }
+}

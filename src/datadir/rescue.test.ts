@@ -1,0 +1,145 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { Reader } from '../base/reader.ts';
+import { type Disk, DiskError } from '../io/disk.ts';
+import { NodeChecksums } from '../io/node/checksums.ts';
+import { NodeClock } from '../io/node/clock.ts';
+import { NodeDisk } from '../io/node/disk.ts';
+import { NodeSecrets } from '../io/node/secrets.ts';
+import { compareBallots } from '../paxos/ballot.ts';
+import { Err, Op } from '../protocol/constants.ts';
+import { ensembleOf, type TestEnsemble } from '../runtime/ensemble.test-helper.ts';
+import { freePorts, TestRun } from '../runtime/running-server.test-helper.ts';
+import { type Frame, pathBody, request } from '../server/server.test-helper.ts';
+import { type Rescued, rescue } from './rescue.ts';
+
+function rescued(from: string, into: string, disk: Disk = new NodeDisk()): Promise<Rescued> {
+  return rescue({
+    ...{ disk, checksums: new NodeChecksums(), clock: new NodeClock() },
+    ...{ secrets: new NodeSecrets(), from: { dataDir: from }, into },
+  });
+}
+
+async function linesOf(...ids: number[]): Promise<string[]> {
+  const ports = await freePorts(3 * ids.length);
+  return ids.map((id) => {
+    const [quorum, election, client] = ports.splice(0, 3);
+    return `server.${id}=127.0.0.1:${quorum}:${election};127.0.0.1:${client}`;
+  });
+}
+
+/** By a connection of its own: a server that takes over a snapshot closes all, and its port. */
+async function hasAll(run: TestRun, paths = ['/a', '/b']): Promise<boolean> {
+  const client = await run.client().catch(() => null);
+  if (client === null) return false;
+  const found = [];
+  for (const path of paths) found.push(await client.call(Op.exists, pathBody(path, false)));
+  client.destroy();
+  return found.every((err) => err === Err.ok);
+}
+
+/** Three servers that had a znode; the first is left, the disks of the others are gone. */
+async function survivorOfThree(): Promise<TestEnsemble> {
+  const ensemble = await ensembleOf();
+  const client = await ensemble.run(1).client();
+  expect(await client.create('/a')).toBe(Err.ok);
+  await Promise.all(ensemble.ids.map((id) => ensemble.stopServer(id)));
+  for (const id of [2, 3]) rmSync(`${ensemble.directory(id)}/data`, { recursive: true });
+  return ensemble;
+}
+
+async function standingOf(ensemble: TestEnsemble, id: number): Promise<Rescued> {
+  await ensemble.stopServer(id);
+  return rescued(`${ensemble.directory(id)}/data`, `${ensemble.directory(id)}/new`);
+}
+
+describe('what is left of an ensemble whose majority is lost', () => {
+  it('is the beginning of a new one', async () => {
+    const ensemble = await survivorOfThree();
+    await rescued(`${ensemble.directory(1)}/data`, `${ensemble.directory(2)}/data`);
+    const [own = '', another = ''] = await linesOf(2, 3);
+    await ensemble.startServer(2, [own, 'standaloneEnabled=false']);
+    const client = await ensemble.run(2).client();
+    expect(await client.call(Op.exists, pathBody('/a', false))).toBe(Err.ok);
+    expect(await client.create('/b')).toBe(Err.ok);
+    await ensemble.startServer(3, [own, another]);
+    await ensemble.until(() => hasAll(ensemble.run(3)));
+  });
+
+  it('can be served alone, and names no members then', async () => {
+    const ensemble = await survivorOfThree();
+    await rescued(`${ensemble.directory(1)}/data`, `${ensemble.directory(3)}/data`);
+    const alone = await TestRun.start([], { directory: ensemble.directory(3) });
+    const client = await alone.client();
+    expect(await client.call(Op.exists, pathBody('/a', false))).toBe(Err.ok);
+    client.send(request(2, Op.getData, pathBody('/zookeeper/config', false)));
+    const { body } = (await client.reply()) as Frame;
+    expect(new Reader(body).i32()).toBe(0);
+    await alone.end(true);
+  });
+
+  it('says where it stands, for of several the one with the longest log may lack most', async () => {
+    const ensemble = await ensembleOf();
+    const earlier = await standingOf(ensemble, 1);
+    await Promise.all([2, 3].map((id) => ensemble.stopServer(id)));
+    await Promise.all([2, 3].map((id) => ensemble.startServer(id)));
+    const client = await ensemble.run(2).client();
+    expect(await client.create('/a')).toBe(Err.ok);
+    const later = await standingOf(ensemble, 2);
+    expect(later.configurationId).toBe(earlier.configurationId);
+    expect(later.ballot.round).toBeGreaterThan(earlier.ballot.round);
+  });
+
+  it('knows an observer that joined for what it has: it accepted nothing, and may have most', async () => {
+    const ensemble = await ensembleOf();
+    const observer = await ensemble.join();
+    const earlier = await standingOf(ensemble, 1);
+    const client = await ensemble.run(2).client();
+    expect(await client.create('/b')).toBe(Err.ok);
+    await ensemble.until(() => hasAll(observer, ['/b']));
+    const directory = await ensemble.part(observer);
+    const later = await rescued(`${directory}/data`, `${directory}/new`);
+    expect(compareBallots(later.ballot, earlier.ballot)).toBeGreaterThanOrEqual(0);
+    expect(later.slot).toBeGreaterThan(earlier.slot);
+  });
+
+  it('says that acknowledged writes may be missing where the others were to bring them back', async () => {
+    const ensemble = await survivorOfThree();
+    const from = `${ensemble.directory(1)}/data`;
+    const segment = `${from}/quoll/log/0000000000000000.qlog`;
+    const bytes = readFileSync(segment);
+    // In the last entry: it would do without older ones, which its snapshot covers.
+    const end = bytes.findLastIndex((byte) => byte !== 0);
+    bytes[end] = (bytes[end] as number) ^ 0xff;
+    writeFileSync(segment, bytes);
+    await expect(rescued(from, `${from}/new`)).rejects.toThrow('--accept-loss');
+    await ensemble.startServer(1);
+    await ensemble.stopServer(1);
+    expect((await rescued(from, `${from}/new`)).isDamaged).toBe(true);
+  });
+
+  it('can be taken again where an earlier attempt came to an end midway, and not served before', async () => {
+    const ensemble = await survivorOfThree();
+    const [from, into] = [1, 2].map((id) => `${ensemble.directory(id)}/data`) as [string, string];
+    const full = new NodeDisk();
+    const rename = full.rename.bind(full);
+    full.rename = (path, to) =>
+      to.endsWith('.qsnap')
+        ? Promise.reject(new DiskError('ENOSPC', to, 'full'))
+        : rename(path, to);
+    await expect(rescued(from, into, full)).rejects.toThrow('full');
+    const start = TestRun.start([], { directory: ensemble.directory(2) });
+    await expect(start).rejects.toThrow(/"quoll rescue" .* Run it again/);
+    expect((await rescued(from, into)).znodes).toBeGreaterThan(1);
+    await expect(rescued(from, into)).rejects.toThrow('it holds data already');
+  });
+
+  it('never takes the place of other data', async () => {
+    const ensemble = await survivorOfThree();
+    const data = `${ensemble.directory(1)}/data`;
+    await expect(rescued(data, data)).rejects.toThrow('it holds data already');
+    await expect(rescued(`${ensemble.directory(2)}/data`, data)).rejects.toThrow(
+      'no data of Quoll',
+    );
+  });
+});

@@ -1,0 +1,145 @@
+import type { Ballot } from '../../paxos/ballot.ts';
+import type { Paxos } from '../../paxos/paxos.ts';
+import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import type { PeerPort } from '../peer-port.ts';
+import {
+  DIGEST_EVERY_SLOTS,
+  DIGESTS_MAX,
+  DigestVotes,
+  type StateDigest,
+  sameDigest,
+} from './digest-votes.ts';
+
+const FAULTY = 'its memory or disk is faulty, or Quoll is';
+const SET_BACK =
+  'the others were set back to an old copy, or their disks have lost what they had called durable';
+
+/** The state here is not the one that the majority has: it can't be trusted, nor go on. */
+export class DivergedError extends Error {
+  override readonly name = 'DivergedError';
+  readonly slot: number;
+
+  constructor(serverId: number, slot: number, reason: string = FAULTY) {
+    const isMember = serverId <= SERVER_ID_MAX;
+    const replace = isMember
+      ? `run "quoll replace ${serverId}" against a server that serves, `
+      : '';
+    super(
+      `the state of ${isMember ? `server ${serverId}` : 'this observer'} behind slot ${slot} is ` +
+        `not the one that the majority has: ${reason}. It must ` +
+        'not serve: keep a copy of its data directory for whoever looks into it, check the ' +
+        `machine, remove <dataDir>/quoll, ${replace}and start this one again`,
+    );
+    this.slot = slot;
+  }
+}
+
+export interface DigestCheckOptions {
+  readonly serverId: number;
+  readonly state: { readonly digestHigh: number; readonly digestLow: number };
+  readonly paxos: Pick<Paxos, 'isAlone' | 'configuration'>;
+  readonly peers: Pick<PeerPort, 'tellDigests' | 'tellDiffers'>;
+  readonly onFatal: (error: Error) => void;
+  /** States differ, and no majority says which is right; null: that is over. */
+  readonly onDispute: (slot: number | null) => void;
+}
+
+/** Tells the leader the digests of this replica's state; as the leader compares everyone's. */
+export class DigestCheck {
+  private readonly options: DigestCheckOptions;
+  /** This replica's own, oldest first. */
+  readonly own: StateDigest[] = [];
+  /** Hear each of them, beside the leader. */
+  readonly listeners: Set<(digest: StateDigest) => void> = new Set();
+  private readonly votes = new DigestVotes();
+  private leaderId: number | null = null;
+  private ballot: Ballot | null = null;
+  private disputedSlot: number | null = null;
+
+  constructor(options: DigestCheckOptions) {
+    this.options = options;
+  }
+
+  /** Nobody knows whose state is right: what is written now would go to different states. */
+  get isDisputed(): boolean {
+    return this.disputedSlot !== null;
+  }
+
+  get compared(): number {
+    return this.votes.compared;
+  }
+
+  get newestText(): string {
+    const newest = this.own[this.own.length - 1];
+    if (newest === undefined) return 'none';
+    const half = (value: number): string => (value >>> 0).toString(16).padStart(8, '0');
+    return `0x${newest.slot.toString(16)} ${half(newest.high)}${half(newest.low)}`;
+  }
+
+  /** All commands of the slot have been applied. The digest costs something: only now and then. */
+  applied(slot: number): void {
+    const { state, paxos } = this.options;
+    if (slot % DIGEST_EVERY_SLOTS !== 0) return;
+    if (paxos.isAlone && this.listeners.size === 0) return;
+    // Signed, as the frames between replicas have them.
+    const digest = { slot, high: state.digestHigh | 0, low: state.digestLow | 0 };
+    this.own.push(digest);
+    if (this.own.length > DIGESTS_MAX) this.own.shift();
+    this.tell([digest]);
+    for (const listener of this.listeners) listener(digest);
+  }
+
+  /** There is another leader, or a new way to it: it has to be told all there is. */
+  leaderIs(leaderId: number | null, ballot: Ballot): void {
+    this.leaderId = leaderId;
+    this.ballot = ballot;
+    this.votes.clear();
+    this.disputedSlot = null;
+    this.tell(this.own);
+  }
+
+  /** For a leader. */
+  onDigests(from: number, digests: readonly StateDigest[]): void {
+    for (const digest of digests) this.votes.note(from, digest);
+    this.judge();
+  }
+
+  /** The leader says that a majority has another digest than this replica told. */
+  onDiffers(digest: StateDigest): void {
+    const own = this.own.find(({ slot }) => slot === digest.slot);
+    if (own === undefined || sameDigest(own, digest)) return;
+    this.options.onFatal(new DivergedError(this.options.serverId, digest.slot));
+  }
+
+  /** The log here ends with an entry that a majority does not have: nothing can follow it. */
+  onOtherLog(slot: number): void {
+    this.options.onFatal(new DivergedError(this.options.serverId, slot, SET_BACK));
+  }
+
+  private tell(digests: readonly StateDigest[]): void {
+    const { serverId, peers } = this.options;
+    const { leaderId, ballot } = this;
+    if (leaderId === null || ballot === null || digests.length === 0) return;
+    if (leaderId === serverId) this.onDigests(serverId, digests);
+    else peers.tellDigests(leaderId, ballot, digests);
+  }
+
+  private judge(): void {
+    const { serverId, peers, paxos } = this.options;
+    const { ballot } = this;
+    if (ballot === null) return;
+    const voters = paxos.configuration.quorums.voters.map(({ id }) => id);
+    const { deviants, disputedSlot } = this.votes.judge(voters);
+    for (const { id, digest } of deviants) {
+      if (id === serverId) this.onDiffers(digest);
+      else peers.tellDiffers(id, ballot, digest);
+    }
+    this.setDisputed(disputedSlot);
+  }
+
+  private setDisputed(slot: number | null): void {
+    if (slot === this.disputedSlot) return;
+    this.disputedSlot = slot;
+    this.options.onDispute(slot);
+  }
+}

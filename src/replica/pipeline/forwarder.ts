@@ -1,0 +1,132 @@
+import { viewOf } from '../../base/bytes.ts';
+import type { Clock } from '../../io/clock.ts';
+import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
+import type { Paxos } from '../../paxos/paxos.ts';
+import type { Leadership } from '../leadership.ts';
+import type { PeerPort, Touch } from '../peer-port.ts';
+import type { Freshness } from '../sessions/freshness.ts';
+import type { LocalSessions } from '../sessions/local-sessions.ts';
+import type { Chunk, Outbox } from './outbox.ts';
+import { areSubmittable, type ProposalQueue } from './proposal-queue.ts';
+import type { ReadIndexQueue } from './read-index-queue.ts';
+import type { Relay } from './relay.ts';
+
+export interface ForwarderOptions {
+  readonly serverId: number;
+  readonly paxos: Paxos;
+  readonly peers: PeerPort;
+  readonly clock: Clock;
+  readonly outbox: Outbox;
+  readonly intake: ProposalQueue;
+  readonly barriers: ReadIndexQueue;
+  readonly freshness: Freshness;
+  readonly sessions: LocalSessions;
+  readonly leadership: Leadership;
+  readonly relay: Relay;
+}
+
+/**
+ * What goes from here to whoever leads: what this replica's connections want, and what the
+ * observers want that hang on it. On the leader itself it is a call.
+ */
+export class Forwarder {
+  leaderId: number | null = null;
+  leaderBallot: Ballot = NO_BALLOT;
+  private readonly options: ForwarderOptions;
+
+  constructor(options: ForwarderOptions) {
+    this.options = options;
+  }
+
+  /** What has gathered in this turn leaves. */
+  route(): void {
+    const { leaderId, leaderBallot } = this;
+    const { outbox, relay, peers } = this.options;
+    if (leaderId === null) return;
+    while (peers.takesCommands?.(leaderId) ?? true) {
+      const own = outbox.next();
+      const relayed = relay.chunks.next();
+      if (own === null && relayed === null) break;
+      if (own !== null) this.forward(leaderId, own);
+      if (relayed === null) continue;
+      const { origin, number, bytes } = relayed;
+      peers.relay(leaderId, leaderBallot, origin, number, bytes);
+    }
+    this.askIndex();
+  }
+
+  /**
+   * A chunk of an observer, which leaves with the next turn at the earliest. False if it holds no
+   * commands: that is found out here, because the leader would take it for this replica's fault.
+   */
+  relayChunk(origin: number, way: number, number: number, bytes: Uint8Array): boolean {
+    const { intake, relay, serverId } = this.options;
+    const { leaderId } = this;
+    const view = viewOf(bytes);
+    if (!areSubmittable(view, 0, bytes.length)) return false;
+    if (leaderId === null || !relay.isOpen(way)) return true;
+    if (leaderId !== serverId) relay.chunks.add({ origin, number, bytes });
+    else intake.arrive(origin, number, bytes, view, 0, bytes.length);
+    return true;
+  }
+
+  /** Tells the leader which sessions live here. */
+  reportTouches(): void {
+    const { paxos, freshness, sessions, relay, serverId, clock } = this.options;
+    if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
+    const report = freshness.report(sessions.values(), clock.monotonicMs());
+    if (report === null) return;
+    // A leader hears its own sessions itself, and asks only whether it still leads.
+    const touches = this.leaderId === serverId ? [] : report.sessions;
+    this.report(report.number, [...touches, ...relay.takeReport(report.number)]);
+  }
+
+  /** Observers wait no longer than a tick: what they have said is old enough as it is. */
+  relayReports(): void {
+    const { freshness, relay } = this.options;
+    if (this.leaderId === null || !relay.hasReports || !this.mayReport) return;
+    const number = freshness.nextNumber();
+    this.report(number, relay.takeReport(number));
+  }
+
+  private forward(leaderId: number, chunk: Chunk): void {
+    const { intake, serverId, peers } = this.options;
+    const { number, commands } = chunk;
+    if (leaderId !== serverId) peers.forward(leaderId, this.leaderBallot, chunk);
+    else intake.arrive(leaderId, number, commands.bytes, commands.view, 0, commands.at);
+  }
+
+  /** A leader that has not opened yet has no quorum that it could ask. */
+  private get mayAsk(): boolean {
+    const { serverId, paxos } = this.options;
+    return this.leaderId !== serverId || paxos.isOpen;
+  }
+
+  private get mayReport(): boolean {
+    const { serverId, leadership } = this.options;
+    return this.mayAsk && (this.leaderId !== serverId || leadership.hasBegun);
+  }
+
+  private report(number: number, touches: readonly Touch[]): void {
+    const { leaderId, leaderBallot } = this;
+    const { serverId, peers, leadership } = this.options;
+    if (leaderId === null) return;
+    if (leaderId === serverId) leadership.onReport(leaderId, number, touches);
+    else peers.report(leaderId, leaderBallot, number, touches);
+  }
+
+  private askIndex(): void {
+    const { barriers, relay, clock } = this.options;
+    if (!this.mayAsk) return;
+    this.ask(barriers.takeQuestion(clock.monotonicMs()));
+    this.ask(relay.takeQuestion());
+  }
+
+  private ask(number: number | null): void {
+    const { leaderId, leaderBallot } = this;
+    const { serverId, peers, leadership } = this.options;
+    if (leaderId === null || number === null) return;
+    if (leaderId === serverId) leadership.onAskIndex(leaderId, number);
+    else peers.askIndex(leaderId, leaderBallot, number);
+  }
+}

@@ -1,0 +1,236 @@
+import { describe, expect, it } from 'vitest';
+import { Outcome } from '../../state/outcome.ts';
+import { TestClient } from '../group.test-helper.ts';
+import { Attachment } from './attachment.ts';
+import { EXPIRY_SLACK, Freshness, type TouchReport } from './freshness.ts';
+
+const TIMEOUT_MS = 1_200;
+/** A client gives up so long after it was last answered. */
+const CLIENT_PATIENCE_MS = (TIMEOUT_MS * 2) / 3;
+
+function attachmentOf(low: number, heardMs: number): { client: TestClient; one: Attachment } {
+  const client = new TestClient();
+  const outcome = new Outcome();
+  outcome.sessionLow = low;
+  outcome.timeoutMs = TIMEOUT_MS;
+  const lease = { high: 0, low, timeoutMs: TIMEOUT_MS, heardMs, bucket: 0 };
+  return { client, one: new Attachment(outcome, client, lease) };
+}
+
+function reported(freshness: Freshness, nowMs: number, ...attachments: Attachment[]): number[] {
+  return (freshness.report(attachments, nowMs)?.sessions ?? []).map(({ low }) => low);
+}
+
+/** A report that is due. */
+function report(freshness: Freshness, attachments: Attachment[], nowMs: number): TouchReport {
+  const due = freshness.report(attachments, nowMs);
+  if (due === null) throw new Error('no report was due');
+  return due;
+}
+
+describe('a session is answered', () => {
+  it('only while a report that a leader confirmed is younger than a quarter of its time-out', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 1_000);
+    expect(freshness.mayAnswer(one, 1_000)).toBe(false);
+    const { number } = report(freshness, [one], 1_000);
+    freshness.confirmed(number, 1_000);
+    for (const nowMs of [1_000, 1_299]) expect(freshness.mayAnswer(one, nowMs)).toBe(true);
+    one.lease.heardMs = 1_299;
+    expect(freshness.mayAnswer(one, 1_300)).toBe(false);
+  });
+
+  it('after a report that is asked for as soon as the first has to wait', () => {
+    const freshness = new Freshness();
+    let asked = 0;
+    freshness.onAwaited = () => asked++;
+    const [{ client, one }, { one: other }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
+    for (const attachment of [one, other, one]) freshness.mayAnswer(attachment, 0);
+    expect(asked).toBe(1);
+    freshness.confirmed(report(freshness, [one, other], 0).number, 0);
+    expect(client.told).toEqual(['fresh']);
+    freshness.mayAnswer(one, 900);
+    expect(asked).toBe(2);
+  });
+
+  it('not before the next heartbeat where the report that was asked for has not named it', () => {
+    const freshness = new Freshness();
+    let asked = 0;
+    freshness.onAwaited = () => asked++;
+    const [{ one }, { one: unknown }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
+    freshness.mayAnswer(one, 0);
+    const first = report(freshness, [one], 0);
+    // It came too late for that report, and is to be in the next one at once.
+    freshness.mayAnswer(unknown, 1);
+    freshness.confirmed(first.number, 1);
+    expect(freshness.mayAnswer(unknown, 2)).toBe(false);
+    expect(asked).toBe(2);
+    freshness.confirmed(report(freshness, [one], 200).number, 200);
+    expect(freshness.mayAnswer(unknown, 201)).toBe(false);
+    expect(asked).toBe(2);
+  });
+
+  it('by the time at which the report left, not by that of its confirmation', () => {
+    // The report left at 0, its confirmation was held up until 1,000. The leader expires the
+    // session at 1,500, and were it answered until 1,300, its client would trust it until 2,500.
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 0);
+    const { number } = report(freshness, [one], 0);
+    one.lease.heardMs = 1_000;
+    freshness.confirmed(number, 1_000);
+    expect(freshness.mayAnswer(one, 1_000)).toBe(false);
+  });
+
+  it('never so late that its client trusts it longer than the leader keeps it', () => {
+    // Cut off at every possible time, with a client that speaks at every possible interval, beside
+    // another one that is named in reports of its own.
+    for (const everyMs of [10, 90, 399]) {
+      for (let cutMs = 600; cutMs < 1_100; cutMs += 13) {
+        const freshness = new Freshness();
+        const [{ one }, { one: other }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
+        let leaderHeardMs = 0;
+        let answeredMs = 0;
+        let toldMs = 0;
+        for (let nowMs = 0; nowMs < 4_000; nowMs++) {
+          if (nowMs % 50 === 0) {
+            other.lease.heardMs = nowMs;
+            const due = freshness.report(nowMs % 100 === 0 ? [one] : [other], nowMs);
+            if (due !== null && nowMs < cutMs) {
+              if (due.sessions.includes(one)) leaderHeardMs = nowMs;
+              freshness.confirmed(due.number, nowMs);
+            }
+          }
+          if (freshness.mayTell(one, nowMs)) toldMs = nowMs;
+          if (nowMs % everyMs !== 0) continue;
+          if (freshness.mayAnswer(one, nowMs)) answeredMs = nowMs;
+          one.lease.heardMs = nowMs;
+        }
+        const expiredMs = leaderHeardMs + TIMEOUT_MS * (1 + EXPIRY_SLACK);
+        expect(answeredMs + TIMEOUT_MS).toBeLessThan(expiredMs);
+        expect(toldMs + CLIENT_PATIENCE_MS).toBeLessThan(expiredMs);
+      }
+    }
+  });
+
+  it('only after a report of its own, if it had been silent for longer than reports vouch for', () => {
+    // Silent since 0, it was in no report for long; those of others were confirmed all the time.
+    // The leader is about to expire it, whatever was confirmed at 1,100.
+    const freshness = new Freshness();
+    const { client, one } = attachmentOf(1, 0);
+    const { one: other } = attachmentOf(2, 1_100);
+    const early = report(freshness, [one, other], 1_100);
+    expect(early.sessions).toEqual([other]);
+    freshness.confirmed(early.number, 1_100);
+    expect(freshness.mayAnswer(one, 1_150)).toBe(false);
+    expect(freshness.mayAnswer(other, 1_150)).toBe(true);
+    const own = report(freshness, [one], 1_200);
+    expect(own.sessions).toEqual([one]);
+    freshness.confirmed(own.number, 1_200);
+    expect([client.told, freshness.mayAnswer(one, 1_201)]).toEqual([['fresh'], true]);
+  });
+
+  it('no more if it may have expired before the leader heard of it again', () => {
+    // Heard of at 0, it is kept until 1,500. By the time at which the confirmation comes, the
+    // leader may have had the next report for long, or for a moment.
+    for (const [confirmedMs, doubted] of [
+      [1_499, []],
+      [1_500, [1]],
+    ] as const) {
+      const freshness = new Freshness();
+      const inDoubt: number[] = [];
+      freshness.onDoubt = ({ low }) => inDoubt.push(low);
+      const { one } = attachmentOf(1, 0);
+      one.confirmedMs = 0;
+      one.lease.heardMs = 1_400;
+      freshness.confirmed(report(freshness, [one], 1_400).number, confirmedMs);
+      expect(inDoubt).toEqual(doubted);
+    }
+  });
+
+  it('always where nobody has to be asked, and no longer once there are others', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 0);
+    freshness.always();
+    expect(freshness.mayAnswer(one, 1e9)).toBe(true);
+    one.lease.heardMs = 1e9;
+    freshness.notAlways([one], 1e9);
+    expect(freshness.mayAnswer(one, 1e9 + 299)).toBe(true);
+    one.lease.heardMs = 1e9 + 299;
+    expect(freshness.mayAnswer(one, 1e9 + 300)).toBe(false);
+  });
+
+  it('after no report that the leader has ignored, though it has confirmed a later one', () => {
+    const freshness = new Freshness();
+    const [{ one }, { one: other }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
+    report(freshness, [one], 0);
+    freshness.confirmed(report(freshness, [other], 10).number, 10);
+    expect(freshness.mayAnswer(one, 20)).toBe(false);
+    freshness.confirmed(report(freshness, [one], 20).number, 20);
+    expect(freshness.mayAnswer(one, 30)).toBe(true);
+  });
+});
+
+describe('reports to the leader', () => {
+  it('name who has spoken lately, and each of them no more often than is needed', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 1_000);
+    const { one: silent } = attachmentOf(2, 500);
+    expect(reported(freshness, 1_000, one, silent)).toEqual([1]);
+    one.lease.heardMs = 1_100;
+    expect(reported(freshness, 1_100, one, silent)).toEqual([]);
+    expect(reported(freshness, 1_150, one, silent)).toEqual([1]);
+  });
+
+  it('name nobody again who has not spoken since: the dead would live for longer', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 1_000);
+    expect(reported(freshness, 1_000, one)).toEqual([1]);
+    for (const nowMs of [1_150, 1_300, 1_450]) expect(reported(freshness, nowMs, one)).toEqual([]);
+  });
+
+  it('are told anew to another leader, and what the old one still confirms says nothing', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 1_000);
+    const { number } = report(freshness, [one], 1_000);
+    freshness.forget([one]);
+    freshness.confirmed(number, 1_000);
+    expect(one.confirmedMs).toBe(Number.NEGATIVE_INFINITY);
+    expect(reported(freshness, 1_010, one)).toEqual([1]);
+  });
+
+  it('never take back what was confirmed, in whatever order confirmations come', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 100);
+    const first = report(freshness, [one], 100);
+    one.lease.heardMs = 300;
+    const second = report(freshness, [one], 300);
+    freshness.confirmed(second.number, 300);
+    freshness.confirmed(first.number, 300);
+    freshness.confirmed(99, 300);
+    expect(one.confirmedMs).toBe(300);
+  });
+
+  it('are left out where nobody needs them: each costs the leader a question to its quorum', () => {
+    const freshness = new Freshness();
+    const { one } = attachmentOf(1, 0);
+    const sentMs: number[] = [];
+    for (let nowMs = 0; nowMs < 2_000; nowMs += 100) {
+      if (freshness.report([], nowMs) !== null) throw new Error('a report for nobody');
+      if (freshness.report([one], nowMs) !== null) sentMs.push(nowMs);
+    }
+    expect(sentMs).toEqual([0, 200, 400, 600, 800, 1_000, 1_200, 1_400, 1_600, 1_800]);
+    freshness.mayAnswer(one, 1_810);
+    expect(freshness.report([one], 1_820)).not.toBeNull();
+  });
+
+  it('let those go on who wait, once, and not before they may', () => {
+    const freshness = new Freshness();
+    const { client, one } = attachmentOf(1, 1_000);
+    freshness.mayAnswer(one, 1_000);
+    freshness.mayAnswer(one, 1_001);
+    expect(client.told).toEqual([]);
+    freshness.confirmed(report(freshness, [one], 1_002).number, 1_002);
+    freshness.confirmed(report(freshness, [one], 1_202).number, 1_202);
+    expect(client.told).toEqual(['fresh']);
+  });
+});

@@ -1,0 +1,205 @@
+import { OPENINGS_UNDER_WAY_MAX } from '../../base/limits.ts';
+import { PairMap } from '../../base/pair-map.ts';
+import type { Writer } from '../../base/writer.ts';
+import { Err } from '../../protocol/constants.ts';
+import { CommandKind } from '../../state/command.ts';
+import { type Outcome, Verdict } from '../../state/outcome.ts';
+import type { State } from '../../state/state.ts';
+import { Attachment, type Client } from './attachment.ts';
+import type { Expiry, Lease } from './expiry.ts';
+import type { SessionId, SessionIds } from './session-ids.ts';
+
+/** What a connection asks for. */
+export interface OpeningRequest {
+  readonly timeoutMs: number;
+  readonly passwordHash: Uint8Array;
+  /** On the monotonic clock. */
+  readonly askedMs: number;
+}
+
+/** Kept until its command has been applied. */
+interface Opening extends OpeningRequest {
+  readonly client: Client;
+  askedMs: number;
+}
+
+/** Where commands that open or attach a session go. */
+export interface OpeningSink {
+  begin(kind: number, high: number, low: number, generation: number, number: number): Writer;
+  end(): void;
+}
+
+/** Sessions whose connection is here, and connections that are about to have one. */
+export class LocalSessions {
+  private readonly state: State;
+  private readonly ids: SessionIds;
+  private readonly sink: OpeningSink;
+  private readonly attachments = new PairMap<Attachment>();
+  /** By the number that their command carries. */
+  private readonly openings = new Map<number, Opening>();
+  /**
+   * What submits them once somebody leads and decides. Clients come and go as long as nobody does:
+   * all that they asked for would take ever more memory, and open as many sessions that nobody has.
+   */
+  private readonly unsent = new Map<number, () => void>();
+  /** Those that have been submitted, and whose outcome is not known here. */
+  private readonly underWay = new Set<number>();
+  private hasLeader = false;
+  private lastNumber: number;
+
+  /** `firstNumber` has to differ between replicas, and between lives of one: see `Outbox`. */
+  constructor(state: State, ids: SessionIds, sink: OpeningSink, firstNumber: number) {
+    this.state = state;
+    this.ids = ids;
+    this.sink = sink;
+    this.lastNumber = firstNumber;
+  }
+
+  get(high: number, low: number): Attachment | undefined {
+    return this.attachments.get(high, low);
+  }
+
+  values(): IterableIterator<Attachment> {
+    return this.attachments.values();
+  }
+
+  /** An id that no session here has. */
+  newId(): SessionId {
+    let id = this.ids.next();
+    while (this.state.sessions.get(id.high, id.low) !== undefined) id = this.ids.next();
+    return id;
+  }
+
+  /** Opens a new session for `client`, which hears of it by `onAttached`. */
+  open(client: Client, request: OpeningRequest): void {
+    const { high, low } = this.newId();
+    this.submit({ client, ...request }, CommandKind.openSession, high, low, 0);
+  }
+
+  /** Attaches a known session to `client`; any older connection of it is closed at apply. */
+  attach(client: Client, high: number, low: number, request: OpeningRequest): void {
+    const known = this.state.sessions.get(high, low)?.generation ?? 0;
+    this.submit({ client, ...request }, CommandKind.attachSession, high, low, known);
+  }
+
+  leaderIs(leaderId: number | null, nowMs: number): void {
+    this.hasLeader = leaderId !== null;
+    this.sendWaiting(nowMs);
+  }
+
+  /** The connection has gone: its session lives on until it expires. */
+  detach(client: Client, attachment: Attachment | null): void {
+    this.openings.delete(client.opening);
+    this.unsent.delete(client.opening);
+    if (attachment === null) return;
+    if (this.attachments.get(attachment.high, attachment.low) !== attachment) return;
+    this.attachments.delete(attachment.high, attachment.low);
+  }
+
+  /** A session has been opened or attached, by whatever replica, at about `nowMs`. */
+  deliverAttachment(outcome: Outcome, lease: Lease | null, nowMs: number): void {
+    if (this.underWay.delete(outcome.sequence)) this.sendWaiting(nowMs);
+    // One that was sent again to a new leader has been delivered: its second session is nobody's.
+    const opening = this.openings.get(outcome.sequence);
+    this.openings.delete(outcome.sequence);
+    if (opening !== undefined) opening.client.opening = 0;
+    if (opening !== undefined && outcome.error === Err.sessionMoved) {
+      this.attachAgain(opening, outcome);
+      return;
+    }
+    if (lease === null) {
+      opening?.client.onAttached(null);
+      return;
+    }
+    const { sessionHigh: high, sessionLow: low } = outcome;
+    const before = this.attachments.get(high, low);
+    if (before !== undefined) {
+      this.attachments.delete(high, low);
+      before.client.onDetached();
+    }
+    if (opening === undefined) return;
+    const attachment = new Attachment(outcome, opening.client, lease);
+    // The leader's clock began when the leader applied this, here it is applied perhaps much later,
+    // by a replica whose disk hung. But no clock began before somebody asked.
+    attachment.confirmedMs = opening.askedMs;
+    this.attachments.set(high, low, attachment);
+    opening.client.onAttached(attachment);
+  }
+
+  /** A leader keeps the clocks from now on; of sessions here it knows when they spoke. */
+  follow(expiry: Expiry): void {
+    for (const attachment of this.attachments.values()) {
+      const { high, low, lease } = attachment;
+      const fresh = expiry.get(high, low);
+      if (fresh === undefined) continue;
+      fresh.heardMs = Math.max(fresh.heardMs, lease.heardMs);
+      attachment.lease = fresh;
+    }
+  }
+
+  deliverReply(outcome: Outcome): void {
+    const { sessionHigh: high, sessionLow: low, verdict, sequence } = outcome;
+    const attachment = this.attachments.get(high, low);
+    if (attachment === undefined || attachment.generation !== outcome.generation) return;
+    // Sent again to a new leader after the old one had got it replicated: it was answered then.
+    if (verdict === Verdict.repeat) return;
+    // Somebody else writes in the name of this session, as whoever reaches a server without a key
+    // can. What its client is to hear of its own writes can't be told any more.
+    if (verdict !== Verdict.applied || sequence > attachment.sequence) {
+      this.cutOff(high, low);
+      return;
+    }
+    if (outcome.closedSession) this.attachments.delete(high, low);
+    attachment.client.onOutcome(outcome);
+  }
+
+  /** Its session may be gone; one that has taken its place meanwhile is in no doubt. */
+  doubt(attachment: Attachment): void {
+    const { high, low } = attachment;
+    if (this.attachments.get(high, low) === attachment) this.cutOff(high, low);
+  }
+
+  /** The session is gone, or may be, and nobody asked for it. */
+  cutOff(high: number, low: number): void {
+    const attachment = this.attachments.get(high, low);
+    this.attachments.delete(high, low);
+    attachment?.client.onDetached();
+  }
+
+  /** Another connection attached the session since this one asked; the later one wins. */
+  private attachAgain(opening: Opening, outcome: Outcome): void {
+    const { sessionHigh: high, sessionLow: low, generation } = outcome;
+    this.submit(opening, CommandKind.attachSession, high, low, generation);
+  }
+
+  private submit(
+    opening: Opening,
+    kind: number,
+    high: number,
+    low: number,
+    generation: number,
+  ): void {
+    const number = ++this.lastNumber;
+    this.openings.set(number, opening);
+    opening.client.opening = number;
+    this.unsent.set(number, () => {
+      const writer = this.sink.begin(kind, high, low, generation, number);
+      writer.i32(opening.timeoutMs);
+      writer.buffer(opening.passwordHash);
+      this.sink.end();
+    });
+    this.sendWaiting(opening.askedMs);
+  }
+
+  private sendWaiting(nowMs: number): void {
+    for (const [number, send] of this.unsent) {
+      if (!this.hasLeader || this.underWay.size >= OPENINGS_UNDER_WAY_MAX) return;
+      // However long it has waited: no leader can have begun to count before it is told.
+      const opening = this.openings.get(number);
+      if (opening !== undefined) opening.askedMs = nowMs;
+      this.unsent.delete(number);
+      this.underWay.add(number);
+      send();
+    }
+  }
+}

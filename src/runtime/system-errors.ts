@@ -1,0 +1,92 @@
+interface SystemError extends Error {
+  readonly code?: string | undefined;
+  readonly syscall?: string;
+  readonly path?: string;
+  readonly port?: number;
+}
+
+export interface Advice {
+  /** What happened and what to do about it. */
+  readonly message: string;
+  /** The data directory can't be used. */
+  readonly isOfDisk: boolean;
+}
+
+/** Puts what the operating system refused into words; null if it is nothing of that kind. */
+export function adviceOn(error: Error): Advice | null {
+  const system: SystemError = error;
+  if (system.syscall === 'listen' || system.syscall === 'getaddrinfo') {
+    return { message: listenAdvice(system), isOfDisk: false };
+  }
+  if (system.path === undefined || system.code === undefined) return null;
+  return { message: pathAdvice(system), isOfDisk: true };
+}
+
+/** The port for the other servers can't be had; the message says what to do. */
+export class QuorumPortError extends Error {
+  override readonly name = 'QuorumPortError';
+
+  constructor(cause: unknown, serverId: number) {
+    super(quorumPortAdvice(cause as SystemError, serverId), { cause });
+  }
+}
+
+function quorumPortAdvice(error: SystemError, serverId: number): string {
+  const what = `cannot listen for the other servers: ${error.message}.`;
+  switch (error.code) {
+    case 'EADDRINUSE':
+      return `${what} Another process has the port: stop it, or choose another one in the line server.${serverId}, on all servers.`;
+    case 'EACCES':
+      return `${what} Io below 1024 need a privilege: choose one above in the line server.${serverId}, on all servers.`;
+    case 'EADDRNOTAVAIL':
+    case 'ENOTFOUND':
+      return `${what} This machine has no such address: correct the line server.${serverId}, or set quorumListenOnAllIPs=true if the others reach it by an address that is not its own.`;
+    default:
+      return what;
+  }
+}
+
+function listenAdvice(error: SystemError): string {
+  const what = `cannot listen: ${error.message}.`;
+  switch (error.code) {
+    case 'EADDRINUSE':
+      return `${what} Another process has the port: stop it, or choose another clientPort (--client-port; 0: any).`;
+    case 'EACCES':
+      return `${what} Io below 1024 need a privilege: choose a clientPort above (--client-port).`;
+    case 'EADDRNOTAVAIL':
+    case 'ENOTFOUND':
+      return `${what} This machine has no such address: see clientPortAddress (--client-address).`;
+    default:
+      return what;
+  }
+}
+
+function pathAdvice(error: SystemError): string {
+  const what = error.message.endsWith('.') ? error.message : `${error.message}.`;
+  switch (causeOf(error)) {
+    case 'EACCES':
+    case 'EPERM':
+      return `${what} The user of this process needs read and write permission there.`;
+    case 'EROFS':
+      return `${what} Choose a dataDir that can be written (--data-dir), or a copy that can.`;
+    case 'ENOTDIR':
+    case 'EEXIST':
+      return `${what} A file stands where a directory is needed: choose another dataDir (--data-dir).`;
+    case 'ENOSPC':
+      return `${what} The disk is full: make room and start again.`;
+    case 'EIO':
+      return (
+        `${what} The disk fails: check the disk (dmesg, smartctl), then start the server again. ` +
+        'What it acknowledged is recovered; if it refuses to start, quoll check says what is damaged.'
+      );
+    default:
+      return what;
+  }
+}
+
+/** A `DiskError` names only what its callers tell apart; what the system said is its cause. */
+function causeOf(error: SystemError): string | undefined {
+  const { cause } = error;
+  const isNamed = error.code !== 'OTHER' || !(cause instanceof Error);
+  return isNamed ? error.code : (cause as SystemError).code;
+}
