@@ -5,8 +5,8 @@
 // Each of them compiles while it runs, so the more there are, the longer they are warmed up.
 // What can be seen is the processor time that a read takes: it has to stay the same.
 import { parseArgs } from 'node:util';
-import { Ensemble } from '../test/ensemble/lib/ensemble.mjs';
-import { eventually } from '../test/ensemble/lib/waiting.mjs';
+import { Ensemble } from '../test/lib/ensemble.mjs';
+import { eventually } from '../test/lib/waiting.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { median } from './stats.mjs';
 

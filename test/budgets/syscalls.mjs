@@ -6,8 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { Connection, Fields, Flag, OpCode } from '../durability/lib/wire.mjs';
-import { freePort, projectRoot, startServer, writeConfig } from '../interop/lib/servers.mjs';
+import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
+import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
 
 const { values: options } = parseArgs({
   options: {

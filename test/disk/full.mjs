@@ -1,6 +1,6 @@
 // The disk is full: writes are refused, reads go on, sessions live, and all is well again once
 // there is space. The disk is a small tmpfs of the test's own.
-import { Connection } from '../durability/lib/wire.mjs';
+import { Connection } from '../lib/wire.mjs';
 import { Ledger } from './lib/ledger.mjs';
 import { eventually, Place, pauseMs } from './lib/place.mjs';
 import { SmallDisk } from './lib/small-disk.mjs';

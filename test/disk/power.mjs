@@ -2,8 +2,8 @@
 // acknowledged write must be there afterwards. The same without forceSync must lose something, or
 // the test proves nothing.
 import { Random } from '../durability/lib/random.mjs';
-import { Connection, Flag } from '../durability/lib/wire.mjs';
 import { sequenceRoot, sharedRoot, Worker } from '../durability/lib/worker.mjs';
+import { Connection, Flag } from '../lib/wire.mjs';
 import { compileShim, Device } from './lib/device.mjs';
 import { Place, pauseMs } from './lib/place.mjs';
 

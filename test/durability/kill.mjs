@@ -10,10 +10,10 @@ import {
   projectRoot,
   startServer,
   writeConfig,
-} from '../interop/lib/servers.mjs';
+} from '../lib/servers.mjs';
+import { Connection, Flag } from '../lib/wire.mjs';
 import { Random } from './lib/random.mjs';
 import { verifyShared } from './lib/shared.mjs';
-import { Connection, Flag } from './lib/wire.mjs';
 import { sequenceRoot, sharedRoot, Worker } from './lib/worker.mjs';
 
 const { values: options } = parseArgs({

@@ -4,10 +4,10 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { freePort, projectRoot, startServer, writeConfig } from '../interop/lib/servers.mjs';
+import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
+import { Connection, encodeWrite, Flag, writeType } from '../lib/wire.mjs';
 import { Evidence } from './lib/evidence.mjs';
 import { readTrace, tracedCalls } from './lib/trace.mjs';
-import { Connection, encodeWrite, Flag, writeType } from './lib/wire.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -5,10 +5,7 @@
 import { mkdirSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { Connection } from '../durability/lib/wire.mjs';
-import { Ensemble } from '../ensemble/lib/ensemble.mjs';
-import { eventually } from '../ensemble/lib/waiting.mjs';
-import { startProxy } from './lib/proxy.mjs';
+import { Ensemble } from '../lib/ensemble.mjs';
 import {
   fourLetterWord,
   freePort,
@@ -16,7 +13,10 @@ import {
   reapIntervalMs,
   startServer,
   writeConfig,
-} from './lib/servers.mjs';
+} from '../lib/servers.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { Connection } from '../lib/wire.mjs';
+import { startProxy } from './lib/proxy.mjs';
 import { runSuite } from './lib/suite.mjs';
 import { suites, zookeeperNeeds } from './lib/suites.mjs';
 

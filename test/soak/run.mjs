@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Report } from '../disk/lib/report.mjs';
 import { Random } from '../durability/lib/random.mjs';
-import { freePort, projectRoot, startServer, writeConfig } from '../interop/lib/servers.mjs';
+import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import {
   deleteBelow,
   Glutton,

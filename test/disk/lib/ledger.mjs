@@ -1,6 +1,6 @@
 // Writers that keep books: what was acknowledged, what was refused, what was never answered. After
 // a crash the server's tree must agree with the books.
-import { Connection, Flag } from '../../durability/lib/wire.mjs';
+import { Connection, Flag } from '../../lib/wire.mjs';
 
 const root = '/ledger';
 

@@ -1,7 +1,7 @@
 // A server with a directory of its own, started and ended as a test wants it.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, projectRoot, startServer, writeConfig } from '../../interop/lib/servers.mjs';
+import { freePort, projectRoot, startServer, writeConfig } from '../../lib/servers.mjs';
 
 export function pauseMs(milliseconds) {
   return new Promise((done) => setTimeout(done, milliseconds));

@@ -1,8 +1,9 @@
 // One writer: makes writes whose outcome it knows, keeps many of them under way on one connection,
 // and after a crash finds out how far they have come.
+
+import { Connection, decodeOutcome, encodeWrite, Flag, writeType } from '../../lib/wire.mjs';
 import { adoptZxids, Pending, readTree, treeDifference } from './compare.mjs';
 import { Model, outcomeDifference } from './model.mjs';
-import { Connection, decodeOutcome, encodeWrite, Flag, writeType } from './wire.mjs';
 
 export const sharedRoot = '/load/shared';
 export const sequenceRoot = '/load/sequence';

@@ -1,7 +1,8 @@
 // A session that goes where a server answers, as a client library's does. What it does on a
 // connection is up to the class that extends it.
+
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { dialAny } from './dial.mjs';
-import { eventually, pauseMs } from './waiting.mjs';
 
 /** A connection on which nothing has come for this part of the session's time-out is given up. */
 const silentShare = 2 / 3;

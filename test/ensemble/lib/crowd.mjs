@@ -3,13 +3,13 @@
 import { readTree } from '../../durability/lib/compare.mjs';
 import { Random } from '../../durability/lib/random.mjs';
 import { verifyShared } from '../../durability/lib/shared.mjs';
-import { Flag } from '../../durability/lib/wire.mjs';
 import { sequenceRoot, sharedRoot } from '../../durability/lib/worker.mjs';
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
+import { Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 import { Loader } from './loader.mjs';
 import { Observer } from './observer.mjs';
 import { Probe } from './probe.mjs';
-import { eventually, pauseMs } from './waiting.mjs';
 
 export class Crowd {
   loaders = [];

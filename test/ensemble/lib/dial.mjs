@@ -1,5 +1,5 @@
-import { Connection } from '../../durability/lib/wire.mjs';
-import { pauseMs } from './waiting.mjs';
+import { pauseMs } from '../../lib/waiting.mjs';
+import { Connection } from '../../lib/wire.mjs';
 
 const answerMs = 3000;
 const dialLimitMs = 40_000;

@@ -1,8 +1,8 @@
 // A worker of test/durability on a session that moves: after each reconnect its tree must be what
 // some prefix of its writes makes, which holds all that was acknowledged.
 import { Worker } from '../../durability/lib/worker.mjs';
+import { eventually } from '../../lib/waiting.mjs';
 import { Client } from './client.mjs';
-import { eventually } from './waiting.mjs';
 
 const settleMs = 30_000;
 

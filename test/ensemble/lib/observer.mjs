@@ -1,8 +1,9 @@
 // Reads what a probe writes, and watches it: its reads never go back, each change brings one
 // event, in the order of the changes, and no read shows a change before its event has come.
-import { Flag } from '../../durability/lib/wire.mjs';
+
+import { pauseMs } from '../../lib/waiting.mjs';
+import { Flag } from '../../lib/wire.mjs';
 import { Client } from './client.mjs';
-import { pauseMs } from './waiting.mjs';
 
 const readEveryMs = 15;
 

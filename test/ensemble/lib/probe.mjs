@@ -1,7 +1,8 @@
 // Writes one after the other to a node of its own, and knows what each must answer: the version
 // goes up by one with each write that took effect, and by no other.
+
+import { pauseMs } from '../../lib/waiting.mjs';
 import { Client } from './client.mjs';
-import { pauseMs } from './waiting.mjs';
 
 export class Probe extends Client {
   ackedCount = 0;

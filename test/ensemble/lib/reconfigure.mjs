@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { projectRoot } from '../../interop/lib/servers.mjs';
+import { projectRoot } from '../../lib/servers.mjs';
 
 const execute = promisify(execFile);
 export const kazoo = [

@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { classPath, projectRoot } from '../../interop/lib/servers.mjs';
+import { classPath, projectRoot } from '../../lib/servers.mjs';
 
 const here = join(projectRoot, 'test/ensemble/clients');
 const jars = [

@@ -1,7 +1,8 @@
 // What all scenarios have in common: an ensemble, its clients, a floor on the rate of their writes
 // before and after each fault, and the comparison at the end.
+
+import { Ensemble } from '../../lib/ensemble.mjs';
 import { Crowd } from './crowd.mjs';
-import { Ensemble } from './ensemble.mjs';
 
 /** Writes a second of all clients together; far below what is usual, far above a standstill. */
 const usualRateFloor = 50;

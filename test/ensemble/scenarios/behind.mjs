@@ -2,7 +2,7 @@
 // of theirs, and goes on.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Connection } from '../../durability/lib/wire.mjs';
+import { Connection } from '../../lib/wire.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 const bulkBytes = 500_000;

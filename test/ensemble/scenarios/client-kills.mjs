@@ -1,8 +1,8 @@
 // Quoll's own client writes while one server after the other is killed. Each write makes a
 // sequential znode, so that one that was carried out twice would be seen twice.
 
+import { eventually } from '../../lib/waiting.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
-import { eventually } from '../lib/waiting.mjs';
 
 /** Writes that are pipelined before their answers are waited for. */
 const window = 20;

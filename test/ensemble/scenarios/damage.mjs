@@ -4,9 +4,9 @@ import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { contentEnd, filesIn, flipBit } from '../../disk/lib/flip.mjs';
-import { fourLetterWord, projectRoot } from '../../interop/lib/servers.mjs';
+import { fourLetterWord, projectRoot } from '../../lib/servers.mjs';
+import { eventually } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually } from '../lib/waiting.mjs';
 
 const execute = promisify(execFile);
 

@@ -1,9 +1,9 @@
 // The disk of one server is full, of a follower or of the leader. The clients of the others go on,
 // its own as well or they go there, and with space it takes part again.
 import { SmallDisk } from '../../disk/lib/small-disk.mjs';
-import { Connection } from '../../durability/lib/wire.mjs';
+import { eventually } from '../../lib/waiting.mjs';
+import { Connection } from '../../lib/wire.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually } from '../lib/waiting.mjs';
 
 /** By then all that was laid out ahead has been written full, too. */
 const megabytesOnFull = 24;

@@ -1,7 +1,8 @@
 // The disk of one server takes no write any more and reports no error, of a follower or of the
 // leader: the others go on without it, and its clients find their way to them.
+
+import { eventually } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually } from '../lib/waiting.mjs';
 
 export async function run(context) {
   await withCrowd(context, 'disk-hang', { stallable: true }, async (scenario) => {

@@ -1,8 +1,9 @@
 // Sessions that fall silent expire, though leaders change meanwhile; not before their time-out, and
 // not those that move or go on pinging. Their ephemerals go with them.
-import { Connection, Flag } from '../../durability/lib/wire.mjs';
+
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
+import { Connection, Flag } from '../../lib/wire.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
 
 const timeoutMs = 4000;
 /** A quarter of slack where replicas report for each other, a sweep every tick, and an election. */

@@ -2,10 +2,10 @@
 // killed, one flaps, the voters change, the network is cut in two. The clients are at observers
 // only: their reads never go back, their watches miss nothing, their writes take effect once.
 import { isDeepStrictEqual } from 'node:util';
-import { fourLetterWord } from '../../interop/lib/servers.mjs';
+import { fourLetterWord } from '../../lib/servers.mjs';
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { change, kazoo } from '../lib/reconfigure.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
 
 const joined = 10;
 /** Of these, the ones that come later. */

@@ -7,10 +7,10 @@ import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { fourLetterWord, projectRoot } from '../../interop/lib/servers.mjs';
-import { newKey } from '../lib/ensemble.mjs';
+import { newKey } from '../../lib/ensemble.mjs';
+import { fourLetterWord, projectRoot } from '../../lib/servers.mjs';
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
 
 const execute = promisify(execFile);
 

@@ -1,6 +1,6 @@
 // Observers that no configuration names: they join by themselves, serve, and ride through what
 // happens to voters; what happens to them concerns their own clients only.
-import { Connection } from '../../durability/lib/wire.mjs';
+import { Connection } from '../../lib/wire.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 export async function run(context) {

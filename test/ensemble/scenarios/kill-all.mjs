@@ -1,6 +1,7 @@
 // SIGKILL of all servers at once: what was acknowledged is on a majority of disks.
+
+import { pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
 
 export async function run(context) {
   await withCrowd(context, 'kill-all', {}, async (scenario) => {

@@ -1,9 +1,9 @@
 // SIGKILL of whoever leads, over and over (`:long`), while a client at each server writes one after
 // the other. A client whose server was killed moves to the next with its session.
 
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { Crowd } from '../lib/crowd.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
 
 /** Kills between two comparisons of everything. */
 const killsPerCheck = 50;

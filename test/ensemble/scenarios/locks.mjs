@@ -3,9 +3,9 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { startProxy } from '../../interop/lib/proxy.mjs';
-import { projectRoot } from '../../interop/lib/servers.mjs';
+import { projectRoot } from '../../lib/servers.mjs';
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
 
 const program = join(projectRoot, 'test/ensemble/clients/locker.mjs');
 /** Longer than any session of the lockers lasts. */

@@ -1,7 +1,8 @@
 // Ways between servers that fail: all of one server's, one direction, some pairs only; with resets,
 // and in silence, as when a host vanishes.
+
+import { pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
 
 /** Each breaks ways; answers the servers whose clients must keep their connections. */
 const faults = {

@@ -1,9 +1,10 @@
 // ZooKeeper's own reconfiguration: members join, leave and change their role, by kazoo and by
 // Apache's Java client, while clients write.
+
+import { eventually } from '../../lib/waiting.mjs';
 import { change, kazoo } from '../lib/reconfigure.mjs';
 import { java } from '../lib/riders.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { eventually } from '../lib/waiting.mjs';
 
 async function roleBecomes(scenario, id, wanted) {
   const { ensemble, report } = scenario;

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { projectRoot } from '../../interop/lib/servers.mjs';
+import { projectRoot } from '../../lib/servers.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 const execute = promisify(execFile);

@@ -1,9 +1,10 @@
 // Kazoo, Apache's Java client and the C client, as they are, ride through failovers. Their events
 // of the connection are counted: none may lose its session.
-import { Connection } from '../../durability/lib/wire.mjs';
-import { Ensemble } from '../lib/ensemble.mjs';
+
+import { Ensemble } from '../../lib/ensemble.mjs';
+import { pauseMs } from '../../lib/waiting.mjs';
+import { Connection } from '../../lib/wire.mjs';
 import { Rider } from '../lib/riders.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
 
 const kinds = ['kazoo', 'java', 'c'];
 const ackedMin = 100;

@@ -1,6 +1,7 @@
 // SIGSTOP and SIGCONT: a server that hangs, and wakes up believing what it believed before.
+
+import { pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
 
 export async function run(context) {
   await withCrowd(context, 'stop', {}, async (scenario) => {

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { jarsFromMaven } from './maven.mjs';
-import { classPath, projectRoot } from './servers.mjs';
+import { jarsFromMaven } from '../../lib/maven.mjs';
+import { classPath, projectRoot } from '../../lib/servers.mjs';
 
 const run = promisify(execFile);
 const here = join(projectRoot, 'test/interop');

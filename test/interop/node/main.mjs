@@ -3,8 +3,8 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { projectRoot } from '../../lib/servers.mjs';
 import { check, eventually, proxy, runAll } from '../lib/checks.mjs';
-import { projectRoot } from '../lib/servers.mjs';
 
 const require = createRequire(join(projectRoot, '.tmp/interop-node/package.json'));
 const zookeeper = require('node-zookeeper-client');

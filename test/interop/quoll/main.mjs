@@ -1,7 +1,7 @@
 // Quoll's own client against one server: main.mjs HOST:PORT. From dist, as a user would have it.
 import { createHash } from 'node:crypto';
+import { projectRoot } from '../../lib/servers.mjs';
 import { check, eventually, proxy, runAll } from '../lib/checks.mjs';
-import { projectRoot } from '../lib/servers.mjs';
 
 const {
   AuthFailedError,

@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { projectRoot } from '../../lib/servers.mjs';
 import { check, eventually, runAll } from '../lib/checks.mjs';
-import { projectRoot } from '../lib/servers.mjs';
 
 const quoll = await import(`${projectRoot}/dist/client.js`);
 const [server, classes] = process.argv.slice(2);

@@ -1,7 +1,7 @@
 // A client for the soak: watches, cut connections, half frames. On top of the wire format of
 // test/durability, which shares no code with Quoll.
 import { connect } from 'node:net';
-import { Fields, Reader } from '../../durability/lib/wire.mjs';
+import { Fields, Reader } from '../../lib/wire.mjs';
 
 export const Code = { ok: 0, noNode: -101, nodeExists: -110, notEmpty: -111, noWatcher: -121 };
 export const WatchMode = { data: 0, exist: 1, children: 2, persistent: 0, recursive: 1 };

@@ -1,7 +1,7 @@
 // Samples of a running server, and the question whether a series grows.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fourLetterWord } from '../../interop/lib/servers.mjs';
+import { fourLetterWord } from '../../lib/servers.mjs';
 
 function directoryBytes(directory) {
   let bytes = 0;

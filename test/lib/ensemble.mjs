@@ -3,20 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import {
-  fourLetterWord,
-  freePort,
-  projectRoot,
-  startServer,
-  writeConfig,
-} from '../../interop/lib/servers.mjs';
-import { Links } from './links.mjs';
+import { Links } from './faults/links.mjs';
+import { fourLetterWord, freePort, projectRoot, startServer, writeConfig } from './servers.mjs';
 import { eventually } from './waiting.mjs';
 
 export const newKey = () => randomBytes(32).toString('base64');
 
 const preload = (name) => {
-  return `--import=${pathToFileURL(join(projectRoot, 'test/ensemble/lib', name)).href}`;
+  return `--import=${pathToFileURL(join(projectRoot, 'test/lib/faults', name)).href}`;
 };
 
 /** What server `id` finds behind the name of server `other`. */

@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../../..');
+export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../..');
 const javaDirectory = '/usr/share/java';
 const zookeeperJars = [
   'zookeeper',
