@@ -84,7 +84,8 @@ export async function refuseForeignFiles(
     const what = 'it is a file of ZooKeeper, and there is no data of Quoll yet';
     const advice =
       `"quoll import ${dataDir}" will take the data over in a later release; ` +
-      'until then give Quoll an empty dataDir, and copy them as docs/from-zookeeper.md shows. ' +
+      'until then give Quoll an empty dataDir, and copy them as ' +
+      'docs/migrating/from-zookeeper.md shows. ' +
       'It never starts empty on data that is not its own.';
     throw new StorageError('foreign', `${directory}/version-2/${file}`, -1, -1, what, advice);
   }

@@ -28,7 +28,7 @@ export const AVOIDABLE = [
   'multi-flags',
   'config',
 ] as const;
-/** Quoll means to differ here; docs/compatibility.md says why. */
+/** Quoll means to differ here; docs/reference/compatibility.md says why. */
 export const WANTED: readonly Avoidable[] = ['null-path', 'null-acl-id'];
 export type Avoidable = (typeof AVOIDABLE)[number];
 

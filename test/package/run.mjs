@@ -172,7 +172,9 @@ try {
   write('package.json', JSON.stringify({ name: 'project', private: true, type: 'module' }));
   write('vitest.config.mjs', 'export default {};');
   await judge(pack());
-  const examples = ['README.md', 'docs/testing.md', 'docs/embedding.md'].flatMap(examplesOf);
+  const examples = ['README.md', 'docs/client/testing.md', 'docs/client/embedding.md'].flatMap(
+    examplesOf,
+  );
   checkTypes(examples);
   for (const [i, example] of examples.entries()) await runExample(example, i);
   write('asking.mjs', asking);

@@ -31,11 +31,11 @@ function examplesOf(document: string): Example[] {
 // The client's come last: one of them subscribes to what all clients of the process do.
 const DOCUMENTS = [
   'README.md',
-  'docs/from-curator.md',
-  'docs/from-node-zookeeper-client.md',
-  'docs/recipes.md',
-  'docs/recipes-data.md',
-  'docs/client.md',
+  'docs/migrating/from-curator.md',
+  'docs/migrating/from-node-zookeeper-client.md',
+  'docs/client/recipes.md',
+  'docs/client/recipes-data.md',
+  'docs/client/client.md',
 ];
 const examples = DOCUMENTS.flatMap(examplesOf);
 
@@ -80,7 +80,8 @@ describe('the examples in the documents', () => {
 });
 
 it('every name that the client exports is in the pages for its users', () => {
-  const pages = readdirSync(join(ROOT, 'docs')).filter((name) => name.endsWith('.md'));
+  const files = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' });
+  const pages = files.filter((name) => name.endsWith('.md'));
   const text = pages.map((name) => readFileSync(join(ROOT, 'docs', name), 'utf8')).join('\n');
   const isMissing = (name: string): boolean => !new RegExp(`\\b${name}\\b`).test(text);
   expect(Object.keys(client).filter(isMissing)).toEqual([]);
