@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { SimDatagrams } from '../sim/datagrams.ts';
-import { NetworkWorld } from '../sim/network.ts';
-import { SimProcess } from '../sim/process.ts';
-import { World } from '../sim/world.ts';
 import type { DatagramSocket, Datagrams } from './datagrams.ts';
+import { SimDatagrams } from './memory/datagrams.ts';
+import { NetworkWorld } from './memory/network.ts';
+import { SimProcess } from './memory/process.ts';
+import { World } from './memory/world.ts';
 import type { Peer } from './network.ts';
 import { NodeDatagrams } from './node/datagrams.ts';
 

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { sealedBy } from '../cluster/transport/encrypted-network.test-helper.ts';
-import { NetworkWorld, SimNetwork } from '../sim/network.ts';
-import { SimProcess } from '../sim/process.ts';
-import { World } from '../sim/world.ts';
+import { NetworkWorld, SimNetwork } from './memory/network.ts';
+import { SimProcess } from './memory/process.ts';
+import { World } from './memory/world.ts';
 import type { Listener, Network } from './network.ts';
 import { End } from './network-end.test-helper.ts';
 import { NodeNetwork } from './node/network.ts';

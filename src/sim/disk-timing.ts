@@ -1,6 +1,6 @@
 import type { Prng } from '../base/prng.ts';
 import type { Operation, Schedule } from '../io/memory/disk.ts';
-import type { SimProcess } from './process.ts';
+import type { SimProcess } from '../io/memory/process.ts';
 
 /** Microseconds that an operation takes on a good disk, besides its bytes. */
 const BASE_US: Readonly<Record<Operation, number>> = {

@@ -1,9 +1,9 @@
 import type { Prng } from '../base/prng.ts';
 import { SECTOR_BYTES } from '../io/memory/inode.ts';
+import type { NetworkWorld } from '../io/memory/network.ts';
+import type { SimProcess } from '../io/memory/process.ts';
 import type { Cluster } from './cluster.ts';
-import type { NetworkWorld } from './network.ts';
 import type { Operator } from './operator.ts';
-import type { SimProcess } from './process.ts';
 import type { SimServer } from './server.ts';
 import { takingTurns } from './taking-turns.ts';
 

@@ -1,11 +1,11 @@
 import { utf8Encode } from '../base/utf8.ts';
+import { Trace } from '../io/memory/trace.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { SimChecksums } from './checksums.ts';
 import { drawOptions, type Options } from './options.ts';
 import { measureReads } from './reads.ts';
 import { Simulation, Verdict } from './simulation.ts';
-import { Trace } from './trace.ts';
 
 const USAGE = `npm run sim -- --seed S [--runs N] [options]
 

@@ -1,9 +1,9 @@
 import type { Prng } from '../base/prng.ts';
+import type { World } from '../io/memory/world.ts';
 import { bears, isMember } from './budget.ts';
 import { ENSEMBLE_FAULTS, FAULTS, LIES, type Victims } from './faults.ts';
 import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
-import type { World } from './world.ts';
 
 /** Of what the nemesis does, where it may. */
 const LIE_SHARE = 0.2;

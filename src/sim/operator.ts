@@ -1,3 +1,4 @@
+import type { TraceFields } from '../io/memory/trace.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import type { Actor } from './actor.ts';
@@ -6,7 +7,6 @@ import { textOf } from './commands.ts';
 import { type Role, serverLine } from './config.ts';
 import type { Call } from './history.ts';
 import type { SimServer } from './server.ts';
-import type { TraceFields } from './trace.ts';
 
 const CONFIG_PATH = '/zookeeper/config';
 const TRY_AGAIN_MS = 300;

@@ -1,4 +1,8 @@
 import { Writer } from '../base/writer.ts';
+import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { SimProcess } from '../io/memory/process.ts';
+import { ProcessClock } from '../io/memory/process-clock.ts';
+import { World } from '../io/memory/world.ts';
 import type { Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
@@ -8,11 +12,7 @@ import { Cluster } from './cluster.ts';
 import { CLIENT_PORT } from './config.ts';
 import { FrameBuffer } from './frame-buffer.ts';
 import { History } from './history.ts';
-import { NetworkWorld, SimNetwork } from './network.ts';
-import { SimProcess } from './process.ts';
-import { ProcessClock } from './process-clock.ts';
 import type { Surroundings } from './server.ts';
-import { World } from './world.ts';
 
 const VOTERS = 3;
 /** Readers of each server: more than it can serve, so that its processor is what limits. */

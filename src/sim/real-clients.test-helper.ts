@@ -1,13 +1,13 @@
 import type { Client } from '../client/client.ts';
 import { type ClientOptions, openClient } from '../client/open.ts';
+import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { SimProcess } from '../io/memory/process.ts';
+import { ProcessClock } from '../io/memory/process-clock.ts';
+import { World } from '../io/memory/world.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { Cluster } from './cluster.ts';
-import { NetworkWorld, SimNetwork } from './network.ts';
 import { drawOptions, type Options } from './options.ts';
-import { SimProcess } from './process.ts';
-import { ProcessClock } from './process-clock.ts';
-import { World } from './world.ts';
 
 /** Far more than anything takes that is not stuck. */
 const PATIENCE_MS = 120_000;

@@ -4,8 +4,13 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
+import { SimDatagrams } from '../io/memory/datagrams.ts';
 import { SimDisk } from '../io/memory/disk.ts';
+import { type Host, type NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { SimProcess } from '../io/memory/process.ts';
+import { type MachineClock, ProcessClock } from '../io/memory/process-clock.ts';
 import { SimSecrets } from '../io/memory/secrets.ts';
+import type { World } from '../io/memory/world.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { MessageSizes, StorageSizes } from '../runtime/io.ts';
@@ -13,12 +18,7 @@ import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
 import { KEY_FILE, KEY_LINES } from './config.ts';
-import { SimDatagrams } from './datagrams.ts';
 import { type DiskSpeed, timedBy } from './disk-timing.ts';
-import { type Host, type NetworkWorld, SimNetwork } from './network.ts';
-import { SimProcess } from './process.ts';
-import { type MachineClock, ProcessClock } from './process-clock.ts';
-import type { World } from './world.ts';
 
 /** What all machines of a simulation share. */
 export interface Surroundings {

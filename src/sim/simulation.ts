@@ -2,6 +2,11 @@ import { AssertionError } from '../base/assert.ts';
 import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
+import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { SimProcess } from '../io/memory/process.ts';
+import { ProcessClock } from '../io/memory/process-clock.ts';
+import { Trace } from '../io/memory/trace.ts';
+import { World } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { Err } from '../protocol/constants.ts';
@@ -16,15 +21,10 @@ import { SUPER_AUTH } from './config.ts';
 import { History } from './history.ts';
 import { moveNearWraps, WORN_SESSIONS } from './near-wraps.ts';
 import { Nemesis } from './nemesis.ts';
-import { NetworkWorld, SimNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import type { Options } from './options.ts';
-import { SimProcess } from './process.ts';
-import { ProcessClock } from './process-clock.ts';
 import type { SimServer } from './server.ts';
-import { Trace } from './trace.ts';
 import { act, visit } from './workload.ts';
-import { World } from './world.ts';
 
 /** What the platform does better than we could, and does alike every time. */
 export interface Platform {

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { Turn } from '../../replica/turn.ts';
-import { NetworkWorld, SimNetwork } from '../../sim/network.ts';
-import { SimProcess } from '../../sim/process.ts';
-import { ProcessClock } from '../../sim/process-clock.ts';
-import { World } from '../../sim/world.ts';
 import { Joining } from './joining.ts';
 
 it('whoever finds no ensemble says so once, and goes on looking', async () => {

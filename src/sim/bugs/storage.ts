@@ -25,7 +25,7 @@ const LIES_ABOUT_THE_LOG = [
 /** The next life takes over what clients are attached to, but not what they watch and wait for. */
 const CONNECTIONS_STAY = [
   edit(
-    'sim/network.ts',
+    'io/memory/network.ts',
     'for (const end of ends) end.destroy();',
     'for (const end of ends) if (end.isKept !== true) end.destroy();',
   ),

@@ -5,9 +5,9 @@ import {
   OperationTimeoutError,
   SessionExpiredError,
 } from '../../client/errors.ts';
+import type { SimProcess } from '../../io/memory/process.ts';
 import { LockLostError } from '../../recipes/session-guard.ts';
 import { FAULTS, type Victims } from '../faults.ts';
-import type { SimProcess } from '../process.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 export const PROGRAMS = 4;

@@ -1,4 +1,4 @@
-import { Writer } from '../base/writer.ts';
+import { Writer } from '../../base/writer.ts';
 
 /** What an event carries along; numbers and texts only, so that it has one form. */
 export type TraceFields = Readonly<Record<string, string | number | boolean | bigint | null>>;

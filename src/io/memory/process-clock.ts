@@ -1,4 +1,4 @@
-import type { Clock } from '../io/clock.ts';
+import type { Clock } from '../clock.ts';
 import type { SimProcess } from './process.ts';
 
 /** The clock of a machine: it may run fast or slow, and somebody may set it. */

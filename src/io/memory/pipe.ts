@@ -1,4 +1,4 @@
-import { Slab } from '../base/slab.ts';
+import { Slab } from '../../base/slab.ts';
 import type { Link } from './links.ts';
 import type { Endpoint } from './tcp.ts';
 

@@ -1,13 +1,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Prng } from '../base/prng.ts';
-import { CuttingProxy } from '../client/client.test-helper.ts';
-import type { Client } from '../client/client.ts';
-import { connect } from '../entry/client.ts';
-import { SimulatedEnsemble } from '../sim/real-clients.test-helper.ts';
-import { Cache } from './cache.ts';
-import { entering, QUICK, Scene } from './recipes.test-helper.ts';
-import { burst, summaryOf, truth, Witness, type Written } from './witness.test-helper.ts';
+import { Prng } from '../../base/prng.ts';
+import { CuttingProxy } from '../../client/client.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { connect } from '../../entry/client.ts';
+import { Cache } from '../../recipes/cache.ts';
+import { entering, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
+import {
+  burst,
+  summaryOf,
+  truth,
+  Witness,
+  type Written,
+} from '../../recipes/witness.test-helper.ts';
+import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? 2);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);

@@ -1,4 +1,4 @@
-import type { Stream, StreamHandler } from '../io/network.ts';
+import type { Stream, StreamHandler } from '../network.ts';
 import type { Host } from './network.ts';
 import { Pipe } from './pipe.ts';
 import type { SimProcess } from './process.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { DatagramSocket } from '../io/datagrams.ts';
+import type { DatagramSocket } from '../datagrams.ts';
 import { SimDatagrams } from './datagrams.ts';
 import { type Host, NetworkWorld } from './network.ts';
 import { SimProcess } from './process.ts';

@@ -1,15 +1,15 @@
-import { Prng } from '../base/prng.ts';
-import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
-import { Actor } from '../sim/actor.ts';
-import { SimClient } from '../sim/client.ts';
-import { Cluster } from '../sim/cluster.ts';
-import { History } from '../sim/history.ts';
-import { NetworkWorld, SimNetwork } from '../sim/network.ts';
-import { SimProcess } from '../sim/process.ts';
-import { ProcessClock } from '../sim/process-clock.ts';
-import type { SimServer } from '../sim/server.ts';
-import { World } from '../sim/world.ts';
+import { Prng } from '../../base/prng.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { World } from '../../io/memory/world.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { Actor } from '../actor.ts';
+import { SimClient } from '../client.ts';
+import { Cluster } from '../cluster.ts';
+import { History } from '../history.ts';
+import type { SimServer } from '../server.ts';
 
 export const FORMED_US = 2_000_000;
 export const CLIENT_TIMEOUT_MS = 4_000;

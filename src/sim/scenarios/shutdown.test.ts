@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { DiskError } from '../io/disk.ts';
-import { Err } from '../protocol/constants.ts';
-import type { SimServer } from '../sim/server.ts';
+import { DiskError } from '../../io/disk.ts';
+import { Err } from '../../protocol/constants.ts';
+import type { SimServer } from '../server.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
 
 /** What it writes from now on fails, a while later. */

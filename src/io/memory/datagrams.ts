@@ -1,6 +1,6 @@
-import type { Prng } from '../base/prng.ts';
-import type { DatagramOptions, DatagramSocket, Datagrams } from '../io/datagrams.ts';
-import type { Peer } from '../io/network.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
+import type { Peer } from '../network.ts';
 import type { Host } from './network.ts';
 import type { SimProcess } from './process.ts';
 

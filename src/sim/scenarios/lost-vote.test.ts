@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { Prng } from '../base/prng.ts';
-import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
-import { Err, Op } from '../protocol/constants.ts';
-import { SimClient } from '../sim/client.ts';
-import { Cluster } from '../sim/cluster.ts';
-import { SUPER_AUTH } from '../sim/config.ts';
-import { History } from '../sim/history.ts';
-import { NetworkWorld, SimNetwork } from '../sim/network.ts';
-import { SimProcess } from '../sim/process.ts';
-import { ProcessClock } from '../sim/process-clock.ts';
-import type { SimServer } from '../sim/server.ts';
-import { World } from '../sim/world.ts';
+import { Prng } from '../../base/prng.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { World } from '../../io/memory/world.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { SimClient } from '../client.ts';
+import { Cluster } from '../cluster.ts';
+import { SUPER_AUTH } from '../config.ts';
+import { History } from '../history.ts';
+import type { SimServer } from '../server.ts';
 
 const WHILE_US = 6_000_000;
 

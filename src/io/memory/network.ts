@@ -1,12 +1,5 @@
-import type { Prng } from '../base/prng.ts';
-import type {
-  Listener,
-  ListenOptions,
-  Network,
-  Peer,
-  Stream,
-  StreamHandler,
-} from '../io/network.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import type { BoundSocket } from './datagrams.ts';
 import { Links } from './links.ts';
 import type { SimProcess } from './process.ts';

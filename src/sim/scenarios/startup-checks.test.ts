@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import type { Recovered } from '../datadir/recover.ts';
-import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
-import { Err, Op } from '../protocol/constants.ts';
-import { SimClient } from '../sim/client.ts';
-import { CLIENT_PORT, SUPER_AUTH, serverLine, simulatedConfig } from '../sim/config.ts';
-import { History } from '../sim/history.ts';
-import { NetworkWorld, SimNetwork } from '../sim/network.ts';
-import { SimProcess } from '../sim/process.ts';
-import { ProcessClock } from '../sim/process-clock.ts';
-import { SimServer } from '../sim/server.ts';
-import { Trace } from '../sim/trace.ts';
-import { World } from '../sim/world.ts';
-import type { Bootstrap } from './bootstrap.ts';
-import { isIncomplete } from './startup-checks.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { Trace } from '../../io/memory/trace.ts';
+import { World } from '../../io/memory/world.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import type { Bootstrap } from '../../runtime/bootstrap.ts';
+import { isIncomplete } from '../../runtime/startup-checks.ts';
+import { SimClient } from '../client.ts';
+import { CLIENT_PORT, SUPER_AUTH, serverLine, simulatedConfig } from '../config.ts';
+import { History } from '../history.ts';
+import { SimServer } from '../server.ts';
 
 const PATIENCE_US = 20_000_000;
 /** Several elections fit in. */

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { OperationTimeoutError } from '../client/errors.ts';
-import { connect } from '../entry/client.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
-import { SimulatedEnsemble } from '../sim/real-clients.test-helper.ts';
-import { LiveConfig } from './live-config.ts';
-import { SharedMap } from './shared-map.ts';
-import type { StandardSchema } from './standard-schema.ts';
+import type { Client } from '../../client/client.ts';
+import { OperationTimeoutError } from '../../client/errors.ts';
+import { connect } from '../../entry/client.ts';
+import { LiveConfig } from '../../recipes/live-config.ts';
+import { SharedMap } from '../../recipes/shared-map.ts';
+import type { StandardSchema } from '../../recipes/standard-schema.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 let run: TestRun;
 let clients: readonly Client[];

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Stream, StreamHandler } from '../io/network.ts';
+import type { Stream, StreamHandler } from '../network.ts';
 import { type Host, NetworkWorld, SimNetwork } from './network.ts';
 import { SimProcess } from './process.ts';
 import { World } from './world.ts';

@@ -1,4 +1,4 @@
-import { Prng } from '../base/prng.ts';
+import { Prng } from '../../base/prng.ts';
 import { type Event, EventQueue } from './events.ts';
 import { Trace } from './trace.ts';
 

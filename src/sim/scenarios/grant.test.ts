@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { json } from '../client/data.ts';
-import { errorOf, NoAuthError } from '../client/errors.ts';
-import { Multi } from '../client/multi.ts';
-import { Err } from '../protocol/constants.ts';
-import { SimulatedEnsemble } from '../sim/real-clients.test-helper.ts';
-import { Mutex } from './mutex.ts';
-import { Queue } from './queue.ts';
+import type { Client } from '../../client/client.ts';
+import { json } from '../../client/data.ts';
+import { errorOf, NoAuthError } from '../../client/errors.ts';
+import { Multi } from '../../client/multi.ts';
+import { Err } from '../../protocol/constants.ts';
+import { Mutex } from '../../recipes/mutex.ts';
+import { Queue } from '../../recipes/queue.ts';
+import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const refusal = (code: number): Error => errorOf({ code, operation: 'delete', path: null });
 

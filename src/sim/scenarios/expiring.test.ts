@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CreateMode, Err } from '../protocol/constants.ts';
-import type { SimServer } from '../sim/server.ts';
+import { CreateMode, Err } from '../../protocol/constants.ts';
+import type { SimServer } from '../server.ts';
 import { Bench, CLIENT_TIMEOUT_MS, FORMED_US } from './bench.test-helper.ts';
 
 const TICK_MS = 2_000;
