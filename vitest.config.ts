@@ -3,10 +3,11 @@ import { defineConfig } from 'vitest/config';
 /** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
 const PURE = [
   'src/{admin,base,config,gossip,paxos,protocol,server,sim,state,storage}/**/*.test.ts',
-  'src/{replica,cluster/gossip}/**/*.test.ts',
+  'src/{replica,cluster/gossip,io/memory}/**/*.test.ts',
   'src/client/core/*.test.ts',
 ];
-const ENTRY = ['src/{entry,runtime,datadir}/**/*.test.ts'];
+const SCENARIOS = 'src/sim/scenarios/*.test.ts';
+const ENTRY = ['src/{entry,runtime,datadir}/**/*.test.ts', SCENARIOS];
 
 export default defineConfig({
   test: {
@@ -19,6 +20,7 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: PURE,
+          exclude: [SCENARIOS],
           // Their modules keep nothing from one file to the next, and are loaded once this way.
           isolate: false,
           maxWorkers: '100%',

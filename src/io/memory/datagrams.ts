@@ -1,19 +1,13 @@
 import type { Prng } from '../../base/prng.ts';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import type { Peer } from '../network.ts';
-import type { Host } from './network.ts';
+import type { BoundSocket, Host } from './host.ts';
 import type { SimProcess } from './process.ts';
 
 type Receive = (bytes: Uint8Array, from: Peer) => void;
 
 /** What a socket's buffer holds while its process is paused or slow; the rest is lost. */
 const KERNEL_PACKETS_MAX = 1_000;
-
-/** A socket that packets are delivered to. */
-export interface BoundSocket {
-  readonly process: SimProcess;
-  deliver(bytes: Uint8Array, from: Peer): void;
-}
 
 /** Packets over the links of the network: what a stream's bytes suffer, and nobody makes up for. */
 export class SimDatagrams implements Datagrams {

@@ -1,34 +1,20 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
-import type { BoundSocket } from './datagrams.ts';
+import type { Accept, Host, HostNetwork } from './host.ts';
 import { Links } from './links.ts';
 import type { SimProcess } from './process.ts';
 import { Endpoint, joined } from './tcp.ts';
 import type { World } from './world.ts';
 
-type Accept = (stream: Stream) => StreamHandler | null;
+export type { Host };
 
 /** After this long without an answer a kernel gives up dialling, and sending. */
 const GIVE_UP_US = 20_000_000;
 const EPHEMERAL_PORT_FIRST = 32_768;
 const DIAL_AGAIN_US = 1_000_000;
 
-/** A machine on the network. */
-export interface Host {
-  readonly name: string;
-  readonly address: string;
-  readonly network: NetworkWorld;
-  /** False: its power is off, nothing comes back from it. */
-  isUp: boolean;
-  readonly ports: Map<number, { readonly process: SimProcess; readonly accept: Accept }>;
-  /** Those for packets, whose ports are others than those for streams. */
-  readonly sockets: Map<number, BoundSocket>;
-  readonly endpoints: Set<Endpoint>;
-  nextPort: number;
-}
-
 /** All hosts and the links between them. */
-export class NetworkWorld {
+export class NetworkWorld implements HostNetwork {
   readonly world: World;
   readonly prng: Prng;
   readonly links: Links = new Links();

@@ -1,6 +1,6 @@
 import { Slab } from '../../base/slab.ts';
+import type { TcpSocket } from './host.ts';
 import type { Link } from './links.ts';
-import type { Endpoint } from './tcp.ts';
 
 /** What the kernel of the sender takes before `write` says no. */
 const SEND_BUFFER_BYTES = 65_536;
@@ -28,8 +28,8 @@ const packets = new Slab();
  * sender's side breaks while the other may never hear of it.
  */
 export class Pipe {
-  private readonly sender: Endpoint;
-  private readonly receiver: Endpoint;
+  private readonly sender: TcpSocket;
+  private readonly receiver: TcpSocket;
   /** The way there, and the way that acknowledgements take back. */
   private readonly link: Link;
   private readonly linkBack: Link;
@@ -44,7 +44,7 @@ export class Pipe {
   private lastArrivalUs = 0;
   private isEnding = false;
 
-  constructor(sender: Endpoint, receiver: Endpoint) {
+  constructor(sender: TcpSocket, receiver: TcpSocket) {
     this.sender = sender;
     this.receiver = receiver;
     const { links } = sender.host.network;

@@ -1,10 +1,10 @@
 import type { Stream, StreamHandler } from '../network.ts';
-import type { Host } from './network.ts';
+import type { Host, TcpSocket } from './host.ts';
 import { Pipe } from './pipe.ts';
 import type { SimProcess } from './process.ts';
 
 /** One end of a connection: what a process holds, and what the kernel keeps for it. */
-export class Endpoint implements Stream {
+export class Endpoint implements Stream, TcpSocket {
   readonly host: Host;
   readonly process: SimProcess;
   readonly remoteAddress: string;

@@ -1,0 +1,53 @@
+import type { Prng } from '../../base/prng.ts';
+import type { Peer, Stream, StreamHandler } from '../network.ts';
+import type { Links } from './links.ts';
+import type { SimProcess } from './process.ts';
+import type { World } from './world.ts';
+
+export type Accept = (stream: Stream) => StreamHandler | null;
+
+/** A machine on the network. */
+export interface Host {
+  readonly name: string;
+  readonly address: string;
+  readonly network: HostNetwork;
+  /** False: its power is off, nothing comes back from it. */
+  isUp: boolean;
+  readonly ports: Map<number, { readonly process: SimProcess; readonly accept: Accept }>;
+  /** Those for packets, whose ports are others than those for streams. */
+  readonly sockets: Map<number, BoundSocket>;
+  readonly endpoints: Set<TcpSocket>;
+  nextPort: number;
+}
+
+/** A socket that packets are delivered to. */
+export interface BoundSocket {
+  readonly process: SimProcess;
+  deliver(bytes: Uint8Array, from: Peer): void;
+}
+
+/** The network as its hosts see it. */
+export interface HostNetwork {
+  readonly world: World;
+  readonly prng: Prng;
+  readonly packetPrng: Prng;
+  readonly links: Links;
+  readonly giveUpUs: number;
+  readonly fragmentation: number;
+  readonly duplication: number;
+  find(nameOrAddress: string): Host | null;
+  closeAllOf(process: SimProcess, host: Host): void;
+  powerOff(host: Host): void;
+}
+
+/** One end of a TCP connection, as the kernel sees it. */
+export interface TcpSocket {
+  readonly host: Host;
+  readonly process: SimProcess;
+  readonly isClosed: boolean;
+  arrived(content: Uint8Array | 'end'): void;
+  drained(): void;
+  reset(): void;
+  destroy(): void;
+  vanish(): void;
+}
