@@ -1,32 +1,30 @@
 import type { Reader } from '../base/reader.ts';
+import { Op } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
-import type { Connection } from './connection.ts';
+import type { Caller, SessionInfo } from './caller.ts';
 
 const PASSWORD_BYTES = 16;
 const WORD_BYTES = 4;
 const MASK_BYTES = 8;
 const NO_PASSWORD = new Uint8Array(PASSWORD_BYTES);
 const AHEAD =
-  'refused a client: it knows of later changes than this server has. If its data were removed, ' +
-  'start the client anew';
+  'connection rejected: the client has seen a later zxid than this server; if the data directory was reset, restart the client';
 
-/** What a client is told of its session. */
-export interface SessionNumbers {
-  readonly high: number;
-  readonly low: number;
-  readonly timeoutMs: number;
-}
+/** `PortServices.fourLetterWord`, bound to one connection. */
+type WordHandler = (word: string, traceMask?: bigint) => string | null | undefined;
 
-/** ConnectRequest and ConnectResponse of one connection (protocol section 4.1 to 4.3). */
+/** ConnectRequest and ConnectResponse of one connection (see ZooKeeper's zookeeper.jute). */
 export class Handshake {
-  private readonly connection: Connection;
+  private readonly caller: Caller;
+  private readonly answerWord: WordHandler;
   private password: Uint8Array = NO_PASSWORD;
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private askedMs = 0;
 
-  constructor(connection: Connection) {
-    this.connection = connection;
+  constructor(caller: Caller, answerWord: WordHandler) {
+    this.answerWord = answerWord;
+    this.caller = caller;
   }
 
   /** Answers a four-letter word, if that is what the first four bytes are. */
@@ -37,31 +35,31 @@ export class Handshake {
       view.getUint8(at + 2),
       view.getUint8(at + 3),
     );
-    const { connection } = this;
+    const { caller } = this;
     const hasMask = to - at >= WORD_BYTES + MASK_BYTES;
     const mask = hasMask ? view.getBigInt64(at + WORD_BYTES) : undefined;
-    const answer = connection.context.fourLetterWord(word, connection, mask);
+    const answer = this.answerWord(word, mask);
     if (answer === null) return 'none';
     if (answer === undefined) return 'incomplete';
-    const writer = connection.rawOutput();
+    const writer = caller.replies.raw();
     writer.ustring(answer);
     // The text goes out as it is, without the length that a jute string has in front.
     writer.bytes.copyWithin(0, 4, writer.at);
     writer.at -= 4;
-    connection.leave();
+    caller.leave();
     return 'answered';
   }
 
   receive(reader: Reader): void {
-    const { connection } = this;
-    const { replica, state, limits, secrets, counters, throttle } = connection.context;
+    const { caller } = this;
+    const { replica, state, limits, secrets, counters, throttle } = caller.context;
     counters.connectRequests++;
-    if (connection.context.refusesClients()) {
+    if (caller.context.refusesClients()) {
       counters.connectionsRejected++;
-      connection.close();
+      caller.close();
       return;
     }
-    this.askedMs = connection.nowMs;
+    this.askedMs = caller.nowMs;
     reader.i32();
     const lastZxidSeen = reader.i64();
     const wantedMs = reader.i32();
@@ -71,60 +69,57 @@ export class Handshake {
     this.readOnlyByte = reader.remaining > 0;
     const acceptsReadOnly = this.readOnlyByte && reader.bool();
     const isNew = high === 0 && low === 0;
-    const admitted = throttle.admits(isNew, connection.nowMs);
+    const admitted = throttle.admits(isNew, caller.nowMs);
     counters.tokenDeficit.record(throttle.deficit);
     if (!admitted) {
       counters.connectionsRejected++;
-      connection.close();
+      caller.close();
       return;
     }
-    const readOnly = connection.context.readOnly();
+    const readOnly = caller.context.readOnly();
     // A session that is in the log can't be taken up again without the others.
-    const isRefused = readOnly ? !acceptsReadOnly || !isNew : !connection.context.attachable();
+    const isRefused = readOnly ? !acceptsReadOnly || !isNew : !caller.context.attachable();
     const isAhead = lastZxidSeen > state.zxid;
     // One of several is about to hear of the rest; a server alone never will.
     if (isAhead && replica.paxos.isAlone) {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
-      connection.context.refusals.say(AHEAD, connection.stream.remoteAddress, seen);
+      caller.context.refusals.log(AHEAD, caller.remoteAddress, seen);
     }
     if (isRefused || isAhead) {
-      connection.close();
+      caller.close();
       return;
     }
     const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
     const timeoutMs = Math.min(Math.max(wantedMs, min), max);
     if (readOnly) {
       this.password = secrets.randomBytes(PASSWORD_BYTES);
-      connection.openReadOnly({ ...replica.newSessionId(), timeoutMs });
+      caller.readOnlySession = { ...replica.newSessionId(), timeoutMs };
+      this.respond(caller.readOnlySession, true);
+      caller.phase = 'ready';
       return;
     }
-    connection.phase = 'opening';
+    caller.phase = 'opening';
     this.password = isNew ? secrets.randomBytes(PASSWORD_BYTES) : password;
     const hash = secrets.sha256(this.password);
-    if (isNew) replica.openSession(connection, timeoutMs, hash);
-    else replica.attachSession(connection, high, low, timeoutMs, hash);
+    if (isNew) replica.openSession(caller, timeoutMs, hash);
+    else replica.attachSession(caller, high, low, timeoutMs, hash);
   }
 
   /** Tells the client its session, or that it has none any more. */
   answer(attachment: Attachment | null): void {
-    const { connection } = this;
-    connection.traffic.packetsSent++;
-    connection.context.traffic.packetsSent++;
-    if (attachment?.generation === 1) connection.noteOpened(this.askedMs);
+    const { caller } = this;
+    if (attachment?.generation === 1) {
+      caller.lastOpcode = Op.createSession;
+      caller.replies.recordSessionCreated(this.askedMs);
+    }
     this.respond(attachment, false);
   }
 
-  /** Tells the client its session, which only this server knows. */
-  answerReadOnly(session: SessionNumbers): void {
-    const { connection } = this;
-    connection.traffic.packetsSent++;
-    connection.context.traffic.packetsSent++;
-    this.respond(session, true);
-  }
-
-  private respond(session: SessionNumbers | null, readOnly: boolean): void {
-    const { connection } = this;
-    const writer = connection.rawOutput();
+  private respond(session: SessionInfo | null, readOnly: boolean): void {
+    const { caller } = this;
+    const writer = caller.replies.raw();
+    caller.replies.traffic.packetsSent++;
+    caller.context.traffic.packetsSent++;
     const at = writer.at;
     writer.i32(0);
     writer.i32(0);

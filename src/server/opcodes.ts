@@ -1,57 +1,72 @@
 import { Op } from '../protocol/constants.ts';
+import { authenticate, declineSasl, whoAmI } from './auth-requests.ts';
+import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
+import { multiRead, readPath, readWatchable } from './reads.ts';
+import { addWatch, checkWatches, removeWatches } from './watch-requests.ts';
+import { submitWrite } from './writes.ts';
 
-/** What a server without a leader refuses, as ZooKeeper's read-only server does. */
-const NEEDS_LEADER: ReadonlySet<number> = new Set([
-  Op.sync,
-  Op.create,
-  Op.create2,
-  Op.createContainer,
-  Op.createTTL,
-  Op.delete,
-  Op.deleteContainer,
-  Op.setData,
-  Op.setACL,
-  Op.reconfig,
-  Op.multi,
-  Op.check,
-  Op.createSession,
-  Op.closeSession,
-]);
+/** Decides how a request is authorized and when it runs. `README.md` compares the kinds. */
+export type OperationKind = 'auth' | 'write' | 'read' | 'sync' | 'local' | 'internal';
 
-/** What tells a client of the state. */
-const READS: ReadonlySet<number> = new Set([
-  Op.exists,
-  Op.getData,
-  Op.getChildren,
-  Op.getChildren2,
-  Op.getACL,
-  Op.getAllChildrenNumber,
-  Op.getEphemerals,
-  Op.multiRead,
-]);
-
-export function isReadOnlyCall(opcode: number): boolean {
-  return !NEEDS_LEADER.has(opcode);
+export interface Operation {
+  readonly kind: OperationKind;
+  readonly handler: Handler;
 }
 
-export function isRead(opcode: number): boolean {
-  return READS.has(opcode);
+type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
+
+/** Every request opcode. An opcode that is added to `Op` does not compile without a row here. */
+const OPERATIONS: Readonly<Record<RequestName, Operation>> = {
+  auth: { kind: 'auth', handler: authenticate },
+  sasl: { kind: 'auth', handler: declineSasl },
+  create: { kind: 'write', handler: submitWrite },
+  create2: { kind: 'write', handler: submitWrite },
+  createContainer: { kind: 'write', handler: submitWrite },
+  createTTL: { kind: 'write', handler: submitWrite },
+  delete: { kind: 'write', handler: submitWrite },
+  setData: { kind: 'write', handler: submitWrite },
+  setACL: { kind: 'write', handler: submitWrite },
+  multi: { kind: 'write', handler: submitWrite },
+  reconfig: { kind: 'write', handler: submitWrite },
+  closeSession: { kind: 'write', handler: submitWrite },
+  exists: { kind: 'read', handler: replyWith(readWatchable) },
+  getData: { kind: 'read', handler: replyWith(readWatchable) },
+  getChildren: { kind: 'read', handler: replyWith(readWatchable) },
+  getChildren2: { kind: 'read', handler: replyWith(readWatchable) },
+  getACL: { kind: 'read', handler: replyWith(readPath) },
+  getAllChildrenNumber: { kind: 'read', handler: replyWith(readPath) },
+  getEphemerals: { kind: 'read', handler: replyWith(readPath) },
+  multiRead: { kind: 'read', handler: replyWith(multiRead) },
+  sync: { kind: 'sync', handler: replyWith(readPath) },
+  ping: { kind: 'local', handler: ping },
+  whoAmI: { kind: 'local', handler: replyWith(whoAmI) },
+  addWatch: { kind: 'local', handler: replyWith(addWatch) },
+  checkWatches: { kind: 'local', handler: replyWith(checkWatches) },
+  removeWatches: { kind: 'local', handler: replyWith(removeWatches) },
+  setWatches: { kind: 'local', handler: restoreWatches },
+  setWatches2: { kind: 'local', handler: restoreWatches },
+  check: { kind: 'internal', handler: unimplemented },
+  deleteContainer: { kind: 'internal', handler: unimplemented },
+  createSession: { kind: 'internal', handler: unimplemented },
+};
+
+const UNKNOWN: Operation = { kind: 'local', handler: unimplemented };
+
+const OPCODE_MIN = Math.min(...Object.values(Op));
+const OPCODE_MAX = Math.max(...Object.values(Op));
+
+/** A dense array, because every request looks its opcode up. */
+const BY_OPCODE: Operation[] = Array.from({ length: OPCODE_MAX - OPCODE_MIN + 1 }, () => UNKNOWN);
+for (const [name, operation] of Object.entries(OPERATIONS)) {
+  BY_OPCODE[Op[name as RequestName] - OPCODE_MIN] = operation;
 }
 
-/** These become commands in the log. */
-const WRITES: ReadonlySet<number> = new Set([
-  Op.create,
-  Op.create2,
-  Op.createContainer,
-  Op.createTTL,
-  Op.delete,
-  Op.setData,
-  Op.setACL,
-  Op.multi,
-  Op.reconfig,
-  Op.closeSession,
-]);
+export function operationOf(opcode: number): Operation {
+  if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return UNKNOWN;
+  return BY_OPCODE[opcode - OPCODE_MIN] as Operation;
+}
 
-export function isWrite(opcode: number): boolean {
-  return WRITES.has(opcode);
+/** True for the operations that a read-only server rejects, as ZooKeeper's does. */
+export function needsLeader({ kind }: Operation): boolean {
+  return kind === 'write' || kind === 'sync' || kind === 'internal';
 }

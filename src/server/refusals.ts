@@ -1,10 +1,9 @@
 import type { Clock } from '../io/clock.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { Seldom } from '../io/seldom.ts';
-import type { Connection } from './connection.ts';
 
 /** Clients that come again and again must not fill the disk with lines. */
-const SAY_EVERY_MS = 60_000;
+const LOG_EVERY_MS = 60_000;
 
 const TOO_LONG = 'closed a connection: its request is longer than allowed';
 const TOO_LARGE = 'closed a connection: too many large requests wait';
@@ -17,7 +16,12 @@ const TLS_HANDSHAKE = 0x1603;
 /** The first four letters of an HTTP request. */
 const HTTP_METHODS = /^(GET |HEAD|POST|PUT |DELE|OPTI|PATC|CONN|TRAC|PRI )/;
 
-/** Says which clients are turned away and what changes that, each reason once in a while. */
+interface FrameLimits {
+  readonly frameBytesMax: number;
+  readonly largeRequestsBytesMax: number;
+}
+
+/** Logs rejected clients, rate-limited for each reason. */
 export class Refusals {
   private readonly clock: Clock;
   private readonly logger: Logger;
@@ -29,35 +33,32 @@ export class Refusals {
   }
 
   /** `message` is one of a few constant texts. */
-  say(message: string, from: string, fields: LogFields): void {
+  log(message: string, from: string, fields: LogFields): void {
     let reason = this.reasons.get(message);
     if (reason === undefined) {
-      reason = new Seldom(this.clock, SAY_EVERY_MS);
+      reason = new Seldom(this.clock, LOG_EVERY_MS);
       this.reasons.set(message, reason);
     }
     const unsaid = reason.ask();
     if (unsaid !== null) this.logger.warn({ from, ...fields, unsaid }, message);
   }
 
-  /** A frame of this length ends its connection. */
-  noteFrame({ context, phase, stream }: Connection, bytes: number): void {
-    if (bytes < 0) context.counters.framesRefused++;
-    else context.counters.largeRequestsRejected++;
-    const { frameBytesMax, largeRequestsBytesMax } = context.limits;
-    const from = stream.remoteAddress;
-    const stranger = phase === 'greeting' ? strangerOf(bytes) : null;
-    if (stranger !== null) this.say(stranger, from, {});
-    else if (bytes < 0) this.say(NOT_A_REQUEST, from, {});
+  /** Logs why a frame of length `bytes` was rejected. `isFirst`: it was to be the handshake. */
+  logFrame(from: string, bytes: number, isFirst: boolean, limits: FrameLimits): void {
+    const { frameBytesMax, largeRequestsBytesMax } = limits;
+    const wrongProtocol = isFirst ? detectProtocol(bytes) : null;
+    if (wrongProtocol !== null) this.log(wrongProtocol, from, {});
+    else if (bytes < 0) this.log(NOT_A_REQUEST, from, {});
     else if (bytes > frameBytesMax) {
-      this.say(TOO_LONG, from, { bytes, limit: frameBytesMax, key: 'jute.maxbuffer' });
+      this.log(TOO_LONG, from, { bytes, limit: frameBytesMax, key: 'jute.maxbuffer' });
     } else {
-      this.say(TOO_LARGE, from, { limit: largeRequestsBytesMax, key: 'largeRequestMaxBytes' });
+      this.log(TOO_LARGE, from, { limit: largeRequestsBytesMax, key: 'largeRequestMaxBytes' });
     }
   }
 }
 
 /** What speaks another protocol, by what would be the length of its first frame. */
-function strangerOf(length: number): string | null {
+function detectProtocol(length: number): string | null {
   if (length >>> 16 === TLS_HANDSHAKE) return TLS;
   const letters = [24, 16, 8, 0].map((shift) => (length >>> shift) & 255);
   return HTTP_METHODS.test(String.fromCharCode(...letters)) ? HTTP : null;

@@ -332,7 +332,7 @@ describe('bad input', () => {
     );
     server.exchange(peer, ...reads);
     const [connection] = server.context.connections;
-    expect(connection?.bufferedBytes).toBeLessThan(2 ** 21);
+    expect(connection?.replies.output.bytes).toBeLessThan(2 ** 21);
     const other = server.client();
     expect(server.exchange(other, request(1, Op.exists, pathBody('/a', false)))).toHaveLength(1);
     peer.resumeReading();

@@ -65,7 +65,7 @@ export class ClientPort {
     const isAddressFull = perAddressMax > 0 && fromHere >= perAddressMax;
     if (!this.accepting || isFull || isAddressFull) {
       counters.connectionsRejected++;
-      if (this.accepting) this.sayRefused(remoteAddress, isFull);
+      if (this.accepting) this.logRejected(remoteAddress, isFull);
       return null;
     }
     counters.connectionsAccepted++;
@@ -75,12 +75,12 @@ export class ClientPort {
     return connection;
   }
 
-  private sayRefused(from: string, isFull: boolean): void {
+  private logRejected(from: string, isFull: boolean): void {
     const { refusals, limits } = this.context;
     const { connectionsMax, connectionsPerAddressMax } = limits;
-    if (isFull) refusals.say(FULL, from, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
+    if (isFull) refusals.log(FULL, from, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
     else
-      refusals.say(ADDRESS_FULL, from, { limit: connectionsPerAddressMax, key: 'maxClientCnxns' });
+      refusals.log(ADDRESS_FULL, from, { limit: connectionsPerAddressMax, key: 'maxClientCnxns' });
   }
 
   private forget(remoteAddress: string): void {

@@ -1,29 +1,29 @@
 import { WATCHES_PER_CONNECTION_MAX } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import { AddWatchMode, Err, Event, WatcherType } from '../protocol/constants.ts';
+import { AddWatchMode, Err, Event, Op, WatcherType } from '../protocol/constants.ts';
 import { WatchMode } from '../replica/watches.ts';
-import type { Connection } from './connection.ts';
+import type { Caller } from './caller.ts';
 
-/** Whether it may not add so many. */
-export function watchesTooMuch({ watched, context }: Connection, asked: number): boolean {
+/** True if `asked` more watches would exceed the connection's limit, or the watch table is full. */
+export function exceedsWatchLimit({ watched, context }: Caller, asked: number): boolean {
   return watched.size + asked > WATCHES_PER_CONNECTION_MAX || context.replica.watches.isFull;
 }
 
 /** Catch-up events carry no transaction of their own. */
 const NO_ZXID = -1;
 
-export function addWatch(connection: Connection, reader: Reader): number {
+export function addWatch(caller: Caller, reader: Reader): number {
   const path = reader.ustring();
   const mode = reader.i32();
   const recursive = mode === AddWatchMode.persistentRecursive;
   if (path === null || (!recursive && mode !== AddWatchMode.persistent)) {
     return Err.marshallingError;
   }
-  if (watchesTooMuch(connection, 1)) return Err.throttledOp;
-  const { watches } = connection.context.replica;
-  watches.add(connection, path, recursive ? WatchMode.recursive : WatchMode.persistent);
-  connection.replyWriter.i32(Err.ok);
+  if (exceedsWatchLimit(caller, 1)) return Err.throttledOp;
+  const { watches } = caller.context.replica;
+  watches.add(caller, path, recursive ? WatchMode.recursive : WatchMode.persistent);
+  caller.replies.writer.i32(Err.ok);
   return Err.ok;
 }
 
@@ -45,33 +45,30 @@ function modesOf(type: number): number {
   }
 }
 
-export function checkWatches(connection: Connection, reader: Reader): number {
+export function checkWatches(caller: Caller, reader: Reader): number {
   const path = reader.ustring();
   const wanted = modesOf(reader.i32());
   if (path === null || wanted === 0) return Err.marshallingError;
-  const held = connection.context.replica.watches.modesOf(connection, path);
+  const held = caller.context.replica.watches.modesOf(caller, path);
   return held & wanted ? Err.ok : Err.noWatcher;
 }
 
-export function removeWatches(connection: Connection, reader: Reader): number {
+export function removeWatches(caller: Caller, reader: Reader): number {
   const path = reader.ustring();
   const wanted = modesOf(reader.i32());
   if (path === null || wanted === 0) return Err.marshallingError;
-  const { watches } = connection.context.replica;
-  if ((watches.modesOf(connection, path) & wanted) === 0) return Err.noWatcher;
-  watches.remove(connection, path, wanted);
+  const { watches } = caller.context.replica;
+  if ((watches.modesOf(caller, path) & wanted) === 0) return Err.noWatcher;
+  watches.remove(caller, path, wanted);
   return Err.ok;
 }
 
 /**
  * Sets the watches of a client that has reconnected; what it missed since `relativeZxid` is told
- * at once, ahead of the reply (protocol 9.7). All lists are decoded before the first has an effect.
+ * at once, ahead of the reply, as in ZooKeeper. All lists are decoded before any takes effect.
  */
-export function setWatches(
-  connection: Connection,
-  reader: Reader,
-  withPersistent: boolean,
-): number {
+export function setWatches(caller: Caller, reader: Reader, opcode: number): number {
+  const withPersistent = opcode === Op.setWatches2;
   const relativeZxid = reader.i64();
   const data = decodePaths(reader);
   const exist = decodePaths(reader);
@@ -79,15 +76,15 @@ export function setWatches(
   const persistent = withPersistent ? decodePaths(reader) : [];
   const recursive = withPersistent ? decodePaths(reader) : [];
   const asked = data.length + exist.length + child.length + persistent.length + recursive.length;
-  if (watchesTooMuch(connection, asked)) return Err.throttledOp;
-  for (const path of data) setData(connection, path, relativeZxid);
-  for (const path of exist) setExist(connection, path);
-  for (const path of child) setChild(connection, path, relativeZxid);
-  const { watches } = connection.context.replica;
-  for (const path of persistent) watches.add(connection, path, WatchMode.persistent);
-  for (const path of recursive) watches.add(connection, path, WatchMode.recursive);
+  if (exceedsWatchLimit(caller, asked)) return Err.throttledOp;
+  for (const path of data) setData(caller, path, relativeZxid);
+  for (const path of exist) setExist(caller, path);
+  for (const path of child) setChild(caller, path, relativeZxid);
+  const { watches } = caller.context.replica;
+  for (const path of persistent) watches.add(caller, path, WatchMode.persistent);
+  for (const path of recursive) watches.add(caller, path, WatchMode.recursive);
   // One of the events may have been too much for a client that does not read.
-  if (connection.phase === 'closed') watches.drop(connection);
+  if (caller.phase === 'closed') watches.drop(caller);
   return Err.ok;
 }
 
@@ -100,33 +97,33 @@ function decodePaths(reader: Reader): string[] {
   return paths;
 }
 
-function setData(connection: Connection, path: string, relativeZxid: number): void {
-  const { tree } = connection.context.state;
-  const row = find(connection, path);
-  if (row === 0) tell(connection, Event.nodeDeleted, path);
-  else if (tree.mzxid(row) > relativeZxid) tell(connection, Event.nodeDataChanged, path);
-  else connection.context.replica.watches.add(connection, path, WatchMode.data);
+function setData(caller: Caller, path: string, relativeZxid: number): void {
+  const { tree } = caller.context.state;
+  const row = find(caller, path);
+  if (row === 0) emit(caller, Event.nodeDeleted, path);
+  else if (tree.mzxid(row) > relativeZxid) emit(caller, Event.nodeDataChanged, path);
+  else caller.context.replica.watches.add(caller, path, WatchMode.data);
 }
 
-function setExist(connection: Connection, path: string): void {
-  if (find(connection, path) !== 0) tell(connection, Event.nodeCreated, path);
-  else connection.context.replica.watches.add(connection, path, WatchMode.data);
+function setExist(caller: Caller, path: string): void {
+  if (find(caller, path) !== 0) emit(caller, Event.nodeCreated, path);
+  else caller.context.replica.watches.add(caller, path, WatchMode.data);
 }
 
-function setChild(connection: Connection, path: string, relativeZxid: number): void {
-  const { tree } = connection.context.state;
-  const row = find(connection, path);
-  if (row === 0) tell(connection, Event.nodeDeleted, path);
-  else if (tree.pzxid(row) > relativeZxid) tell(connection, Event.nodeChildrenChanged, path);
-  else connection.context.replica.watches.add(connection, path, WatchMode.child);
+function setChild(caller: Caller, path: string, relativeZxid: number): void {
+  const { tree } = caller.context.state;
+  const row = find(caller, path);
+  if (row === 0) emit(caller, Event.nodeDeleted, path);
+  else if (tree.pzxid(row) > relativeZxid) emit(caller, Event.nodeChildrenChanged, path);
+  else caller.context.replica.watches.add(caller, path, WatchMode.child);
 }
 
-function find(connection: Connection, path: string): number {
+function find(caller: Caller, path: string): number {
   const bytes = utf8Encode(path);
-  return connection.context.state.find(bytes, 0, bytes.length);
+  return caller.context.state.find(bytes, 0, bytes.length);
 }
 
-function tell(connection: Connection, type: number, path: string): void {
+function emit(caller: Caller, type: number, path: string): void {
   const bytes = utf8Encode(path);
-  connection.notify(type, bytes, 0, bytes.length, NO_ZXID);
+  caller.notify(type, bytes, 0, bytes.length, NO_ZXID);
 }

@@ -93,6 +93,20 @@ function longFunctions(source: Source): string[] {
   return found;
 }
 
+/** The import cycles among the files of a folder, type imports included. */
+function importCycles(folder: string): string[] {
+  const files = new Map(sources.filter((s) => s.folder === folder).map((s) => [s.name, s]));
+  const visited = new Set<string>();
+  const visit = (name: string, path: string[]): string[] => {
+    if (path.includes(name)) return [[...path.slice(path.indexOf(name)), name].join(' → ')];
+    const source = files.get(name);
+    if (source === undefined || visited.has(name)) return [];
+    visited.add(name);
+    return imports(source).flatMap((target) => visit(join(name, '..', target), [...path, name]));
+  };
+  return [...files.keys()].flatMap((name) => visit(name, []));
+}
+
 describe('style', () => {
   it('finds the sources it is meant to judge', () => {
     expect(sources.length).toBeGreaterThan(20);
@@ -118,6 +132,13 @@ describe('style', () => {
       );
     expect(wrong).toEqual([]);
   });
+
+  it.each(['base', 'io', 'protocol', 'server', 'storage'])(
+    'has no import cycle in %s',
+    (folder) => {
+      expect(importCycles(folder)).toEqual([]);
+    },
+  );
 
   it('keeps node: modules at the edges', () => {
     const wrong = sources

@@ -29,10 +29,12 @@ function sessionPart(connection: Connection): string {
     `lop=${operationTag(connection.lastOpcode)}`,
     `est=${connection.establishedMs}`,
     `to=${attachment.timeoutMs}`,
-    ...(connection.lastXid >= 0 ? [`lcxid=0x${connection.lastXid.toString(16)}`] : []),
-    `lzxid=${zxidHex(connection.lastZxid)}`,
-    `lresp=${Math.floor(connection.lastReplyMs)}`,
-    `llat=${Math.floor(connection.lastLatencyMs)}`,
+    ...(connection.replies.lastXid >= 0
+      ? [`lcxid=0x${connection.replies.lastXid.toString(16)}`]
+      : []),
+    `lzxid=${zxidHex(connection.replies.lastZxid)}`,
+    `lresp=${Math.floor(connection.replies.lastReplyMs)}`,
+    `llat=${Math.floor(connection.replies.lastLatencyMs)}`,
     `minlat=${Math.floor(traffic.latencyMsMin)}`,
     `avglat=${Math.floor(mean)}`,
     `maxlat=${Math.floor(traffic.latencyMsMax)}`,

@@ -86,13 +86,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     name: 'sync is answered without asking anybody',
     layer,
     breaks: 'rule 17',
-    edits: [
-      edit(
-        'server/requests.ts',
-        'const waits = opcode === Op.sync || (context.limits',
-        'const waits = opcode < 0 || (context.limits',
-      ),
-    ],
+    edits: [edit('server/dispatch.ts', "const waits = kind === 'sync' || (", 'const waits = (')],
     focus: {
       safetyMs: 4_000,
       steps: ['write', 'syncedRead'],
@@ -158,9 +152,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
-        'server/requests.ts',
-        'if (!deferred && connection.pending.count > 0) {',
-        'if (!deferred && connection.pending.count > 1_000) {',
+        'server/dispatch.ts',
+        'if (caller.pending.count > 0) {',
+        'if (caller.pending.count > 1_000) {',
       ),
     ],
   },

@@ -1,0 +1,19 @@
+import { Err } from '../protocol/constants.ts';
+import type { Caller } from './caller.ts';
+import type { Operation } from './opcodes.ts';
+
+/**
+ * The authorize stage, run once for every request when it arrives. Returns `Err.ok`, or the error
+ * with which the connection is closed. ACLs are checked later, against the state the request sees.
+ */
+export function authorize(caller: Caller, operation: Operation): number {
+  if (operation.kind === 'auth' || isAuthenticated(caller)) return Err.ok;
+  return Err.sessionClosedRequireSaslAuth;
+}
+
+function isAuthenticated(caller: Caller): boolean {
+  const schemes = caller.context.limits.enforceAuthSchemes;
+  const { identities } = caller;
+  if (schemes === null || identities.isLocal) return true;
+  return identities.list.some((identity) => schemes.includes(identity.scheme));
+}

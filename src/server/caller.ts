@@ -1,0 +1,38 @@
+import type { Attachment, Client } from '../replica/sessions/attachment.ts';
+import type { Identities } from '../state/identities.ts';
+import type { Asker } from '../state/query.ts';
+import type { Pending } from './pending.ts';
+import type { Replies } from './replies.ts';
+import type { Services } from './services.ts';
+
+/** The states of a connection, in order. `README.md` describes each. */
+export type Phase = 'greeting' | 'opening' | 'ready' | 'finishing' | 'leaving' | 'closed';
+
+/** The session id and negotiated timeout of a ConnectResponse. */
+export interface SessionInfo {
+  readonly high: number;
+  readonly low: number;
+  readonly timeoutMs: number;
+}
+
+/** The sender of a request, as the stages of the request pipeline see it. */
+export interface Caller extends Client, Asker {
+  readonly context: Services;
+  readonly remoteAddress: string;
+  readonly pending: Pending;
+  readonly replies: Replies;
+  /** For each deferred request, oldest first: the caller's identities when it arrived. */
+  readonly deferredIdentities: Identities[];
+  readonly attachment: Attachment | null;
+  /** A read-only session is local to this server and never logged; null for other sessions. */
+  readOnlySession: SessionInfo | null;
+  identities: Identities;
+  phase: Phase;
+  /** Monotonic time at which the current input arrived or reading resumed. */
+  nowMs: number;
+  lastOpcode: number;
+  /** Sends the replies written so far, then closes. Pending requests get no reply. */
+  leave(): void;
+  /** Closes immediately. */
+  close(): void;
+}

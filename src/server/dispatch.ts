@@ -1,0 +1,95 @@
+import type { Reader } from '../base/reader.ts';
+import { Err, Op } from '../protocol/constants.ts';
+import { authorize } from './authorize.ts';
+import type { Caller } from './caller.ts';
+import { needsLeader, type Operation, operationOf } from './opcodes.ts';
+import { elapsedMs, PendingKind } from './pending.ts';
+
+/**
+ * Authorizes one request of an established session, then runs or defers it. The reader is at the
+ * RequestHeader.
+ */
+export function handleRequest(caller: Caller, reader: Reader): void {
+  const from = reader.at;
+  const xid = reader.i32();
+  const opcode = reader.i32();
+  const operation = operationOf(opcode);
+  const code = authorize(caller, operation);
+  if (code !== Err.ok) {
+    caller.replies.header(xid, 0, code);
+    caller.leave();
+    return;
+  }
+  if (operation.kind !== 'auth') recordActivity(caller, opcode);
+  if (caller.readOnlySession !== null && needsLeader(operation)) {
+    rejectReadOnly(caller, xid, opcode);
+  } else if (operation.kind === 'write' || operation.kind === 'auth') {
+    operation.handler(caller, reader, xid, opcode);
+  } else if (needsBarrier(caller, operation)) {
+    defer(caller, reader, from, PendingKind.barrier);
+    caller.context.replica.requestBarrier(caller);
+  } else if (caller.pending.count > 0) {
+    defer(caller, reader, from, PendingKind.request);
+  } else {
+    operation.handler(caller, reader, xid, opcode);
+  }
+}
+
+/**
+ * Runs deferred requests up to the next unfinished write or barrier. It must not wait for the
+ * client to read: a later write may be applied right after this call, and a read that ran only
+ * then would see a state newer than its position in the session.
+ */
+export function drainPending(caller: Caller, reader: Reader, nowMs: number): void {
+  const { pending, replies } = caller;
+  while (pending.count > 0) {
+    const { kind } = pending;
+    if (kind === PendingKind.write || kind === PendingKind.barrier) return;
+    if (kind === PendingKind.error) {
+      const { xid, detail } = pending;
+      pending.pop();
+      replies.header(xid, caller.context.state.zxid, detail);
+    } else {
+      const { bytes, view, detail: from, extra: to, xid: arrivedUs } = pending;
+      pending.pop();
+      reader.reset(bytes, view, from, to);
+      runDeferred(caller, reader);
+      replies.recordDeferred(elapsedMs(nowMs, arrivedUs));
+    }
+    if (caller.phase === 'leaving' || caller.phase === 'closed') return;
+  }
+}
+
+/** An auth packet that arrives later must not change what the request may read. */
+function defer(caller: Caller, reader: Reader, from: number, kind: number): void {
+  caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind);
+  caller.deferredIdentities.push(caller.identities);
+}
+
+function runDeferred(caller: Caller, reader: Reader): void {
+  const xid = reader.i32();
+  const opcode = reader.i32();
+  const current = caller.identities;
+  caller.identities = caller.deferredIdentities.shift() ?? current;
+  recordActivity(caller, opcode);
+  operationOf(opcode).handler(caller, reader, xid, opcode);
+  caller.identities = current;
+}
+
+function recordActivity(caller: Caller, opcode: number): void {
+  if (caller.attachment !== null) caller.attachment.lease.heardMs = caller.nowMs;
+  caller.lastOpcode = opcode;
+}
+
+/** True if everything that was decided before the request arrived must be applied first. */
+function needsBarrier({ context, readOnlySession }: Caller, { kind }: Operation): boolean {
+  const waits = kind === 'sync' || (kind === 'read' && context.limits.linearizableReads);
+  return waits && readOnlySession === null && !context.replica.paxos.isAlone;
+}
+
+/** A read-only session is not in the log, so closing it succeeds without a leader. */
+function rejectReadOnly(caller: Caller, xid: number, opcode: number): void {
+  const isClose = opcode === Op.closeSession;
+  caller.replies.header(xid, caller.context.state.zxid, isClose ? Err.ok : Err.notReadOnly);
+  if (isClose) caller.leave();
+}

@@ -1,0 +1,165 @@
+import { viewOf } from '../base/bytes.ts';
+import { DecodeError, Reader } from '../base/reader.ts';
+import type { Stream } from '../io/network.ts';
+import { exceedsLimits, isStalled, waitsForBarrier } from './back-pressure.ts';
+import type { Caller } from './caller.ts';
+import { handleRequest } from './dispatch.ts';
+import type { Handshake } from './handshake.ts';
+import { Input } from './input.ts';
+
+/** The frame stage: splits a stream into frames in place, and pauses it under back-pressure. */
+export class FrameReader {
+  readonly reader: Reader = new Reader();
+  private readonly caller: Caller;
+  private readonly stream: Stream;
+  private readonly handshake: Handshake;
+  private readonly input = new Input();
+  private paused = false;
+  private stopped = false;
+
+  constructor(caller: Caller, stream: Stream, handshake: Handshake) {
+    this.caller = caller;
+    this.stream = stream;
+    this.handshake = handshake;
+  }
+
+  get isPaused(): boolean {
+    return this.paused;
+  }
+
+  /** Size of the buffer that holds unhandled input. */
+  get heldBytes(): number {
+    return this.input.bytes.length;
+  }
+
+  receive(bytes: Uint8Array): void {
+    this.caller.nowMs = this.caller.context.replica.clock.monotonicMs();
+    this.caller.context.counters.bytesReceived += bytes.length;
+    const input = this.input;
+    if (input.length > 0) {
+      input.append(bytes, 0, bytes.length, this.firstFrameBytes());
+      this.parseInput();
+      return;
+    }
+    const { reader } = this;
+    // Streams may hand out one object again and again.
+    if (reader.bytes !== bytes) reader.reset(bytes, viewOf(bytes), 0, 0);
+    const at = this.parse(bytes, reader.view, 0, bytes.length);
+    if (at >= bytes.length || this.isClosing()) return;
+    const expected = bytes.length - at >= 4 ? this.expectedBytes(bytes, at) : 0;
+    input.append(bytes, at, bytes.length, expected);
+  }
+
+  resume(): void {
+    if (!this.paused || this.stopped || this.isClosing()) return;
+    // What was read long ago is judged by the present: who asked may have expired meanwhile. As
+    // long as nothing goes on, the client is no less silent for events that are sent to it.
+    const nowMs = this.caller.context.replica.clock.monotonicMs();
+    if (isStalled(this.caller, nowMs)) return;
+    this.caller.nowMs = nowMs;
+    this.paused = false;
+    if (this.input.length > 0) this.parseInput();
+    if (!this.paused && this.caller.phase === 'ready') this.stream.resume();
+  }
+
+  /** For a shutdown: what was read gets its answer, nothing more is read. */
+  stop(): void {
+    this.pause();
+    this.stopped = true;
+  }
+
+  /** Drops the buffered input. */
+  discard(): void {
+    this.input.consume(this.input.to);
+  }
+
+  /** Handles complete frames; returns where the rest begins. */
+  private parse(bytes: Uint8Array, view: DataView, from: number, to: number): number {
+    let at = from;
+    while (to - at >= 4 && !this.isClosing()) {
+      if (this.caller.phase !== 'greeting' && isStalled(this.caller, this.caller.nowMs)) {
+        this.pause();
+        break;
+      }
+      const length = view.getInt32(at);
+      if (this.caller.phase === 'greeting') {
+        const word = this.handshake.takeWord(view, at, to);
+        if (word === 'answered') return to;
+        if (word === 'incomplete') break;
+      }
+      if (exceedsLimits(this.caller.context, length)) {
+        this.rejectFrame(length);
+        return to;
+      }
+      if (to - at - 4 < length) break;
+      if (waitsForBarrier(this.caller, view, at + 4, length)) {
+        this.pause();
+        break;
+      }
+      at += 4 + length;
+      this.handleFrame(bytes, view, at - length, at);
+    }
+    return at;
+  }
+
+  private handleFrame(bytes: Uint8Array, view: DataView, from: number, to: number): void {
+    this.caller.replies.traffic.packetsReceived++;
+    this.caller.context.traffic.packetsReceived++;
+    this.reader.reset(bytes, view, from, to);
+    const { pushed } = this.caller.pending;
+    try {
+      if (this.caller.phase === 'greeting') this.handshake.receive(this.reader);
+      else {
+        handleRequest(this.caller, this.reader);
+        if (to - from > this.caller.context.limits.largeRequestBytes)
+          this.trackLarge(pushed, to - from);
+      }
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.caller.context.counters.framesRefused++;
+      this.caller.close();
+    }
+  }
+
+  /** What was answered at once holds no memory. */
+  private trackLarge(pushedBefore: number, bytes: number): void {
+    const { pending } = this.caller;
+    if (pending.pushed > pushedBefore && pending.count > 0) pending.markLarge(bytes);
+  }
+
+  private rejectFrame(length: number): void {
+    const { context, remoteAddress, phase } = this.caller;
+    if (length < 0) context.counters.framesRefused++;
+    else context.counters.largeRequestsRejected++;
+    context.refusals.logFrame(remoteAddress, length, phase === 'greeting', context.limits);
+    this.caller.close();
+  }
+
+  private parseInput(): void {
+    const input = this.input;
+    const at = this.parse(input.bytes, input.view, input.from, input.to);
+    if (this.caller.phase === 'closed') return;
+    input.consume(this.isClosing() ? input.to : at);
+  }
+
+  private pause(): void {
+    if (this.paused) return;
+    this.paused = true;
+    this.stream.pause();
+  }
+
+  private isClosing(): boolean {
+    const { phase } = this.caller;
+    return phase === 'finishing' || phase === 'leaving' || phase === 'closed';
+  }
+
+  private firstFrameBytes(): number {
+    return this.input.length >= 4 ? this.expectedBytes(this.input.bytes, this.input.from) : 0;
+  }
+
+  /** Room for the frame at `at`, never more than a frame may have. */
+  private expectedBytes(bytes: Uint8Array, at: number): number {
+    const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
+    return Math.max(0, Math.min(length, this.caller.context.limits.frameBytesMax)) + 4;
+  }
+}

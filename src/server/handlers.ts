@@ -1,0 +1,43 @@
+import { DecodeError, type Reader } from '../base/reader.ts';
+import { Err, Xid } from '../protocol/constants.ts';
+import type { Caller } from './caller.ts';
+import { setWatches } from './watch-requests.ts';
+
+/** Executes a request whose header has been read. It yields exactly one reply, now or on apply. */
+export type Handler = (caller: Caller, reader: Reader, xid: number, opcode: number) => void;
+
+/** Writes the body of a reply to `caller.replies.writer` and returns the reply's error code. */
+export type Query = (caller: Caller, reader: Reader, opcode: number) => number;
+
+/** The handler that frames the result of `query` as a reply. */
+export function replyWith(query: Query): Handler {
+  return (caller, reader, xid, opcode) => {
+    caller.replies.begin();
+    const code = runQuery(query, caller, reader, opcode);
+    caller.replies.end(xid, caller.context.state.zxid, code);
+  };
+}
+
+/** The catch-up events of setWatches precede its reply, so the reply begins after them. */
+export function restoreWatches(caller: Caller, reader: Reader, xid: number, opcode: number): void {
+  const code = runQuery(setWatches, caller, reader, opcode);
+  caller.replies.header(xid, caller.context.state.zxid, code);
+}
+
+export function ping(caller: Caller): void {
+  caller.replies.header(Xid.ping, caller.context.state.zxid, Err.ok);
+}
+
+export function unimplemented(caller: Caller, _reader: Reader, xid: number): void {
+  caller.replies.header(xid, -1, Err.unimplemented);
+  caller.leave();
+}
+
+function runQuery(query: Query, caller: Caller, reader: Reader, opcode: number): number {
+  try {
+    return query(caller, reader, opcode);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return Err.marshallingError;
+  }
+}

@@ -1,0 +1,171 @@
+import type { Histogram } from '../base/summary.ts';
+import type { Writer } from '../base/writer.ts';
+import { Err, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
+import type { Outcome } from '../state/outcome.ts';
+import type { Output } from './output.ts';
+import { elapsedMs } from './pending.ts';
+import type { Services } from './services.ts';
+import { Traffic } from './stats.ts';
+
+/** Bytes of length, xid, zxid and err ahead of a reply's body. */
+const REPLY_HEADER_BYTES = 20;
+const SLOW = 'closed a connection: its client does not read what it gets';
+/** The length itself is not counted into the length of a frame. */
+const LENGTH_BYTES = 4;
+
+/** What `Replies` needs of its connection. */
+export interface ReplyOwner {
+  readonly context: Services;
+  readonly remoteAddress: string;
+  readonly nowMs: number;
+  /** Schedules a flush at the end of the turn. */
+  markDirty(): void;
+  close(): void;
+}
+
+/** The reply stage: encodes a connection's replies and watch events and keeps their statistics. */
+export class Replies {
+  readonly output: Output;
+  readonly traffic: Traffic = new Traffic();
+  lastXid = -1;
+  lastZxid = -1;
+  lastReplyMs = 0;
+  lastLatencyMs = 0;
+  private readonly owner: ReplyOwner;
+  private replyAt = 0;
+  /** Replies of this turn whose latency is recorded at the flush. */
+  private untimed = 0;
+
+  constructor(owner: ReplyOwner, output: Output) {
+    this.owner = owner;
+    this.output = output;
+  }
+
+  /** Where the body of the reply begun goes. */
+  get writer(): Writer {
+    return this.output.writer;
+  }
+
+  /** Starts a reply frame; the caller writes the body and ends with `end`. */
+  begin(): Writer {
+    const writer = this.output.writer;
+    this.replyAt = writer.at;
+    writer.reserve(REPLY_HEADER_BYTES + 96);
+    writer.at += REPLY_HEADER_BYTES;
+    return writer;
+  }
+
+  /** Ends the reply; with an error the body, if any was written, is taken back. */
+  end(xid: number, zxid: number, error: number): void {
+    this.untimed++;
+    this.closeReply(xid, zxid, error);
+  }
+
+  /** A reply that is only a header. */
+  header(xid: number, zxid: number, error: number): void {
+    this.begin();
+    this.end(xid, zxid, error);
+  }
+
+  /** Text of a four-letter word or raw bytes of the handshake. */
+  raw(): Writer {
+    this.owner.markDirty();
+    return this.output.writer;
+  }
+
+  /** Records the latency of a new session that was requested at `askedMs`. */
+  recordSessionCreated(askedMs: number): void {
+    const { replica, state, counters } = this.owner.context;
+    this.recordReply(0, state.zxid);
+    const latencyMs = replica.clock.monotonicMs() - askedMs;
+    this.addLatencies(latencyMs, 1, counters.updateLatencyMs);
+  }
+
+  /** The reply to a write that arrived at `arrivedUs` and has just been applied. */
+  outcome(xid: number, arrivedUs: number, outcome: Outcome): void {
+    const { replica, counters } = this.owner.context;
+    this.begin().copy(outcome.body.view, 0, outcome.body.at);
+    this.closeReply(xid, outcome.zxid, outcome.error);
+    this.addLatencies(elapsedMs(replica.appliedMs, arrivedUs), 1, counters.updateLatencyMs);
+  }
+
+  /** A watch notification. */
+  event(type: number, path: Uint8Array, from: number, to: number, zxid: number): void {
+    const writer = this.begin();
+    writer.i32(type);
+    writer.i32(STATE_SYNC_CONNECTED);
+    writer.i32(to - from);
+    writer.raw(path, from, to);
+    this.owner.context.counters.watchBytes += writer.at - this.replyAt - LENGTH_BYTES;
+    this.finishFrame(Xid.notification, zxid, Err.ok);
+  }
+
+  /** Records the latency of the reply just ended, whose request was deferred for `waitedMs`. */
+  recordDeferred(waitedMs: number): void {
+    this.untimed--;
+    this.addLatencies(waitedMs, 1, this.owner.context.counters.readLatencyMs);
+  }
+
+  flush(): void {
+    if (this.untimed > 0) this.timeReplies();
+    this.output.flush();
+  }
+
+  resetStats(): void {
+    this.traffic.reset();
+    this.lastXid = -1;
+    this.lastZxid = -1;
+    this.lastReplyMs = 0;
+    this.lastLatencyMs = 0;
+  }
+
+  private closeReply(xid: number, zxid: number, error: number): void {
+    if (error !== Err.ok) this.output.writer.at = this.replyAt + REPLY_HEADER_BYTES;
+    this.recordReply(xid, zxid);
+    const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
+    this.finishFrame(xid, zxid, error);
+    this.owner.context.counters.responseBytes.record(bytes);
+  }
+
+  private recordReply(xid: number, zxid: number): void {
+    if (xid >= 0) this.lastXid = xid;
+    this.lastZxid = zxid;
+    this.lastReplyMs = this.owner.nowMs;
+  }
+
+  /** Records the latency of immediate replies: from the arrival of their input to this flush. */
+  private timeReplies(): void {
+    const { replica, counters } = this.owner.context;
+    const latencyMs = Math.max(replica.turn.nowMs - this.owner.nowMs, 0);
+    this.addLatencies(latencyMs, this.untimed, counters.readLatencyMs);
+    this.untimed = 0;
+  }
+
+  private addLatencies(latencyMs: number, count: number, histogram: Histogram): void {
+    this.lastLatencyMs = latencyMs;
+    this.traffic.addLatencies(latencyMs, count);
+    this.owner.context.traffic.addLatencies(latencyMs, count);
+    histogram.recordTimes(latencyMs, count);
+  }
+
+  private finishFrame(xid: number, zxid: number, error: number): void {
+    const { writer } = this.output;
+    const { at: end, view } = writer;
+    const at = this.replyAt;
+    view.setInt32(at, end - at - 4);
+    view.setInt32(at + 4, xid);
+    writer.at = at + 8;
+    writer.i64(zxid);
+    view.setInt32(at + 16, error);
+    writer.at = end;
+    this.traffic.packetsSent++;
+    this.owner.context.traffic.packetsSent++;
+    this.owner.markDirty();
+    if (!this.output.isTooMuch) return;
+    this.owner.context.counters.slowConsumersDropped++;
+    this.owner.context.refusals.log(SLOW, this.owner.remoteAddress, {
+      unreadBytes: this.output.bytes,
+    });
+    this.owner.close();
+  }
+}
