@@ -169,15 +169,15 @@ export class TestGroup {
   mend(a: number, b: number): void {
     this.cut.delete(`${a}>${b}`);
     this.cut.delete(`${b}>${a}`);
-    this.replica(a).onConnected(b);
-    this.replica(b).onConnected(a);
+    this.replica(a).inbox.onConnected(b);
+    this.replica(b).inbox.onConnected(a);
   }
 
   /** All links work again, and those that did not are new. */
   heal(): void {
     const links = [...this.cut].map((link) => link.split('>').map(Number) as [number, number]);
     this.cut.clear();
-    for (const [from, to] of links) this.replica(from).onConnected(to);
+    for (const [from, to] of links) this.replica(from).inbox.onConnected(to);
     this.clock.settle();
   }
 
@@ -274,30 +274,32 @@ export class TestGroup {
     return {
       send: (to, message: Message) => {
         this.onSend(from, message);
-        deliver(to, (replica) => replica.onMessage(from, message));
+        deliver(to, (replica) => replica.inbox.onMessage(from, message));
       },
       forward: (to, ballot, { number, commands }) => {
         const bytes = commands.written().slice();
-        deliver(to, (replica) => replica.onForward(from, ballot, number, bytes));
+        deliver(to, (replica) => replica.inbox.onForward(from, ballot, number, bytes));
       },
       relay: (to, ballot, origin, number, bytes) => {
         const copy = bytes.slice();
-        deliver(to, (replica) => replica.onForward(origin, ballot, number, copy));
+        deliver(to, (replica) => replica.inbox.onForward(origin, ballot, number, copy));
       },
       report: (to, ballot, number, touches) => {
         const copy = touches.map(({ high, low }) => ({ high, low }));
-        deliver(to, (replica) => replica.onReport(from, ballot, number, copy));
+        deliver(to, (replica) => replica.inbox.onReport(from, ballot, number, copy));
       },
-      confirmReport: (to, number) => deliver(to, (replica) => replica.onReportConfirmed(number)),
-      askIndex: (to, ballot, number) =>
-        deliver(to, (replica) => replica.onAskIndex(from, ballot, number)),
-      tellIndex: (to, number, slot) => deliver(to, (replica) => replica.onTellIndex(number, slot)),
-      tellDigests: (to, ballot, digests) => {
+      confirmReport: (to, number) =>
+        deliver(to, (replica) => replica.inbox.onReportConfirmed(number)),
+      requestReadIndex: (to, ballot, number) =>
+        deliver(to, (replica) => replica.inbox.onReadIndexRequest(from, ballot, number)),
+      sendReadIndex: (to, number, slot) =>
+        deliver(to, (replica) => replica.inbox.onReadIndex(number, slot)),
+      sendDigests: (to, ballot, digests) => {
         const copy = [...digests];
-        deliver(to, (replica) => replica.onDigests(from, ballot, copy));
+        deliver(to, (replica) => replica.inbox.onDigests(from, ballot, copy));
       },
-      tellDiffers: (to, ballot, digest) =>
-        deliver(to, (replica) => replica.onDiffers(from, ballot, digest)),
+      sendDigestMismatch: (to, ballot, digest) =>
+        deliver(to, (replica) => replica.inbox.onDigestMismatch(from, ballot, digest)),
       fetch: () => {},
       flush: () => this.onFlush(from),
     };

@@ -20,7 +20,7 @@ class Bench {
   readonly state: State;
   /** What the others that are connected can follow. */
   readonly levels: Map<number, number> = new Map();
-  readonly intake: ProposalQueue = new ProposalQueue(this.clock, 0);
+  readonly proposals: ProposalQueue = new ProposalQueue(this.clock, 0);
   readonly told: string[] = [];
   readonly paxos = {
     probes: 0,
@@ -49,14 +49,14 @@ class Bench {
     this.leadership = new Leadership({
       state: this.state,
       paxos: this.paxos,
-      intake: this.intake,
+      proposals: this.proposals,
       clock: this.clock,
       peers: isReachable
         ? {
             ...NO_PEERS,
             levels: this.levels,
             confirmReport: (to, number) => this.told.push(`report ${to} ${number}`),
-            tellIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
+            sendReadIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
           }
         : NO_PEERS,
       tickTimeMs: TICK_MS,
@@ -76,7 +76,7 @@ class Bench {
   }
 
   lead(): void {
-    this.leadership.startClocks();
+    this.leadership.startSessionTimers();
   }
 
   touch(low: number, peer = 2, number = 7): void {
@@ -88,14 +88,14 @@ class Bench {
     this.paxos.confirmedProbe = this.paxos.probes;
     this.leadership.answerConfirmed({
       onReportConfirmed: (number) => this.told.push(`own report ${number}`),
-      onTellIndex: (number, slot) => this.told.push(`own index ${number} ${slot}`),
+      onReadIndex: (number, slot) => this.told.push(`own index ${number} ${slot}`),
     });
     return this.told.splice(0);
   }
 
   /** What the leader has proposed is decided: what it was. */
   decide(): string[] {
-    const batch = this.intake.take();
+    const batch = this.proposals.take();
     if (batch === null) return [];
     const reader = new Reader(batch.written().slice());
     const list: string[] = [];
@@ -163,7 +163,7 @@ describe('a new leader', () => {
     let expired: string[] = [];
     for (let i = 0; i < 10 && expired.length === 0; i++) {
       bench.leadership.stop();
-      bench.intake.clear();
+      bench.proposals.clear();
       bench.lead();
       expired = bench.pass(2_200);
     }
@@ -179,7 +179,7 @@ describe('a new leader', () => {
     expect([bench.leadership.isDue, bench.leadership.hasBegun]).toEqual([false, false]);
     bench.state.applied(1);
     expect(bench.leadership.isDue).toBe(true);
-    bench.leadership.startClocks();
+    bench.leadership.startSessionTimers();
     expect([bench.leadership.isDue, bench.leadership.hasBegun]).toEqual([false, true]);
     bench.leadership.stop();
     expect(bench.leadership.hasBegun).toBe(false);
@@ -274,8 +274,8 @@ describe('ages of sessions', () => {
     bench.pass(TIMEOUT_MS / 2 - TICK_MS);
     bench.clock.advance(TICK_MS);
     for (let i = 0; i < 100; i++) bench.leadership.sweep();
-    expect(bench.intake.pendingBytes).toBeGreaterThan(10_000);
-    expect(bench.intake.pendingBytes).toBeLessThan(300_000);
+    expect(bench.proposals.pendingBytes).toBeGreaterThan(10_000);
+    expect(bench.proposals.pendingBytes).toBeLessThan(300_000);
   });
 
   it('are not logged by a server alone', () => {
@@ -336,7 +336,7 @@ describe('ages of sessions', () => {
     bench.lead();
     bench.touch(1);
     bench.leadership.stop();
-    bench.intake.clear();
+    bench.proposals.clear();
     bench.lead();
     expect(bench.confirm()).toEqual([]);
     bench.leadership.onReport(2, 9, []);
@@ -347,7 +347,7 @@ describe('ages of sessions', () => {
 describe('what a leader tells', () => {
   it('waits for a quorum that was asked after the question came', () => {
     const bench = new Bench();
-    bench.leadership.onAskIndex(2, 11);
+    bench.leadership.onReadIndexRequest(2, 11);
     bench.paxos.confirmedProbe = bench.paxos.probes - 1;
     bench.paxos.probes--;
     expect(bench.confirm()).toEqual([]);
@@ -357,16 +357,16 @@ describe('what a leader tells', () => {
 
   it('is the slot that may have been decided when the question came, to each its own answer', () => {
     const bench = new Bench();
-    bench.leadership.onAskIndex(2, 11);
+    bench.leadership.onReadIndexRequest(2, 11);
     bench.paxos.readIndex = 6;
-    bench.leadership.onAskIndex(SELF, 3);
+    bench.leadership.onReadIndexRequest(SELF, 3);
     expect(bench.confirm()).toEqual(['index 2 11 5', 'own index 3 6']);
     expect(bench.confirm()).toEqual([]);
   });
 
   it('is nothing any more once it has lost its leadership', () => {
     const bench = new Bench();
-    bench.leadership.onAskIndex(2, 11);
+    bench.leadership.onReadIndexRequest(2, 11);
     bench.leadership.onReport(3, 4, []);
     bench.leadership.stop();
     expect(bench.confirm()).toEqual([]);

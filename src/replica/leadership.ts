@@ -35,7 +35,7 @@ export type Confirming = Pick<
 /** Where confirmations go that are this replica's own. */
 export interface OwnAnswers {
   onReportConfirmed(number: number): void;
-  onTellIndex(number: number, slot: number): void;
+  onReadIndex(number: number, slot: number): void;
 }
 
 /** What became of the wish to end a session; only a leader can. */
@@ -53,7 +53,7 @@ export class Leadership {
   expiry: Expiry;
   private readonly state: State;
   private readonly paxos: Confirming;
-  private readonly intake: ProposalQueue;
+  private readonly proposals: ProposalQueue;
   private readonly clock: Clock;
   private readonly peers: PeerPort;
   private readonly tickTimeMs: number;
@@ -62,7 +62,7 @@ export class Leadership {
   private readonly reports: Report[] = [];
   private readonly questions: Question[] = [];
   /** Asked before this replica had opened: only then it knows what is decided. */
-  readonly askedEarly: Pick<Question, 'peer' | 'number'>[] = [];
+  readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
   /** Sessions whose age in the log is, or will be, above 0. */
   private readonly aged = new PairMap<Lease>();
   /** The log has changed ages that `aged` may lack. */
@@ -79,7 +79,7 @@ export class Leadership {
   constructor(options: {
     state: State;
     paxos: Confirming;
-    intake: ProposalQueue;
+    proposals: ProposalQueue;
     clock: Clock;
     peers: PeerPort;
     tickTimeMs: number;
@@ -91,20 +91,21 @@ export class Leadership {
   }) {
     this.state = options.state;
     this.paxos = options.paxos;
-    this.intake = options.intake;
+    this.proposals = options.proposals;
     this.clock = options.clock;
     this.peers = options.peers;
     this.tickTimeMs = options.tickTimeMs;
     this.serverId = options.serverId;
     this.founding = options.founding ?? null;
     this.lastMark = this.passedMark = options.firstNumber;
-    this.expiry = this.startClocks();
+    this.expiry = this.startSessionTimers();
   }
 
   /** This replica begins to lead. */
   begin(): void {
     this.startsAt = this.paxos.decidedSlot;
-    for (const { peer, number } of this.askedEarly.splice(0)) this.onAskIndex(peer, number);
+    for (const { peer, number } of this.earlyIndexRequests.splice(0))
+      this.onReadIndexRequest(peer, number);
   }
 
   /**
@@ -124,7 +125,7 @@ export class Leadership {
    * the time without a leader. But what the log says a session had been silent for still counts,
    * so that it does not live for ever under leaders that follow each other fast (rule 19).
    */
-  startClocks(): Expiry {
+  startSessionTimers(): Expiry {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
     const nowMs = this.clock.monotonicMs();
@@ -145,7 +146,7 @@ export class Leadership {
     this.startsAt = null;
     this.reports.length = 0;
     this.questions.length = 0;
-    this.askedEarly.length = 0;
+    this.earlyIndexRequests.length = 0;
     // What was proposed and not decided is proposed again by nobody.
     this.passedMark = this.lastMark;
   }
@@ -166,7 +167,7 @@ export class Leadership {
     this.reports.push({ probe: this.paxos.confirm(), peer, number, mark: this.lastMark });
   }
 
-  onAskIndex(peer: number, number: number): void {
+  onReadIndexRequest(peer: number, number: number): void {
     const slot = this.paxos.readIndex;
     this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
   }
@@ -194,14 +195,14 @@ export class Leadership {
     for (let first = questions[0]; first !== undefined; first = questions[0]) {
       if (first.probe > confirmedProbe) break;
       questions.shift();
-      if (first.peer === serverId) own.onTellIndex(first.number, first.slot);
-      else peers.tellIndex(first.peer, first.number, first.slot);
+      if (first.peer === serverId) own.onReadIndex(first.number, first.slot);
+      else peers.sendReadIndex(first.peer, first.number, first.slot);
     }
   }
 
   proposeReap(path: Uint8Array): void {
-    this.intake.begin(CommandKind.reapNode, 0, 0, 0).buffer(path);
-    this.intake.end();
+    this.proposals.begin(CommandKind.reapNode, 0, 0, 0).buffer(path);
+    this.proposals.end();
   }
 
   /**
@@ -219,11 +220,12 @@ export class Leadership {
     const nowMs = this.clock.monotonicMs();
     this.sweptMs = nowMs;
     if (nowMs - sweptMs > this.tickTimeMs * SWEEP_TICKS_MAX) {
-      this.forgiveSilence(sweptMs, nowMs);
+      this.discountStall(sweptMs, nowMs);
       return;
     }
     const { decidedSlot } = this.paxos;
-    const isStuck = decidedSlot === this.sweptSlot && this.intake.pendingBytes > PENDING_BYTES_MAX;
+    const isStuck =
+      decidedSlot === this.sweptSlot && this.proposals.pendingBytes > PENDING_BYTES_MAX;
     this.sweptSlot = decidedSlot;
     this.expiry.sweep(nowMs, ({ high, low }) => {
       this.expire(high, low);
@@ -241,7 +243,7 @@ export class Leadership {
    * taken that is applied, a session whose client is gone would count as one that has spoken since.
    * Who has been heard meanwhile stays as young as that: its report may be confirmed already.
    */
-  private forgiveSilence(sweptMs: number, nowMs: number): void {
+  private discountStall(sweptMs: number, nowMs: number): void {
     for (const lease of this.expiry.values()) {
       const silentMs = (lease.timeoutMs * ageOf(lease, sweptMs)) / QUARTERS;
       lease.heardMs = Math.max(lease.heardMs, nowMs - silentMs);
@@ -253,17 +255,17 @@ export class Leadership {
     const session = this.state.sessions.get(high, low);
     if (session === undefined) return false;
     const kind = CommandKind.expireSession;
-    this.intake.begin(kind, high, low, session.generation, 0, Op.closeSession);
-    this.intake.end();
+    this.proposals.begin(kind, high, low, session.generation, 0, Op.closeSession);
+    this.proposals.end();
     return true;
   }
 
   /** Its log began when it was alone; others may join now, and look there for who is a member. */
   private found(): void {
-    const { founding, state, intake } = this;
+    const { founding, state, proposals } = this;
     if (founding === null || state.membership !== null) return;
-    intake.begin(CommandKind.genesis, 0, 0, 0).raw(founding);
-    intake.end();
+    proposals.begin(CommandKind.genesis, 0, 0, 0).raw(founding);
+    proposals.end();
   }
 
   /**
@@ -271,16 +273,16 @@ export class Leadership {
    * is connected. Who is away and can't ends when it gets there, rather than to differ.
    */
   private raiseLevel(): void {
-    const { state, peers, serverId, intake } = this;
+    const { state, peers, serverId, proposals } = this;
     if (state.levelSupported <= state.level) return;
     const levels = new Map(peers.levels).set(serverId, state.levelSupported);
     const { voters } = this.paxos.configuration.quorums;
     const level = Math.min(...levels.values());
     if (level <= state.level || voters.some(({ id }) => !levels.has(id))) return;
-    const writer = intake.begin(CommandKind.openEpoch, 0, 0, 0);
+    const writer = proposals.begin(CommandKind.openEpoch, 0, 0, 0);
     writer.i32(0);
     writer.i32(level);
-    intake.end();
+    proposals.end();
   }
 
   /** Logs who has been silent for half of its time-out or longer, and who has spoken again. */
@@ -305,8 +307,8 @@ export class Leadership {
     if (spoken.length === 0) return;
     for (const { high, low } of spoken) this.aged.delete(high, low);
     this.proposeAges(spoken.map((lease) => ({ lease, age: 0 })));
-    this.intake.begin(CommandKind.mark, this.serverId, AGES_MARK, 0, ++this.lastMark);
-    this.intake.end();
+    this.proposals.begin(CommandKind.mark, this.serverId, AGES_MARK, 0, ++this.lastMark);
+    this.proposals.end();
   }
 
   private findAged(): void {
@@ -325,7 +327,7 @@ export class Leadership {
       const session = this.state.sessions.get(lease.high, lease.low);
       return session === undefined ? [] : [{ session, age }];
     });
-    const writer = this.intake.begin(CommandKind.sessionAges, 0, 0, 0);
+    const writer = this.proposals.begin(CommandKind.sessionAges, 0, 0, 0);
     writer.i32(known.length);
     for (const { session, age } of known) {
       writer.i32(session.high);
@@ -333,7 +335,7 @@ export class Leadership {
       writer.i32(session.generation);
       writer.u8(age);
     }
-    this.intake.end();
+    this.proposals.end();
   }
 }
 

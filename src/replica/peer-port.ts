@@ -25,10 +25,10 @@ export interface PeerPort {
   relay(to: number, ballot: Ballot, origin: number, number: number, bytes: Uint8Array): void;
   report(to: number, ballot: Ballot, number: number, touches: readonly Touch[]): void;
   confirmReport(to: number, number: number): void;
-  askIndex(to: number, ballot: Ballot, number: number): void;
-  tellIndex(to: number, number: number, slot: number): void;
-  tellDigests(to: number, ballot: Ballot, digests: readonly StateDigest[]): void;
-  tellDiffers(to: number, ballot: Ballot, digest: StateDigest): void;
+  requestReadIndex(to: number, ballot: Ballot, number: number): void;
+  sendReadIndex(to: number, number: number, slot: number): void;
+  sendDigests(to: number, ballot: Ballot, digests: readonly StateDigest[]): void;
+  sendDigestMismatch(to: number, ballot: Ballot, digest: StateDigest): void;
   /** This replica lacks decided entries that `from`, and perhaps others, have. */
   fetch(from: number): void;
   /** What was said leaves now rather than at the end of the turn. */
@@ -42,10 +42,10 @@ export const NO_PEERS: PeerPort = {
   relay: () => {},
   report: () => {},
   confirmReport: () => {},
-  askIndex: () => {},
-  tellIndex: () => {},
-  tellDigests: () => {},
-  tellDiffers: () => {},
+  requestReadIndex: () => {},
+  sendReadIndex: () => {},
+  sendDigests: () => {},
+  sendDigestMismatch: () => {},
   fetch: () => {},
   flush: () => {},
 };

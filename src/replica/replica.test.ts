@@ -281,7 +281,7 @@ describe('replicas that decide together', () => {
     group.replica(one).requestBarrier(reader);
     group.clock.advance(1);
     // The last that came from it: it had proposed a hundred writes, and told others of its vote.
-    group.replica(one).onTellIndex(1, group.replica(one).state.slot + 100);
+    group.replica(one).inbox.onReadIndex(1, group.replica(one).state.slot + 100);
     group.clock.advance(3_000);
     expect(reader.told).toEqual(['attached', 'barrier']);
   });

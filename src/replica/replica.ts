@@ -1,17 +1,14 @@
-import { viewOf } from '../base/bytes.ts';
 import type { Clock } from '../io/clock.ts';
-import { type Ballot, sameBallot } from '../paxos/ballot.ts';
-import type { Anchor, Entry, Unchained } from '../paxos/entry.ts';
-import type { Message } from '../paxos/messages.ts';
+import type { Ballot } from '../paxos/ballot.ts';
+import type { Anchor, Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { ExceededQuota } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { DigestCheck } from './digests/digest-check.ts';
 import { DigestPoints } from './digests/digest-points.ts';
-import type { StateDigest } from './digests/digest-votes.ts';
-import { isFromVoter } from './electorate.ts';
+import { LeaderTracker } from './leader-tracker.ts';
 import { type Expiring, Leadership } from './leadership.ts';
-import type { PeerPort, Touch } from './peer-port.ts';
+import type { ReplicaOptions } from './options.ts';
+import { PeerInbox } from './peer-inbox.ts';
 import { Applier } from './pipeline/applier.ts';
 import { Delivery } from './pipeline/delivery.ts';
 import { Forwarder } from './pipeline/forwarder.ts';
@@ -21,51 +18,20 @@ import { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Proposer } from './pipeline/proposer.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import { Relay } from './pipeline/relay.ts';
-import { type AppendReport, type DurableStore, Writes } from './pipeline/writes.ts';
-import type { IdentityOf } from './reconfiguration.ts';
+import { type AppendReport, Writes } from './pipeline/writes.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
 import type { Expiry } from './sessions/expiry.ts';
 import { Freshness } from './sessions/freshness.ts';
 import { LocalSessions } from './sessions/local-sessions.ts';
-import type { SessionId, SessionIds } from './sessions/session-ids.ts';
-import { ReplicaStats, type SlowAppends } from './stats.ts';
+import type { SessionId } from './sessions/session-ids.ts';
+import { ReplicaStats } from './stats.ts';
 import { Turn } from './turn.ts';
 import { Watches } from './watches.ts';
 
-export interface ReplicaOptions {
-  readonly serverId: number;
-  readonly state: State;
-  readonly paxos: Paxos;
-  readonly store: DurableStore;
-  readonly peers: PeerPort;
-  readonly clock: Clock;
-  /** Shared with the connections to peers, so that what a turn makes leaves at its end. */
-  readonly turn?: Turn;
-  readonly sessionIds: SessionIds;
-  /** Differs from life to life, and by more than a life can count: see `Outbox`. */
-  readonly firstNumber: number;
-  readonly tickTimeMs: number;
-  /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
-  readonly flags: number;
-  /** Absent: no append counts as slow. */
-  readonly slowAppends?: SlowAppends;
-  /** Of replicas that follow and are no members. */
-  readonly identityOf: IdentityOf;
-  /** See `Leadership`. */
-  readonly founding?: Uint8Array | null;
-  /** The log can no longer be trusted: the process has to stop and recover from disk. */
-  readonly onFatal: (error: Error) => void;
-  /** Replicas differ and no majority is right, from this slot on; null: that is over. */
-  readonly onDispute?: (slot: number | null) => void;
-  readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
-  /** Entries are decided and durable here, and about to be applied; their bytes may change then. */
-  readonly onDecided?: (entries: readonly Entry[]) => void;
-  /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
-  readonly onApplied: (entry: Entry) => void;
-}
+export type { ReplicaOptions };
 
 const WRITES_BYTES_MAX = 33_554_432;
-/** A tick this many ticks late says that this process itself stood still (rule 36). */
+/** After a gap of more ticks our own event loop stalled, so silent peers may well be alive. */
 const STALL_TICKS = 4;
 
 /**
@@ -84,19 +50,20 @@ export class Replica {
   readonly freshness: Freshness = new Freshness();
   private readonly options: ReplicaOptions;
   private readonly outbox: Outbox;
-  private readonly intake: ProposalQueue;
+  private readonly proposals: ProposalQueue;
   private readonly sessions: LocalSessions;
   private readonly leadership: Leadership;
-  private readonly barriers = new ReadIndexQueue();
+  private readonly readIndexes = new ReadIndexQueue();
   private readonly writes: Writes;
   readonly commands: OwnCommands;
   private readonly proposer: Proposer;
   readonly digests: DigestCheck;
   readonly relay: Relay = new Relay();
-  private readonly upward: Forwarder;
+  private readonly forwarder: Forwarder;
   private readonly applier: Applier;
+  private readonly leader: LeaderTracker;
+  readonly inbox: PeerInbox;
   private onIdle: (() => void) | null = null;
-  private wasOpen = false;
   private lastTickMs = Number.NaN;
 
   constructor(options: ReplicaOptions) {
@@ -109,22 +76,26 @@ export class Replica {
     this.turn.before(() => this.advance());
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
     this.outbox = new Outbox(firstNumber);
-    this.intake = new ProposalQueue(clock, flags);
-    const { intake } = this;
+    this.proposals = new ProposalQueue(clock, flags);
+    const { proposals } = this;
     this.digests = new DigestCheck({ ...options, onDispute: options.onDispute ?? (() => {}) });
-    this.leadership = new Leadership({ ...options, intake });
-    this.proposer = new Proposer({ ...options, intake, stats: this.stats });
+    this.leadership = new Leadership({ ...options, proposals });
+    this.proposer = new Proposer({ ...options, proposals, stats: this.stats });
     this.commands = new OwnCommands(this.outbox, () => {
       this.stats.commandsProposed++;
       this.turn.wake();
     });
     this.sessions = new LocalSessions(state, options.sessionIds, this.commands, firstNumber);
     this.freshness.onDoubt = (attachment) => this.sessions.doubt(attachment);
-    const { outbox, barriers, freshness, sessions, leadership, relay } = this;
+    const { outbox, readIndexes, freshness, sessions, leadership, relay } = this;
     const { stats, digestPoints, watches } = this;
-    const up = { outbox, barriers, freshness, sessions, leadership, relay, intake };
-    this.upward = new Forwarder({ ...options, ...up });
-    const down = { stats, digestPoints, watches, sessions, leadership, intake, outbox, relay };
+    const up = { outbox, readIndexes, freshness, sessions, leadership, relay, proposals };
+    this.forwarder = new Forwarder({ ...options, ...up });
+    const { turn, digests, proposer, forwarder } = this;
+    const parts = { ...options, ...up, turn, stats, digests, proposer, forwarder };
+    this.leader = new LeaderTracker({ ...parts, reportTouches: () => this.reportTouches() });
+    this.inbox = new PeerInbox({ ...parts, leader: this.leader });
+    const down = { stats, digestPoints, watches, sessions, leadership, proposals, outbox, relay };
     const delivery = new Delivery({ ...options, ...down, onMark: () => this.turn.wake() });
     this.applier = new Applier({
       state,
@@ -132,10 +103,10 @@ export class Replica {
       onOutcome: (outcome) => delivery.deliver(outcome, this.applier.appliedMs),
       onEntry: (entry) => {
         this.digests.applied(entry.slot);
-        this.startClocks();
+        this.leader.startSessionTimers();
         options.onApplied(entry);
         // Not at the end of all that is decided: under load that may never come.
-        barriers.applied(entry.slot);
+        readIndexes.applied(entry.slot);
         this.proposer.release(entry.slot);
       },
       onIdle: () => this.applied(),
@@ -179,7 +150,7 @@ export class Replica {
 
   /** On the leader: commands of all replicas that have no slot yet, in bytes. */
   get waitingBytes(): number {
-    return this.intake.pendingBytes;
+    return this.proposals.pendingBytes;
   }
 
   /** True while this replica leads and its commands may be decided. */
@@ -194,7 +165,7 @@ export class Replica {
 
   /** True while somebody leads, as far as is known here. */
   get hasLeader(): boolean {
-    return this.paxos.leaderId !== null && (this.paxos.role !== 'leader' || this.wasOpen);
+    return this.paxos.leaderId !== null && (this.paxos.role !== 'leader' || this.leader.wasOpen);
   }
 
   /** Nothing is being applied, and nothing is on its way to the disk. */
@@ -233,7 +204,7 @@ export class Replica {
 
   /** `client` hears by `onBarrier` once all is applied here that was decided when it asked. */
   requestBarrier(client: Client): void {
-    this.barriers.request(client);
+    this.readIndexes.request(client);
     this.turn.wake();
   }
 
@@ -248,14 +219,14 @@ export class Replica {
    * itself was stalled, pings that wait in the sockets are heard before anyone is accused.
    */
   sweepSessions(): void {
-    if (!this.keepsClocks) return;
+    if (!this.leader.tracksSessions) return;
     this.leadership.sweep((high, low) => this.sessions.cutOff(high, low));
     this.turn.wake();
   }
 
   /** Ends a session as if it had been silent for too long. */
   expireSession(high: number, low: number): Expiring {
-    if (!this.keepsClocks) return 'notLeading';
+    if (!this.leader.tracksSessions) return 'notLeading';
     this.turn.wake();
     return this.leadership.expire(high, low) ? 'proposed' : 'noSession';
   }
@@ -266,77 +237,20 @@ export class Replica {
     if (nowMs - this.lastTickMs > periodMs * STALL_TICKS) this.paxos.stalled();
     this.lastTickMs = nowMs;
     this.paxos.tick();
-    this.upward.relayReports();
-    if (this.barriers.askLostAgain(nowMs)) this.turn.wake();
+    this.forwarder.relayReports();
+    if (this.readIndexes.retryLost(nowMs)) this.turn.wake();
     this.step();
   }
 
   /** Tells the leader which sessions live here; call it every heartbeat. */
   reportTouches(): void {
-    this.upward.reportTouches();
+    this.forwarder.reportTouches();
     if (this.isLeading) this.turn.wake();
   }
 
-  /** A chunk of an observer that hangs on this replica; false if it can't be trusted. */
-  relayChunk(origin: number, way: number, number: number, bytes: Uint8Array): boolean {
-    this.turn.wake();
-    return this.upward.relayChunk(origin, way, number, bytes);
-  }
-
-  /** For an observer: who leads, and that what was under way before may be lost. */
+  /** See `LeaderTracker.follow`. */
   follow(leaderId: number | null, ballot: Ballot): void {
-    const { upward } = this;
-    const isSame = leaderId === upward.leaderId && sameBallot(ballot, upward.leaderBallot);
-    this.paxos.told(leaderId, ballot);
-    if (isSame) this.sendAgain();
-    else this.noteLeader();
-    this.turn.wake();
-  }
-
-  onMessage(from: number, message: Message): void {
-    if (!isFromVoter(message, this.paxos, this.state)) return;
-    this.paxos.receive(from, message);
-    this.turn.wake();
-  }
-
-  /** False if the bytes are no commands: whoever sent them can't be trusted. */
-  onForward(from: number, ballot: Ballot, number: number, bytes: Uint8Array): boolean {
-    if (!this.leadsUnder(ballot)) return true;
-    this.turn.wake();
-    return this.intake.arrive(from, number, bytes, viewOf(bytes), 0, bytes.length);
-  }
-
-  onReport(from: number, ballot: Ballot, number: number, touches: readonly Touch[]): void {
-    if (!this.leadsUnder(ballot) || !this.keepsClocks) return;
-    this.leadership.onReport(from, number, touches);
-    this.turn.wake();
-  }
-
-  onReportConfirmed(number: number): void {
-    this.freshness.confirmed(number, this.clock.monotonicMs());
-    this.relay.reportConfirmed(number);
-  }
-
-  onAskIndex(from: number, ballot: Ballot, number: number): void {
-    if (!this.leadsUnder(ballot)) return;
-    if (this.isLeading) this.leadership.onAskIndex(from, number);
-    else if (!this.wasOpen) this.leadership.askedEarly.push({ peer: from, number });
-    this.turn.wake();
-  }
-
-  onTellIndex(number: number, slot: number): void {
-    this.relay.answered(number, slot);
-    this.barriers.answered(number, slot);
-    this.barriers.applied(this.state.slot);
-  }
-
-  onDigests(from: number, ballot: Ballot, digests: readonly StateDigest[]): void {
-    if (this.leadsUnder(ballot)) this.digests.onDigests(from, digests);
-  }
-
-  onDiffers(from: number, ballot: Ballot, digest: StateDigest): void {
-    const { leaderId, leaderBallot } = this.upward;
-    if (from === leaderId && sameBallot(ballot, leaderBallot)) this.digests.onDiffers(digest);
+    this.leader.follow(leaderId, ballot);
   }
 
   /** Entries that are chosen, from another replica; false if they do not fit. */
@@ -353,17 +267,6 @@ export class Replica {
     return isAsked;
   }
 
-  /** The way to a peer is new: what was under way on the old one may be lost. */
-  onConnected(peer: number): void {
-    this.paxos.connected(peer);
-    if (peer === this.upward.leaderId) this.sendAgain();
-    this.turn.wake();
-  }
-
-  onDisconnected(peer: number): void {
-    this.paxos.disconnected(peer);
-  }
-
   /** Calls back once everything submitted so far has been applied and nothing is under way. */
   whenIdle(task: () => void): void {
     this.onIdle = task;
@@ -376,18 +279,14 @@ export class Replica {
     else this.clock.after(1, () => this.whenWritten(task));
   }
 
-  private leadsUnder(ballot: Ballot): boolean {
-    return this.paxos.role === 'leader' && sameBallot(this.paxos.ballot, ballot);
-  }
-
   /**
    * All input of the turn has been handled, or the disk has answered. What others wait for comes
    * first: what gathered leaves for the leader, the disk and the other replicas, and while they
    * work this one applies. What is decided by now travels with the proposal.
    */
   private advance(): void {
-    this.noteLeader();
-    this.upward.route();
+    this.leader.noteLeader();
+    this.forwarder.route();
     this.propose();
     this.carryOut();
     this.options.peers.flush();
@@ -414,8 +313,8 @@ export class Replica {
     if (output.decided.length > 0) options.onDecided?.(output.decided);
     this.applier.add(output.decided);
     if (output.fetchFrom !== null) options.peers.fetch(output.fetchFrom);
-    this.noteLeader();
-    this.leadership.answerConfirmed(this);
+    this.leader.noteLeader();
+    this.leadership.answerConfirmed(this.inbox);
     this.writes.add(output.writes);
   }
 
@@ -428,69 +327,15 @@ export class Replica {
     this.advance();
   }
 
-  /** Another leader, or the same under another ballot, has nothing of what was sent before. */
-  private noteLeader(): void {
-    const { paxos, upward } = this;
-    const { leaderId, ballot } = paxos;
-    if (leaderId !== upward.leaderId || !sameBallot(ballot, upward.leaderBallot)) {
-      this.stats.noteLeader(leaderId, this.clock.monotonicMs());
-      if (upward.leaderId === this.options.serverId) this.stopLeading();
-      upward.leaderId = leaderId;
-      upward.leaderBallot = ballot;
-      this.barriers.voidAnswers();
-      this.sendAgain();
-      this.clock.afterTurn(() => this.reportTouches());
-    }
-    const isOpen = paxos.isOpen;
-    if (isOpen && !this.wasOpen) this.startLeading();
-    // A stop-sign closes the ballot for proposals, not the leadership.
-    this.wasOpen = isOpen || (this.wasOpen && leaderId === this.options.serverId);
-  }
-
-  private startLeading(): void {
-    this.stats.ledSinceMs = this.clock.monotonicMs();
-    this.leadership.begin();
-    this.startClocks();
-    this.turn.wake();
-  }
-
-  private get keepsClocks(): boolean {
-    return this.isLeading && this.leadership.hasBegun;
-  }
-
-  private startClocks(): void {
-    if (this.leadership.isDue) this.sessions.follow(this.leadership.startClocks());
-  }
-
-  private stopLeading(): void {
-    this.wasOpen = false;
-    this.intake.clear();
-    this.leadership.stop();
-    this.proposer.forget();
-  }
-
-  private sendAgain(): void {
-    const { leaderId, leaderBallot } = this.upward;
-    this.sessions.leaderIs(leaderId, this.clock.monotonicMs());
-    this.outbox.rewind();
-    this.barriers.askAgain();
-    this.digests.leaderIs(leaderId, leaderBallot);
-    this.relay.leaderIs(leaderId, leaderBallot);
-    this.freshness.forget(this.sessions.values());
-    if (this.paxos.isAlone) this.freshness.always();
-    else this.freshness.notAlways(this.sessions.values(), this.clock.monotonicMs());
-    this.turn.wake();
-  }
-
   /** The applier has come to the end of what is decided. */
   private applied(): void {
-    if (this.intake.solitary !== null) this.turn.wake();
+    if (this.proposals.pendingReconfig !== null) this.turn.wake();
     this.reportIdle();
   }
 
   private reportIdle(): void {
     if (this.onIdle === null || this.applier.isBusy || !this.writes.isIdle) return;
-    if (!this.outbox.isEmpty || this.intake.pendingBytes > 0) return;
+    if (!this.outbox.isEmpty || this.proposals.pendingBytes > 0) return;
     const task = this.onIdle;
     this.onIdle = null;
     task();

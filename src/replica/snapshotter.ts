@@ -45,7 +45,7 @@ export class Snapshotter {
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
   private isWanted = false;
-  private restsUntilMs = Number.NEGATIVE_INFINITY;
+  private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
   private snapshotSlot: number;
   /** Snapshots that could not be written, and how long the others took. */
@@ -109,7 +109,7 @@ export class Snapshotter {
   }
 
   private isDue(): boolean {
-    if (this.isWanted && this.clock.monotonicMs() >= this.restsUntilMs) return true;
+    if (this.isWanted && this.clock.monotonicMs() >= this.retryAtMs) return true;
     const bytes = this.storage.bytesSinceSnapshot;
     const limit = this.logBytesLimit();
     return bytes >= limit && bytes - this.failedAtBytes >= limit;
@@ -139,7 +139,7 @@ export class Snapshotter {
       this.failedAtBytes = this.storage.bytesSinceSnapshot;
       if (isDiskError(error, 'ENOSPC')) {
         this.isWanted ||= isWanted;
-        this.restsUntilMs = this.clock.monotonicMs() + REST_MS;
+        this.retryAtMs = this.clock.monotonicMs() + REST_MS;
         this.logger.error({ slot }, 'no space for a snapshot: the log is kept, make space');
       } else {
         this.onFatal(errorOf(error));

@@ -50,7 +50,7 @@ export class Watches {
   childCount = 0;
   /** How many were told of an event, by its type; what nobody watched counts nothing. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
-  private tellings = 0;
+  private notifications = 0;
   /** Letters of all paths that somebody watches. */
   private letters = 0;
 
@@ -151,7 +151,7 @@ export class Watches {
     to: number,
     zxid: number,
   ): void {
-    const tellings = this.tellings;
+    const notifications = this.notifications;
     const exact = this.paths.get(path);
     if (exact !== undefined) {
       for (const [watcher, modes] of exact.modes) {
@@ -165,7 +165,8 @@ export class Watches {
     if (this.recursive > 0 && table === DATA_TABLE) {
       this.fireAncestors(path, type, acl, bytes, from, to, zxid);
     }
-    if (this.tellings > tellings) this.told[type]?.record(this.tellings - tellings);
+    if (this.notifications > notifications)
+      this.told[type]?.record(this.notifications - notifications);
   }
 
   private fireAncestors(
@@ -201,7 +202,7 @@ export class Watches {
     if (watcher.lastTrigger === this.trigger) return;
     watcher.lastTrigger = this.trigger;
     if (!watcher.mayRead(acl)) return;
-    this.tellings++;
+    this.notifications++;
     watcher.notify(type, bytes, from, to, zxid);
   }
 

@@ -66,12 +66,12 @@ class Blank {
     };
   }
 
-  founding(
+  bootstrap(
     others: readonly Blank[],
     text = 'the same',
     observers: readonly Blank[] = [],
   ): EnsembleBootstrap {
-    const founding = new EnsembleBootstrap({
+    const bootstrap = new EnsembleBootstrap({
       io: this.io,
       clock: this.clock,
       listener: this.listener,
@@ -86,8 +86,8 @@ class Blank {
         identity: null,
       })),
     });
-    stops.push(() => founding.stop());
-    return founding;
+    stops.push(() => bootstrap.stop());
+    return bootstrap;
   }
 }
 
@@ -116,8 +116,8 @@ async function twoBlanks(): Promise<[Blank, Blank]> {
 describe('blank replicas', () => {
   it('found an ensemble when all are there; the lowest id does it, with all identities', async () => {
     const [one, two] = await twoBlanks();
-    void two.founding([one]).enter();
-    const entrance = await one.founding([two]).enter();
+    void two.bootstrap([one]).enter();
+    const entrance = await one.bootstrap([two]).enter();
     expect(entrance.kind).toBe('found');
     if (entrance.kind !== 'found') return;
     expect([...entrance.identities]).toEqual([
@@ -129,8 +129,8 @@ describe('blank replicas', () => {
   it('say who is not there, and whose lines are others, and found nothing', async () => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
-    void two.founding([one, three], 'another one').enter();
-    void one.founding([two, three]).enter();
+    void two.bootstrap([one, three], 'another one').enter();
+    void one.bootstrap([two, three]).enter();
     await expect.poll(() => one.said.length, { timeout: 10_000 }).toBe(2);
     expect(one.said.map(({ message, fields }) => [message, fields.servers])).toEqual([
       ['waits for servers that are not there', [3]],
@@ -151,16 +151,16 @@ describe('blank replicas', () => {
         text: 'whatever',
         ensemble: members,
       }));
-      expect(await two.founding([one]).enter()).toMatchObject({ kind: 'enter', from: 1 });
+      expect(await two.bootstrap([one]).enter()).toMatchObject({ kind: 'enter', from: 1 });
     }
   });
 
   it('ask at once whoever asks them, and not only when their next round comes', async () => {
     const [one, two] = await twoBlanks();
     one.clock.every = () => () => {};
-    const entrance = one.founding([two]).enter();
+    const entrance = one.bootstrap([two]).enter();
     await expect.poll(() => two.said.length).toBe(1);
-    void two.founding([one]).enter();
+    void two.bootstrap([one]).enter();
     expect((await entrance).kind).toBe('found');
   });
 
@@ -172,24 +172,24 @@ describe('blank replicas', () => {
     const nowMs = () => clock.monotonicMs();
     const logger = silentLogger;
     const io = { network, checksums: NO_CHECKSUMS, turn: new Turn(clock), logger, nowMs };
-    const founding = new EnsembleBootstrap({
+    const bootstrap = new EnsembleBootstrap({
       ...{ io, clock, listener: new PeerListener(io, 1), serverId: 1, identity: identityOf(1) },
       ...{ line: '', text: '', voters: [1, 2] },
       others: [{ serverId: 2, addresses: [{ host: 'zk2', port: 2888 }], identity: null }],
     });
-    void founding.enter();
+    void bootstrap.enter();
     clock.advance(1_000);
     expect(network.reached).toHaveLength(1);
     clock.advance(10_000);
     expect(network.reached.length).toBeGreaterThan(1);
-    founding.stop();
+    bootstrap.stop();
   });
 
   it('stay out of one that knows another replica under their id: its votes are not here', async () => {
     const [one, two] = await twoBlanks();
     const ensemble = ensembleOf([1, 1, true], [2, 22, true]);
     serveBootstrap(one.listener, () => ({ identity: identityOf(1), text: 'whatever', ensemble }));
-    await expect(two.founding([one]).enter()).rejects.toThrow(ReplacedError);
+    await expect(two.bootstrap([one]).enter()).rejects.toThrow(ReplacedError);
   });
 
   it('found nothing where an observer knows of an ensemble that others of their ids have founded', async () => {
@@ -206,8 +206,8 @@ describe('blank replicas', () => {
       },
     );
     one.reaches(two, () => hasAnswered);
-    void two.founding([one]).enter();
-    await expect(one.founding([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
+    void two.bootstrap([one]).enter();
+    await expect(one.bootstrap([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
   });
 
   it.each([
@@ -221,8 +221,8 @@ describe('blank replicas', () => {
     let asked = 0;
     const note = { identity: identityOf(3), text: 'the same', ensemble };
     serveBootstrap(three.listener, () => (++asked > 3 ? note : null));
-    void two.founding([one]).enter();
-    await expect(one.founding([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
+    void two.bootstrap([one]).enter();
+    await expect(one.bootstrap([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
   });
 
   it('tell a leader that is further away, too, which replica they are, before they give up', async () => {
@@ -235,7 +235,7 @@ describe('blank replicas', () => {
       serveBootstrap(listener, note, () => heardBy.push(id));
     }
     two.reaches(three, () => heardBy.includes(1));
-    await expect(two.founding([one, three]).enter()).rejects.toThrow(ReplacedError);
+    await expect(two.bootstrap([one, three]).enter()).rejects.toThrow(ReplacedError);
     expect(heardBy).toContain(3);
   });
 
@@ -256,6 +256,6 @@ describe('blank replicas', () => {
     );
     serveBootstrap(three.listener, () => ({ ...note, ensemble: latest }));
     two.reaches(three, () => hasAnswered);
-    expect(await two.founding([one, three]).enter()).toMatchObject({ kind: 'enter', from: 3 });
+    expect(await two.bootstrap([one, three]).enter()).toMatchObject({ kind: 'enter', from: 3 });
   });
 });

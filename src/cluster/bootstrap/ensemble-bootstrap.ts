@@ -21,7 +21,7 @@ const NOTE_MS_MAX = 2_000;
 /** Who has not answered by then may be down. */
 const HEARD_BY_ALL_MS_MAX = 2_000;
 /** Servers that are started together need not hear of each other's absence. */
-const SAY_EVERY_ROUNDS = 10;
+const LOG_EVERY_ROUNDS = 10;
 
 /** Who bears an id in an ensemble that exists. */
 export interface KnownMember {
@@ -53,7 +53,7 @@ export interface Ensemble {
 }
 
 /** How a blank replica comes to its ensemble. */
-export type Entrance =
+export type BootstrapResult =
   /** It found one: itself included, these are the founders. */
   | { readonly kind: 'found'; readonly identities: ReadonlyMap<number, Uint8Array> }
   | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
@@ -64,7 +64,7 @@ export class ReplacedError extends Error {
 }
 
 /** What is known against entering. */
-interface Objection {
+interface IdentityConflict {
   readonly error: ReplacedError;
   readonly configurationId: number;
   readonly sinceMs: number;
@@ -97,9 +97,9 @@ export class EnsembleBootstrap {
   >();
   /** Why others do not tell, as they say. */
   private readonly refusals = new Map<number, string>();
-  private objection: Objection | null = null;
+  private conflict: IdentityConflict | null = null;
   /** What was last said of why there is no ensemble yet. */
-  private said = '';
+  private loggedReasons = '';
   private rounds = 0;
   private isOver = false;
   private stopAsking: () => void = () => {};
@@ -107,14 +107,14 @@ export class EnsembleBootstrap {
   private readonly dead = new Set<string>();
   /** Questions under way, by address. */
   private readonly asking = new Map<string, () => void>();
-  private settle: (result: Entrance | ReplacedError) => void = () => {};
+  private settle: (result: BootstrapResult | ReplacedError) => void = () => {};
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
   }
 
   /** Asks everyone, again and again, until it is clear. */
-  async enter(): Promise<Entrance> {
+  async enter(): Promise<BootstrapResult> {
     const { listener, clock, identity, text } = this.options;
     const note = { identity, text, ensemble: null };
     // Who asks has just been started, and who wants to talk belongs to an ensemble by now: both are
@@ -130,7 +130,7 @@ export class EnsembleBootstrap {
       this.ask();
       return NOT_READY;
     });
-    const result = await new Promise<Entrance | ReplacedError>((resolve) => {
+    const result = await new Promise<BootstrapResult | ReplacedError>((resolve) => {
       this.settle = resolve;
       this.stopAsking = clock.every(ASK_EVERY_MS, () => this.ask());
       this.ask();
@@ -149,20 +149,20 @@ export class EnsembleBootstrap {
 
   private ask(): void {
     if (this.isOver) return;
-    if (++this.rounds % SAY_EVERY_ROUNDS === 0) this.sayWhatLacks();
+    if (++this.rounds % LOG_EVERY_ROUNDS === 0) this.logWaitReason();
     for (const other of this.options.others) {
       for (const address of other.addresses) {
         const key = keyOf(other.serverId, address);
         if (!this.asking.has(key)) this.askOne(key, other.serverId, address);
       }
     }
-    this.endOnceHeard();
-    this.judge();
+    this.failOnceIdentityKnown();
+    this.tryBootstrap();
   }
 
   private askOne(key: string, toServerId: number, address: Peer): void {
     const { io, clock, serverId, identity, line } = this.options;
-    const purpose = Purpose.founding;
+    const purpose = Purpose.bootstrap;
     const hello: Hello = { purpose, clusterId: null, serverId, identity, toServerId, line };
     let stopWaiting = (): void => {};
     let reason = '';
@@ -174,7 +174,7 @@ export class EnsembleBootstrap {
     };
     const handler = {
       onFrame: (type: number, payload: Reader) => {
-        if (type === FrameType.founding) this.hear(toServerId, decodeNote(payload));
+        if (type === FrameType.bootstrap) this.hear(toServerId, decodeNote(payload));
         if (type !== FrameType.refused) return;
         reason = payload.ustring() ?? '';
         this.refusals.set(toServerId, reason);
@@ -199,7 +199,7 @@ export class EnsembleBootstrap {
   }
 
   /** Nobody can mend what he is not told. */
-  private sayWhatLacks(): void {
+  private logWaitReason(): void {
     const { io, voters, serverId, text, listener } = this.options;
     const others = voters.filter((id) => id !== serverId);
     const silent = this.unheard
@@ -208,8 +208,8 @@ export class EnsembleBootstrap {
     const unlike = others.filter((id) => (this.notes.get(id)?.note.text ?? text) !== text);
     const refused = Object.fromEntries(this.refusals);
     const lacks = JSON.stringify([silent, unlike, refused]);
-    if (lacks === this.said) return;
-    this.said = lacks;
+    if (lacks === this.loggedReasons) return;
+    this.loggedReasons = lacks;
     if (silent.length > 0) {
       const why = this.refusals.size > 0 ? { refused } : {};
       // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.
@@ -225,24 +225,24 @@ export class EnsembleBootstrap {
   private hear(from: number, note: BootstrapNote): void {
     this.refusals.delete(from);
     this.notes.set(from, { note, heardMs: this.options.io.nowMs() });
-    if (note.ensemble === null) this.judge();
-    else this.judgeEnsemble(from, note.ensemble);
+    if (note.ensemble === null) this.tryBootstrap();
+    else this.checkEnsemble(from, note.ensemble);
   }
 
   /** Who lags may not know that this replica has been let in: the latest configuration counts. */
-  private judgeEnsemble(from: number, ensemble: Ensemble): void {
+  private checkEnsemble(from: number, ensemble: Ensemble): void {
     const { serverId, identity, io } = this.options;
     const { id: configurationId } = ensemble.configuration;
-    if (configurationId > (this.objection?.configurationId ?? 0)) {
+    if (configurationId > (this.conflict?.configurationId ?? 0)) {
       const known = ensemble.members.find((member) => member.serverId === serverId);
       if (known?.isVoter !== true || sameId(known.identity, identity)) {
         this.settle({ kind: 'enter', ensemble, from });
         return;
       }
-      const sinceMs = this.objection?.sinceMs ?? io.nowMs();
-      this.objection = { error: replacedError(serverId), configurationId, sinceMs };
+      const sinceMs = this.conflict?.sinceMs ?? io.nowMs();
+      this.conflict = { error: replacedError(serverId), configurationId, sinceMs };
     }
-    this.endOnceHeard();
+    this.failOnceIdentityKnown();
   }
 
   /**
@@ -250,21 +250,21 @@ export class EnsembleBootstrap {
    * leader: were the first answer enough, a leader that is further away than another member would
    * never hear it, however often this server is started.
    */
-  private endOnceHeard(): void {
-    const { objection, notes } = this;
-    if (objection === null) return;
+  private failOnceIdentityKnown(): void {
+    const { conflict, notes } = this;
+    if (conflict === null) return;
     const { others, io } = this.options;
-    const isLate = io.nowMs() - objection.sinceMs > HEARD_BY_ALL_MS_MAX;
-    if (isLate || others.every((other) => notes.has(other.serverId))) this.settle(objection.error);
+    const isLate = io.nowMs() - conflict.sinceMs > HEARD_BY_ALL_MS_MAX;
+    if (isLate || others.every((other) => notes.has(other.serverId))) this.settle(conflict.error);
   }
 
   /** The founder alone acts; the others wait until it has founded, and enter. */
-  private judge(): void {
+  private tryBootstrap(): void {
     const { io, voters, serverId, identity, text } = this.options;
     if (serverId !== Math.min(...voters)) return;
     // An observer may be all that is left of the ensemble, and have the data: one that is there, or
     // is being started, has its say first.
-    if (this.objection !== null) return;
+    if (this.conflict !== null) return;
     if (this.unheard.some((other) => !this.isAbsent(other))) return;
     const identities = new Map([[serverId, identity]]);
     for (const id of voters) {
@@ -295,13 +295,13 @@ function replacedError(serverId: number): ReplacedError {
 export function serveBootstrap(
   listener: PeerListener,
   note: () => BootstrapNote | null,
-  onStranger: (hello: Hello) => void = () => {},
+  onNonMember: (hello: Hello) => void = () => {},
 ): void {
-  listener.serve(Purpose.founding, (hello, frames) => {
-    onStranger(hello);
-    const said = note();
-    if (said === null) return NOT_READY;
-    encodeNote(frames.begin(FrameType.founding), said);
+  listener.serve(Purpose.bootstrap, (hello, frames) => {
+    onNonMember(hello);
+    const reply = note();
+    if (reply === null) return NOT_READY;
+    encodeNote(frames.begin(FrameType.bootstrap), reply);
     frames.end();
     return null;
   });

@@ -10,7 +10,7 @@ import { ANYBODY, type Hello, ID_BYTES, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 
 const ASK_EVERY_MS = 500;
-const SAY_EVERY_ROUNDS = 4;
+const LOG_EVERY_ROUNDS = 4;
 
 /** What a member tells of its ensemble. */
 export interface JoiningNote {
@@ -52,7 +52,7 @@ export class Joining {
   /** Why each address did not help, the last time. */
   private readonly reasons = new Map<string, string>();
   /** What was last said of why there is none yet. */
-  private said = '';
+  private loggedReasons = '';
   private rounds = 0;
   private stopAsking: () => void = () => {};
   private settle: (found: FoundEnsemble) => void = () => {};
@@ -83,10 +83,10 @@ export class Joining {
   }
 
   private ask(): void {
-    if (++this.rounds % SAY_EVERY_ROUNDS === 0) {
+    if (++this.rounds % LOG_EVERY_ROUNDS === 0) {
       // Somebody who takes the connection and says nothing may be another service altogether.
       this.giveUp();
-      this.sayWhatLacks();
+      this.logWaitReason();
     }
     for (const address of this.options.addresses) {
       const key = `${address.host}:${address.port}`;
@@ -94,11 +94,11 @@ export class Joining {
     }
   }
 
-  private sayWhatLacks(): void {
+  private logWaitReason(): void {
     const asked = Object.fromEntries(this.reasons);
     const lacks = JSON.stringify(asked);
-    if (lacks === this.said) return;
-    this.said = lacks;
+    if (lacks === this.loggedReasons) return;
+    this.loggedReasons = lacks;
     const message =
       'found no ensemble to join yet: the port is the first of a member’s server line, and a ' +
       'server alone has to be started with --joinable';

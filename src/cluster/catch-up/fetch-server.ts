@@ -102,7 +102,7 @@ class Fetch implements FrameHandler {
     this.source = source;
     this.logger = logger;
     frames.onRoom = () => this.room();
-    this.waitAnew();
+    this.resetTimeout();
   }
 
   onFrame(type: number, payload: Reader): void {
@@ -111,7 +111,7 @@ class Fetch implements FrameHandler {
       return;
     }
     this.isBusy = true;
-    this.waitAnew();
+    this.resetTimeout();
     const fromSlot = payload.f64();
     this.serve(fromSlot).catch((error: unknown) => {
       this.logger.warn({ error }, 'could not send another server what it lacks');
@@ -206,10 +206,10 @@ class Fetch implements FrameHandler {
         this.room = resolve;
       });
     }
-    this.waitAnew();
+    this.resetTimeout();
   }
 
-  private waitAnew(): void {
+  private resetTimeout(): void {
     this.stopWaiting();
     if (this.isClosed) return;
     this.stopWaiting = this.source.clock.after(PATIENCE_MS, () => this.frames.destroy());

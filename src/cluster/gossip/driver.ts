@@ -14,7 +14,7 @@ import type { Anchor, ChainHash, Entry } from '../../paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import { addressText, parseAddress } from './address.ts';
-import { Seal } from './encryption.ts';
+import { Encryption } from './encryption.ts';
 import { fromCarried, isGenuine } from './entries.ts';
 import { Frames } from './frames.ts';
 import { LogPublisher } from './log-publisher.ts';
@@ -63,7 +63,7 @@ export interface DriverOptions {
 interface Running {
   readonly gossip: Gossip;
   readonly frames: Frames;
-  readonly seal: Seal;
+  readonly encryption: Encryption;
   readonly streams: Streams;
   readonly socket: DatagramSocket;
 }
@@ -79,7 +79,7 @@ export class GossipDriver implements Flushable {
   packetsReceived = 0;
   packetsSent = 0;
   private readonly options: DriverOptions;
-  private readonly herald: LogPublisher;
+  private readonly publisher: LogPublisher;
   private keys: readonly Uint8Array[];
   private running: Running | null = null;
   private stopTicks: () => void = () => {};
@@ -92,7 +92,7 @@ export class GossipDriver implements Flushable {
   constructor(options: DriverOptions) {
     this.options = options;
     this.keys = options.keys;
-    this.herald = new LogPublisher(options.anchor, isRoot(options.metaAt(options.port)));
+    this.publisher = new LogPublisher(options.anchor, isRoot(options.metaAt(options.port)));
   }
 
   /** Opens its ports and begins to talk. Nothing is open any more if it fails. */
@@ -102,19 +102,19 @@ export class GossipDriver implements Flushable {
     const incarnation = await options.incarnations.next();
     this.saved = incarnation;
     const { checksums } = io;
-    const seal = new Seal({ ciphers, checksums, secrets, life: incarnation });
-    seal.setKeys(this.keys);
-    const frames = new Frames({ id, clusterId, checksums, seal });
+    const encryption = new Encryption({ ciphers, checksums, secrets, incarnation });
+    encryption.setKeys(this.keys);
+    const frames = new Frames({ id, clusterId, checksums, encryption });
     const streams = new Streams({
       ...{ io, clock, secrets, frames },
       receive: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
     });
     const socket = await this.open(streams, host, port);
     // They may have changed meanwhile, because one of them was stolen.
-    seal.setKeys(this.keys);
+    encryption.setKeys(this.keys);
     try {
       const gossip = this.newGossip(incarnation, socket.port);
-      this.running = { gossip, frames, seal, streams, socket };
+      this.running = { gossip, frames, encryption, streams, socket };
     } catch (error) {
       await Promise.all([socket.close(), streams.close()]);
       throw error;
@@ -155,7 +155,7 @@ export class GossipDriver implements Flushable {
   }
 
   setMeta(meta: Meta): void {
-    this.herald.setRoot(isRoot(meta));
+    this.publisher.setRoot(isRoot(meta));
     this.step((gossip) => gossip.setMeta(meta));
   }
 
@@ -165,14 +165,14 @@ export class GossipDriver implements Flushable {
 
   setKeys(keys: readonly Uint8Array[]): void {
     this.keys = keys;
-    this.running?.seal.setKeys(keys);
+    this.running?.encryption.setKeys(keys);
   }
 
   /** A decided entry that is here, by whatever way it came: every one, in order. */
   announce(entry: Entry): void {
     // Until it runs there is nobody to tell: it will begin where the log stands then.
-    if (this.running === null) this.herald.reset(entry);
-    else if (this.herald.announce(entry)) this.options.io.turn.add(this);
+    if (this.running === null) this.publisher.reset(entry);
+    else if (this.publisher.announce(entry)) this.options.io.turn.add(this);
   }
 
   /** Somebody waits here for this slot, which is decided. */
@@ -182,7 +182,7 @@ export class GossipDriver implements Flushable {
 
   /** A snapshot was installed. */
   reset(anchor: Anchor): void {
-    this.herald.reset(anchor);
+    this.publisher.reset(anchor);
     this.step((gossip) => gossip.reset(anchor));
   }
 
@@ -214,7 +214,7 @@ export class GossipDriver implements Flushable {
 
   /** At the end of a turn: what was announced in it, as one. */
   flush(): void {
-    this.step((gossip) => this.herald.tell(gossip));
+    this.step((gossip) => this.publisher.publish(gossip));
   }
 
   private get isTalking(): boolean {
@@ -248,7 +248,7 @@ export class GossipDriver implements Flushable {
     const { id, metaAt, chain, secrets } = this.options;
     const seed = secrets.randomBytes(4);
     const prng = new Prng(new DataView(seed.buffer, seed.byteOffset, 4).getUint32(0));
-    const { anchor } = this.herald;
+    const { anchor } = this.publisher;
     return new Gossip({
       ...{ id, incarnation, meta: metaAt(port), anchor },
       isGenuine: (entry) => isGenuine(chain, entry),
@@ -296,7 +296,7 @@ export class GossipDriver implements Flushable {
       this.fail(error);
       return;
     }
-    this.tell(gossip, output);
+    this.emit(gossip, output);
   }
 
   /** Nobody hears of an incarnation that a crash could make this replica forget. */
@@ -306,7 +306,7 @@ export class GossipDriver implements Flushable {
       () => {
         this.isSaving = false;
         this.saved = incarnation;
-        if (this.running !== null) this.running.seal.life = incarnation;
+        if (this.running !== null) this.running.encryption.incarnation = incarnation;
         this.step(() => {});
       },
       (error: unknown) => this.fail(error),
@@ -325,8 +325,8 @@ export class GossipDriver implements Flushable {
     running.socket.send(to, packet);
   }
 
-  private tell(gossip: Gossip, { changes, deliveries, fetchFrom }: Output): void {
-    if (changes.length > 0 && this.herald.setReaders(hasReaders(gossip))) {
+  private emit(gossip: Gossip, { changes, deliveries, fetchFrom }: Output): void {
+    if (changes.length > 0 && this.publisher.setReaders(hasReaders(gossip))) {
       this.options.io.turn.add(this);
     }
     for (const change of changes) this.onChange(change);
@@ -353,7 +353,7 @@ export class GossipDriver implements Flushable {
     }
     const last = run.at(-1);
     if (after === null || last === undefined) return;
-    this.herald.delivered(last);
+    this.publisher.delivered(last);
     this.onDeliveries(run, after);
   }
 

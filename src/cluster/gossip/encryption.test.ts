@@ -5,7 +5,7 @@ import type { Ciphers } from '../../io/ciphers.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Seal } from './encryption.ts';
+import { Encryption } from './encryption.ts';
 
 const checksums = new NodeChecksums();
 const secrets = new NodeSecrets();
@@ -15,15 +15,15 @@ const key = (byte: number): Uint8Array => new Uint8Array(32).fill(byte);
 
 function newSeal(
   keys: readonly Uint8Array[],
-  life = 1,
+  incarnation = 1,
   ciphers: Ciphers = new NodeCiphers(),
-): Seal {
-  const seal = new Seal({ ciphers, checksums, secrets, life });
-  seal.setKeys(keys);
-  return seal;
+): Encryption {
+  const encryption = new Encryption({ ciphers, checksums, secrets, incarnation });
+  encryption.setKeys(keys);
+  return encryption;
 }
 
-function contentOf(opened: ReturnType<Seal['open']>): number[] | string {
+function contentOf(opened: ReturnType<Encryption['open']>): number[] | string {
   return typeof opened === 'string' ? opened : [...opened.content];
 }
 
@@ -35,9 +35,9 @@ describe('a seal', () => {
     const [one, other] = [newSeal(keys), newSeal(keys)];
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 1_360 }), (content) => {
-        const sealed = one.seal(content, NONE);
-        expect(sealed.length - content.length).toBeLessThanOrEqual(GOSSIP_SEAL_BYTES);
-        expect(contentOf(other.open(sealed, NONE))).toEqual([...content]);
+        const ciphertext = one.seal(content, NONE);
+        expect(ciphertext.length - content.length).toBeLessThanOrEqual(GOSSIP_SEAL_BYTES);
+        expect(contentOf(other.open(ciphertext, NONE))).toEqual([...content]);
       }),
     );
   });
@@ -58,27 +58,27 @@ describe('a seal', () => {
     const [one, other] = [newSeal([key(1)], 7), newSeal([key(1)])];
     const opened = [1, 2].map(() => other.open(one.seal(CONTENT, NONE), NONE));
     expect(opened).toMatchObject([
-      { life: 7, number: 1 },
-      { life: 7, number: 2 },
+      { incarnation: 7, number: 1 },
+      { incarnation: 7, number: 2 },
     ]);
   });
 
   it('hides what it holds', () => {
-    const sealed = newSeal([key(1)]).seal(CONTENT, NONE);
-    expect(Buffer.from(sealed).includes('content')).toBe(false);
+    const ciphertext = newSeal([key(1)]).seal(CONTENT, NONE);
+    expect(Buffer.from(ciphertext).includes('content')).toBe(false);
   });
 
   it('opens for no other key, no other company, and with no byte changed', () => {
     const [one, other] = [newSeal([key(1)]), newSeal([key(1)])];
-    const sealed = one.seal(CONTENT, new Uint8Array([1]));
-    expect(newSeal([key(2)]).open(sealed, new Uint8Array([1]))).toBe('wrongKey');
-    expect(other.open(sealed, new Uint8Array([2]))).toBe('wrongKey');
-    for (let at = 1; at < sealed.length; at++) {
-      const changed = sealed.slice();
+    const ciphertext = one.seal(CONTENT, new Uint8Array([1]));
+    expect(newSeal([key(2)]).open(ciphertext, new Uint8Array([1]))).toBe('wrongKey');
+    expect(other.open(ciphertext, new Uint8Array([2]))).toBe('wrongKey');
+    for (let at = 1; at < ciphertext.length; at++) {
+      const changed = ciphertext.slice();
       changed[at] = (changed[at] ?? 0) ^ 1;
       expect(other.open(changed, new Uint8Array([1]))).toBe('wrongKey');
     }
-    expect(contentOf(other.open(sealed, new Uint8Array([1])))).toEqual([...CONTENT]);
+    expect(contentOf(other.open(ciphertext, new Uint8Array([1])))).toEqual([...CONTENT]);
   });
 
   it('says why it opens nothing', () => {
@@ -101,21 +101,21 @@ describe('a seal', () => {
     const watching: Ciphers = {
       deriveKey: (...args) => node.deriveKey(...args),
       open: (...args) => node.open(...args),
-      seal: (own, nonce, ...rest) => {
+      encryption: (own, nonce, ...rest) => {
         const pair = `${Buffer.from(own).toString('hex')}/${Buffer.from(nonce).toString('hex')}`;
         expect(used.has(pair)).toBe(false);
         used.add(pair);
         return node.seal(own, nonce, ...rest);
       },
     };
-    for (let life = 0; life < 20; life++) {
+    for (let incarnation = 0; incarnation < 20; incarnation++) {
       // A disk that was lost and a file that was restored begin with a life that there was.
-      const seal = newSeal([key(1), key(2)], 1, watching);
-      for (let i = 0; i < 300; i++) seal.seal(CONTENT, NONE);
-      seal.setKeys([key(2), key(1)]);
-      for (let i = 0; i < 300; i++) seal.seal(CONTENT, NONE);
-      seal.setKeys([key(1)]);
-      for (let i = 0; i < 300; i++) seal.seal(CONTENT, NONE);
+      const encryption = newSeal([key(1), key(2)], 1, watching);
+      for (let i = 0; i < 300; i++) encryption.seal(CONTENT, NONE);
+      encryption.setKeys([key(2), key(1)]);
+      for (let i = 0; i < 300; i++) encryption.seal(CONTENT, NONE);
+      encryption.setKeys([key(1)]);
+      for (let i = 0; i < 300; i++) encryption.seal(CONTENT, NONE);
     }
     expect(used.size).toBe(20 * 900);
   });
@@ -124,13 +124,13 @@ describe('a seal', () => {
     const seals = [newSeal([key(1)]), newSeal([key(1)]), newSeal([key(1)])];
     const everyoneUnderstands = (): void => {
       for (const from of seals) {
-        const sealed = from.seal(CONTENT, NONE);
-        for (const to of seals) expect(contentOf(to.open(sealed, NONE))).toEqual([...CONTENT]);
+        const ciphertext = from.seal(CONTENT, NONE);
+        for (const to of seals) expect(contentOf(to.open(ciphertext, NONE))).toEqual([...CONTENT]);
       }
     };
     for (const keys of [[key(1), key(2)], [key(2), key(1)], [key(2)]]) {
-      for (const seal of seals) {
-        seal.setKeys(keys);
+      for (const encryption of seals) {
+        encryption.setKeys(keys);
         everyoneUnderstands();
       }
     }
@@ -138,7 +138,7 @@ describe('a seal', () => {
   });
 
   it('refuses keys where nothing can encrypt', () => {
-    const seal = new Seal({ ciphers: null, checksums, secrets, life: 1 });
-    expect(() => seal.setKeys([key(1)])).toThrow(/can not encrypt/);
+    const encryption = new Encryption({ ciphers: null, checksums, secrets, incarnation: 1 });
+    expect(() => encryption.setKeys([key(1)])).toThrow(/can not encrypt/);
   });
 });

@@ -5,15 +5,15 @@ import type { Secrets } from '../../io/secrets.ts';
 
 /** First byte of what travels. A number is never used again for something else. */
 const PLAIN = 0x10;
-const SEALED = 0x11;
+const ENCRYPTED = 0x11;
 
 const SALT_BYTES = 12;
 const NUMBER_BYTES = 6;
 const HEADER_BYTES = 1 + SALT_BYTES + NUMBER_BYTES;
-const LIFE_BYTES = 5;
-const LIFE_MAX = 2 ** 40 - 1;
+const INCARNATION_BYTES = 5;
+const INCARNATION_MAX = 2 ** 40 - 1;
 const CRC_BYTES = 4;
-const SEALED_BYTES_MIN = HEADER_BYTES + LIFE_BYTES + CIPHER_TAG_BYTES;
+const ENCRYPTED_BYTES_MIN = HEADER_BYTES + INCARNATION_BYTES + CIPHER_TAG_BYTES;
 /** Keys of others' lives that are remembered, so that each packet costs one decryption. */
 const KEYS_KNOWN_MAX = 8_192;
 const PURPOSE = new Uint8Array([...'quoll gossip 1'].map((letter) => letter.charCodeAt(0)));
@@ -24,17 +24,17 @@ export type Refusal = 'malformed' | 'noKey' | 'unexpectedKey' | 'wrongKey';
 export interface Opened {
   readonly content: Uint8Array;
   /** Which life of its sender it comes from, and the how manieth that life has sealed; 0: plain. */
-  readonly life: number;
+  readonly incarnation: number;
   readonly number: number;
 }
 
-export interface SealOptions {
+export interface EncryptionOptions {
   /** Null where there is no encryption: then there may be no keys. */
   readonly ciphers: Ciphers | null;
   readonly checksums: Checksums;
   readonly secrets: Secrets;
   /** Higher than in any earlier life of this replica. */
-  readonly life: number;
+  readonly incarnation: number;
 }
 
 /**
@@ -49,10 +49,10 @@ export interface SealOptions {
  * many members share that key and however long they run. Random nonces alone would be used up: of
  * 2^32 under one key a thousand members make that many in five days.
  */
-export class Seal {
+export class Encryption {
   /** Whoever finds that it had a higher one, as after a disk was restored, says so from then on. */
-  life: number;
-  private readonly options: SealOptions;
+  incarnation: number;
+  private readonly options: EncryptionOptions;
   private readonly salt: Uint8Array;
   private keys: readonly Uint8Array[] = [];
   private opensPlain = true;
@@ -60,9 +60,9 @@ export class Seal {
   private number = 0;
   private readonly known = new Map<string, Uint8Array>();
 
-  constructor(options: SealOptions) {
+  constructor(options: EncryptionOptions) {
     this.options = options;
-    this.life = options.life;
+    this.incarnation = options.incarnation;
     this.salt = options.secrets.randomBytes(SALT_BYTES);
   }
 
@@ -78,35 +78,35 @@ export class Seal {
     this.known.clear();
   }
 
-  /** `company` has to be the same at the other end: what the content belongs to. */
-  seal(content: Uint8Array, company: Uint8Array): Uint8Array {
+  /** `associatedData` has to be the same at the other end: what the content belongs to. */
+  seal(content: Uint8Array, associatedData: Uint8Array): Uint8Array {
     const { own, options } = this;
     if (own === null || options.ciphers === null) return this.plain(content);
     this.number += 1;
-    const sealed = new Uint8Array(SEALED_BYTES_MIN + content.length);
-    sealed[0] = SEALED;
-    sealed.set(this.salt, 1);
-    putNumber(sealed, 1 + SALT_BYTES, NUMBER_BYTES, this.number);
-    const header = sealed.subarray(0, HEADER_BYTES);
-    const inner = new Uint8Array(LIFE_BYTES + content.length);
-    putNumber(inner, 0, LIFE_BYTES, Math.min(this.life, LIFE_MAX));
-    inner.set(content, LIFE_BYTES);
-    const associated = withHeader(header, company);
+    const ciphertext = new Uint8Array(ENCRYPTED_BYTES_MIN + content.length);
+    ciphertext[0] = ENCRYPTED;
+    ciphertext.set(this.salt, 1);
+    putNumber(ciphertext, 1 + SALT_BYTES, NUMBER_BYTES, this.number);
+    const header = ciphertext.subarray(0, HEADER_BYTES);
+    const inner = new Uint8Array(INCARNATION_BYTES + content.length);
+    putNumber(inner, 0, INCARNATION_BYTES, Math.min(this.incarnation, INCARNATION_MAX));
+    inner.set(content, INCARNATION_BYTES);
+    const associated = withHeader(header, associatedData);
     const [encrypted, tag] = options.ciphers.seal(own, nonceOf(header), associated, inner);
-    sealed.set(encrypted, HEADER_BYTES);
-    sealed.set(tag, HEADER_BYTES + encrypted.length);
-    return sealed;
+    ciphertext.set(encrypted, HEADER_BYTES);
+    ciphertext.set(tag, HEADER_BYTES + encrypted.length);
+    return ciphertext;
   }
 
-  open(bytes: Uint8Array, company: Uint8Array): Opened | Refusal {
+  open(bytes: Uint8Array, associatedData: Uint8Array): Opened | Refusal {
     if (bytes[0] === PLAIN) return this.opensPlain ? this.openPlain(bytes) : 'noKey';
-    if (bytes[0] !== SEALED || bytes.length < SEALED_BYTES_MIN) return 'malformed';
+    if (bytes[0] !== ENCRYPTED || bytes.length < ENCRYPTED_BYTES_MIN) return 'malformed';
     if (this.keys.length === 0) return 'unexpectedKey';
-    const inner = this.decrypt(bytes, company);
+    const inner = this.decrypt(bytes, associatedData);
     if (inner === null) return 'wrongKey';
-    const life = takeNumber(inner, 0, LIFE_BYTES);
+    const incarnation = takeNumber(inner, 0, INCARNATION_BYTES);
     const number = takeNumber(bytes, 1 + SALT_BYTES, NUMBER_BYTES);
-    return { content: inner.subarray(LIFE_BYTES), life, number };
+    return { content: inner.subarray(INCARNATION_BYTES), incarnation, number };
   }
 
   private plain(content: Uint8Array): Uint8Array {
@@ -122,16 +122,16 @@ export class Seal {
     if (bytes.length < 1 + CRC_BYTES) return 'malformed';
     const crc = this.options.checksums.crc32(bytes, 1 + CRC_BYTES, bytes.length, 0);
     if (crc !== viewOf(bytes).getUint32(1)) return 'malformed';
-    return { content: bytes.subarray(1 + CRC_BYTES), life: 0, number: 0 };
+    return { content: bytes.subarray(1 + CRC_BYTES), incarnation: 0, number: 0 };
   }
 
-  private decrypt(bytes: Uint8Array, company: Uint8Array): Uint8Array | null {
+  private decrypt(bytes: Uint8Array, associatedData: Uint8Array): Uint8Array | null {
     const { ciphers } = this.options;
     if (ciphers === null) return null;
     const header = bytes.subarray(0, HEADER_BYTES);
     const salt = bytes.subarray(1, 1 + SALT_BYTES);
     const body = bytes.subarray(HEADER_BYTES);
-    const [nonce, associated] = [nonceOf(header), withHeader(header, company)];
+    const [nonce, associated] = [nonceOf(header), withHeader(header, associatedData)];
     const name = String.fromCharCode(...salt);
     const known = this.known.get(name);
     if (known !== undefined) {
@@ -177,10 +177,10 @@ function nonceOf(header: Uint8Array): Uint8Array {
   return nonce;
 }
 
-function withHeader(header: Uint8Array, company: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(header.length + company.length);
+function withHeader(header: Uint8Array, associatedData: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(header.length + associatedData.length);
   bytes.set(header);
-  bytes.set(company, header.length);
+  bytes.set(associatedData, header.length);
   return bytes;
 }
 

@@ -5,7 +5,7 @@ import { message as messages } from '../../gossip/testing/arbitraries.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Seal } from './encryption.ts';
+import { Encryption } from './encryption.ts';
 import { Frames } from './frames.ts';
 
 const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? 500);
@@ -17,9 +17,14 @@ const COMPANY = new Uint8Array(24);
 function newFrames({ keys = [KEY], clusterId = OURS, id = 'aa'.repeat(16) } = {}): Frames {
   const checksums = new NodeChecksums();
   const secrets = new NodeSecrets();
-  const seal = new Seal({ ciphers: new NodeCiphers(), checksums, secrets, life: 1 });
-  seal.setKeys(keys);
-  return new Frames({ id, clusterId, checksums, seal });
+  const encryption = new Encryption({
+    ciphers: new NodeCiphers(),
+    checksums,
+    secrets,
+    incarnation: 1,
+  });
+  encryption.setKeys(keys);
+  return new Frames({ id, clusterId, checksums, encryption });
 }
 
 const plain = { keys: [] };
@@ -69,13 +74,18 @@ describe.each([
 
 /** A checksum keeps no one out: everything behind it has to bear whatever comes. */
 it('content that makes no sense is dropped behind a good seal, too', () => {
-  const [sealed, open] = [newFrames(), newFrames(plain)];
+  const [ciphertext, open] = [newFrames(), newFrames(plain)];
   const checksums = new NodeChecksums();
   const secrets = new NodeSecrets();
   const makers = [[KEY], []].map((keys) => {
-    const seal = new Seal({ ciphers: new NodeCiphers(), checksums, secrets, life: 1 });
-    seal.setKeys(keys);
-    return seal;
+    const encryption = new Encryption({
+      ciphers: new NodeCiphers(),
+      checksums,
+      secrets,
+      incarnation: 1,
+    });
+    encryption.setKeys(keys);
+    return encryption;
   });
   const cluster = new Uint8Array(4);
   new DataView(cluster.buffer).setUint32(0, checksums.crc32(OURS, 0, 16, 0));
@@ -84,7 +94,7 @@ it('content that makes no sense is dropped behind a good seal, too', () => {
     .map(([type, rest]) => new Uint8Array([1, ...cluster, type, ...rest]));
   fc.assert(
     fc.property(content, (bytes) => {
-      for (const [i, frames] of [sealed, open].entries()) {
+      for (const [i, frames] of [ciphertext, open].entries()) {
         const packet = makers[i]?.seal(bytes, new Uint8Array(0)) ?? bytes;
         const frame = frames.openPacket(packet);
         // By chance it may be a message: then a whole one.
@@ -93,7 +103,7 @@ it('content that makes no sense is dropped behind a good seal, too', () => {
     }),
     { numRuns: RUNS },
   );
-  expect(Object.keys(droppedBy(sealed))).toEqual(['malformed']);
+  expect(Object.keys(droppedBy(ciphertext))).toEqual(['malformed']);
 });
 
 describe('what is dropped is counted by its reason', () => {

@@ -6,7 +6,7 @@ import { decodeFrame, encodeFrame, type Frame } from '../../gossip/codec.ts';
 import type { MemberId } from '../../gossip/member.ts';
 import type { Message } from '../../gossip/messages.ts';
 import type { Checksums } from '../../io/checksums.ts';
-import type { Refusal, Seal } from './encryption.ts';
+import type { Encryption, Refusal } from './encryption.ts';
 import { Replays } from './replays.ts';
 
 export type DropReason = Refusal | 'otherCluster' | 'oversized' | 'replayed';
@@ -23,7 +23,7 @@ export const DROP_REASONS: readonly DropReason[] = [
 ];
 
 const WRITER_BYTES_MAX = 1_048_576;
-const NO_COMPANY = new Uint8Array(0);
+const NO_ASSOCIATED_DATA = new Uint8Array(0);
 /** Where a gossip frame has its cluster: behind the format. */
 const CLUSTER_AT = 1;
 
@@ -31,7 +31,7 @@ export interface FramesOptions {
   readonly id: MemberId;
   readonly clusterId: Uint8Array;
   readonly checksums: Checksums;
-  readonly seal: Seal;
+  readonly encryption: Encryption;
 }
 
 /** From bytes to messages and back, and a count of what was dropped on the way. */
@@ -64,38 +64,38 @@ export class Frames {
 
   /** Null if it would not fit a packet. */
   packet(message: Message): Uint8Array | null {
-    const sealed = this.options.seal.seal(this.encoded(message), NO_COMPANY);
-    return sealed.length > GOSSIP_PACKET_BYTES_MAX ? null : sealed;
+    const ciphertext = this.options.encryption.seal(this.encoded(message), NO_ASSOCIATED_DATA);
+    return ciphertext.length > GOSSIP_PACKET_BYTES_MAX ? null : ciphertext;
   }
 
-  streamed(message: Message, company: Uint8Array): Uint8Array {
-    return this.options.seal.seal(this.encoded(message), company);
+  streamed(message: Message, associatedData: Uint8Array): Uint8Array {
+    return this.options.encryption.seal(this.encoded(message), associatedData);
   }
 
   /** Null for what was dropped. */
   openPacket(bytes: Uint8Array): Frame | null {
     if (bytes.length > GOSSIP_PACKET_BYTES_MAX) return this.drop('oversized');
-    const opened = this.options.seal.open(bytes, NO_COMPANY);
+    const opened = this.options.encryption.open(bytes, NO_ASSOCIATED_DATA);
     if (typeof opened === 'string') return this.drop(opened);
     const frame = this.decoded(opened.content);
     if (frame === null || opened.number === 0) return frame;
-    const isNew = this.replays.isNew(frame.from, opened.life, opened.number);
+    const isNew = this.replays.isNew(frame.from, opened.incarnation, opened.number);
     return isNew ? frame : this.drop('replayed');
   }
 
   /** A frame of a stream: old ones have another company, and do not open. */
-  openStreamed(bytes: Uint8Array, company: Uint8Array): Frame | null {
-    const opened = this.options.seal.open(bytes, company);
+  openStreamed(bytes: Uint8Array, associatedData: Uint8Array): Frame | null {
+    const opened = this.options.encryption.open(bytes, associatedData);
     return typeof opened === 'string' ? this.drop(opened) : this.decoded(opened.content);
   }
 
   /** What a stream begins with, so that strangers can't send long frames: the cluster's identity. */
-  greeting(company: Uint8Array): Uint8Array {
-    return this.options.seal.seal(this.options.clusterId, company);
+  greeting(associatedData: Uint8Array): Uint8Array {
+    return this.options.encryption.seal(this.options.clusterId, associatedData);
   }
 
-  isGreeting(bytes: Uint8Array, company: Uint8Array): boolean {
-    const opened = this.options.seal.open(bytes, company);
+  isGreeting(bytes: Uint8Array, associatedData: Uint8Array): boolean {
+    const opened = this.options.encryption.open(bytes, associatedData);
     if (typeof opened === 'string') {
       this.drop(opened);
       return false;

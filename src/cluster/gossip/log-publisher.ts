@@ -32,7 +32,7 @@ export class LogPublisher {
     return { slot: this.slot, hash: this.hash };
   }
 
-  /** True if `tell` has to be called at the end of this turn, and nobody was told so before. */
+  /** True if `publish` has to be called at the end of this turn, and nobody was told so before. */
   announce(entry: Entry): boolean {
     const { slot, hash } = entry;
     if (!this.isHeard) {
@@ -77,7 +77,7 @@ export class LogPublisher {
     return hasReaders && this.isBehind && this.wake();
   }
 
-  tell(gossip: Gossip): void {
+  publish(gossip: Gossip): void {
     this.isWaiting = false;
     if (this.isWrong) throw new Error('the log that gossip has delivered is not the decided one');
     const { batch } = this;

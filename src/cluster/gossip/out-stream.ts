@@ -17,11 +17,11 @@ const DIAL_MS_MAX = 2_000;
  * What the frame number `index` of a stream is sealed with: nothing that was recorded opens on
  * another connection, at another place, or twice.
  */
-export function companyOf(challenge: Uint8Array, index: number): Uint8Array {
-  const company = new Uint8Array(CHALLENGE_BYTES + 8);
-  company.set(challenge);
-  viewOf(company).setFloat64(CHALLENGE_BYTES, index);
-  return company;
+export function associatedDataOf(challenge: Uint8Array, index: number): Uint8Array {
+  const associatedData = new Uint8Array(CHALLENGE_BYTES + 8);
+  associatedData.set(challenge);
+  viewOf(associatedData).setFloat64(CHALLENGE_BYTES, index);
+  return associatedData;
 }
 
 export interface OutStreamOptions {
@@ -103,7 +103,7 @@ export class OutStream implements FrameHandler {
     const { at } = payload;
     payload.skip(CHALLENGE_BYTES);
     this.challenge = payload.bytes.slice(at, at + CHALLENGE_BYTES);
-    this.put(this.options.frames.greeting(this.nextCompany(this.challenge)));
+    this.put(this.options.frames.greeting(this.nextAssociatedData(this.challenge)));
     const { queue } = this;
     this.queue = [];
     this.queuedBytes = 0;
@@ -121,11 +121,11 @@ export class OutStream implements FrameHandler {
 
   private write(message: Message): void {
     if (this.challenge === null) return;
-    this.put(this.options.frames.streamed(message, this.nextCompany(this.challenge)));
+    this.put(this.options.frames.streamed(message, this.nextAssociatedData(this.challenge)));
   }
 
-  private nextCompany(challenge: Uint8Array): Uint8Array {
-    return companyOf(challenge, this.index++);
+  private nextAssociatedData(challenge: Uint8Array): Uint8Array {
+    return associatedDataOf(challenge, this.index++);
   }
 
   private put(bytes: Uint8Array): void {

@@ -7,7 +7,7 @@ const WORD_BITS = 32;
 const SENDERS_MAX = 10_000;
 
 interface Sender {
-  life: number;
+  incarnation: number;
   highest: number;
   /** A ring of bits: which of the last `WINDOW` numbers have come. */
   readonly seen: Uint32Array;
@@ -27,24 +27,24 @@ export class Replays {
   }
 
   /** True the first time. */
-  isNew(from: MemberId, life: number, number: number): boolean {
+  isNew(from: MemberId, incarnation: number, number: number): boolean {
     const sender = this.senders.get(from);
-    if (sender === undefined) return this.begin(from, life, number);
-    if (life < sender.life) return false;
-    if (life > sender.life) {
+    if (sender === undefined) return this.begin(from, incarnation, number);
+    if (incarnation < sender.incarnation) return false;
+    if (incarnation > sender.incarnation) {
       this.senders.delete(from);
-      return this.begin(from, life, number);
+      return this.begin(from, incarnation, number);
     }
     return take(sender, number);
   }
 
-  private begin(from: MemberId, life: number, number: number): boolean {
+  private begin(from: MemberId, incarnation: number, number: number): boolean {
     if (this.senders.size >= SENDERS_MAX) {
       const [oldest] = this.senders.keys();
       if (oldest !== undefined) this.senders.delete(oldest);
     }
     const seen = new Uint32Array(WINDOW / WORD_BITS);
-    const sender = { life, highest: Math.max(0, number - 1), seen };
+    const sender = { incarnation, highest: Math.max(0, number - 1), seen };
     this.senders.set(from, sender);
     return take(sender, number);
   }

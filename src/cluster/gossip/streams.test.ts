@@ -12,7 +12,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Turn } from '../../replica/turn.ts';
-import { Seal } from './encryption.ts';
+import { Encryption } from './encryption.ts';
 import { Frames } from './frames.ts';
 import { Streams } from './streams.ts';
 
@@ -36,9 +36,14 @@ class End {
     const process = new SimProcess(world, name);
     const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
     this.network = new SimNetwork(process, this.host);
-    const seal = new Seal({ ciphers: new NodeCiphers(), checksums, secrets, life: 1 });
-    seal.setKeys(keys);
-    this.frames = new Frames({ id: 'aa'.repeat(16), clusterId: KEY, checksums, seal });
+    const encryption = new Encryption({
+      ciphers: new NodeCiphers(),
+      checksums,
+      secrets,
+      incarnation: 1,
+    });
+    encryption.setKeys(keys);
+    this.frames = new Frames({ id: 'aa'.repeat(16), clusterId: KEY, checksums, encryption });
     const nowMs = () => clock.monotonicMs();
     const turn = new Turn(clock);
     this.streams = new Streams({

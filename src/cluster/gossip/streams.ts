@@ -9,10 +9,10 @@ import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.t
 import type { PeerIo } from '../transport/listener.ts';
 import { parseAddress } from './address.ts';
 import type { Frames } from './frames.ts';
-import { CHALLENGE_BYTES, companyOf, OutStream } from './out-stream.ts';
+import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 
 /** Connections that have not shown that they belong here, and those that have. */
-const STRANGERS_MAX = 64;
+const UNAUTHENTICATED_MAX = 64;
 const INCOMING_MAX = 1_024;
 const OUTGOING_MAX = 256;
 const GREETING_MS_MAX = 5_000;
@@ -37,7 +37,7 @@ export class Streams {
   private readonly outgoing = new Map<string, OutStream>();
   /** When an address may be tried again. */
   private readonly refused = new Map<string, number>();
-  private readonly strangers = new Set<FrameStream>();
+  private readonly unauthenticated = new Set<FrameStream>();
   private readonly known = new Set<FrameStream>();
   private readonly lots = new Prng(1);
   private listener: Listener | null = null;
@@ -66,7 +66,7 @@ export class Streams {
   async close(): Promise<void> {
     this.stopSweep();
     for (const stream of [...this.outgoing.values()]) stream.close();
-    for (const stream of [...this.strangers, ...this.known]) stream.destroy();
+    for (const stream of [...this.unauthenticated, ...this.known]) stream.destroy();
     await this.listener?.close();
   }
 
@@ -101,20 +101,21 @@ export class Streams {
     if (this.known.size >= INCOMING_MAX) return null;
     // One goes, so that those who never end their greeting can't keep out those who would. Not the
     // oldest: where a thousand come at once nobody who is far away would have the time to greet.
-    if (this.strangers.size >= STRANGERS_MAX) this.lots.pick([...this.strangers]).destroy();
+    if (this.unauthenticated.size >= UNAUTHENTICATED_MAX)
+      this.lots.pick([...this.unauthenticated]).destroy();
     const { io, secrets, frames, receive } = this.options;
     const challenge = secrets.randomBytes(CHALLENGE_BYTES);
     const opened: FrameStream = new FrameStream(stream, io, {
       onFrame: () => {},
       onClose: () => {
-        this.strangers.delete(opened);
+        this.unauthenticated.delete(opened);
         this.known.delete(opened);
       },
     });
     const { handler } = opened;
     opened.handler = new Incoming(challenge, frames, {
       onGreeted: () => {
-        this.strangers.delete(opened);
+        this.unauthenticated.delete(opened);
         this.known.add(opened);
         opened.trust();
       },
@@ -122,7 +123,7 @@ export class Streams {
       onClose: () => handler.onClose(),
       receive,
     });
-    this.strangers.add(opened);
+    this.unauthenticated.add(opened);
     opened.begin(FrameType.gossipChallenge).raw(challenge);
     opened.end();
     return opened;
@@ -136,7 +137,7 @@ export class Streams {
       const quietMsMax = stream.isIdle ? IDLE_MS_MAX : SILENT_MS_MAX;
       if (nowMs - stream.usedMs > quietMsMax) stream.close();
     }
-    for (const stream of [...this.strangers]) {
+    for (const stream of [...this.unauthenticated]) {
       if (nowMs - stream.heardMs > GREETING_MS_MAX) stream.destroy();
     }
     for (const stream of [...this.known]) {
@@ -167,16 +168,16 @@ class Incoming implements FrameHandler {
 
   onFrame(type: number, payload: Reader): void {
     const { frames, hooks, index } = this;
-    const company = companyOf(this.challenge, this.index++);
+    const associatedData = associatedDataOf(this.challenge, this.index++);
     const bytes = payload.bytes.subarray(payload.at, payload.end);
     if (type !== FrameType.gossip) {
       frames.drop('malformed');
       hooks.onRefused();
     } else if (index === 0) {
-      if (frames.isGreeting(bytes, company)) hooks.onGreeted();
+      if (frames.isGreeting(bytes, associatedData)) hooks.onGreeted();
       else hooks.onRefused();
     } else {
-      const frame = frames.openStreamed(bytes, company);
+      const frame = frames.openStreamed(bytes, associatedData);
       if (frame === null) hooks.onRefused();
       else hooks.receive(frame);
     }

@@ -10,7 +10,7 @@ import { ObserverDigestCheck } from './observer-digest-check.ts';
  * digest of the state tell, for it never gets to the next slot that has one.
  */
 export class HistoryCheck {
-  private readonly opinions = new ObserverDigestCheck();
+  private readonly digestCheck = new ObserverDigestCheck();
 
   /**
    * What this one has of a voter's log follows `theirs`, and the log here ends with `ours`. True if
@@ -19,13 +19,13 @@ export class HistoryCheck {
   compare(voter: number, theirs: Anchor, ours: Anchor, voters: readonly number[]): boolean {
     if (theirs.slot !== ours.slot) return false;
     if (equalBytes(theirs.hash, 0, ours.hash, 0, ours.hash.length)) return false;
-    this.opinions.own([digestOf(ours)]);
-    this.opinions.told(voter, [digestOf(theirs)]);
-    return this.opinions.judge(voters) !== null;
+    this.digestCheck.own([digestOf(ours)]);
+    this.digestCheck.told(voter, [digestOf(theirs)]);
+    return this.digestCheck.judge(voters) !== null;
   }
 
   differs(voter: number): boolean {
-    return this.opinions.differs(voter);
+    return this.digestCheck.differs(voter);
   }
 }
 

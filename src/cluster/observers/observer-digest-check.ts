@@ -28,7 +28,7 @@ export class ObserverDigestCheck {
 
   /** What a majority of the voters has where this observer has something else; null: nothing. */
   judge(voters: readonly number[]): StateDigest | null {
-    const { deviants } = this.votes.judge(voters);
-    return deviants.find(({ id }) => id === SELF)?.digest ?? null;
+    const { mismatches } = this.votes.judge(voters);
+    return mismatches.find(({ id }) => id === SELF)?.digest ?? null;
   }
 }

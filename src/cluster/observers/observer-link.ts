@@ -5,7 +5,7 @@ import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
-import type { Dependent } from '../../replica/pipeline/relay.ts';
+import type { RelayedObserver } from '../../replica/pipeline/relay.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';
 import { putBallot, putDigests, takeRest, takeTouches } from '../transport/fields.ts';
@@ -30,7 +30,7 @@ interface Pending {
 }
 
 /** A member's end of the link to one observer. */
-export class ObserverLink implements FrameHandler, Dependent {
+export class ObserverLink implements FrameHandler, RelayedObserver {
   readonly origin: number;
   readonly identity: Uint8Array;
   private readonly options: ObserverLinkOptions;
@@ -38,7 +38,7 @@ export class ObserverLink implements FrameHandler, Dependent {
   private sentSlot: number | null = null;
   /** It has the log by another way, and hears only where that stands. */
   private isResting = false;
-  private toldSlot = 0;
+  private announcedSlot = 0;
   private readonly pending: Pending[] = [];
   private pendingBytes = 0;
   private isPaused = false;
@@ -54,7 +54,7 @@ export class ObserverLink implements FrameHandler, Dependent {
   open(): void {
     const { relay, digests } = this.options.replica;
     relay.add(this);
-    this.tellOpinion(digests.own);
+    this.sendDigests(digests.own);
     digests.listeners.add(this.onDigest);
   }
 
@@ -71,7 +71,7 @@ export class ObserverLink implements FrameHandler, Dependent {
       const last = piece?.entries[piece.entries.length - 1];
       if (piece == null || last === undefined) {
         this.sentSlot = null;
-        frames.begin(FrameType.lacks).f64(tail.last.slot);
+        frames.begin(FrameType.mustFetch).f64(tail.last.slot);
         frames.end();
         return;
       }
@@ -84,7 +84,7 @@ export class ObserverLink implements FrameHandler, Dependent {
     const { frames } = this.options;
     frames.begin(FrameType.alive);
     frames.end();
-    if (this.isResting) this.tellStanding(this.options.tail.last.slot, false);
+    if (this.isResting) this.sendProgress(this.options.tail.last.slot, false);
     // What is not read can't be heard.
     if (wasStalled || this.isPaused) return;
     if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
@@ -98,7 +98,7 @@ export class ObserverLink implements FrameHandler, Dependent {
         this.sentSlot = payload.f64();
         this.push();
         return;
-      case FrameType.rest:
+      case FrameType.pauseEntries:
         this.isResting = true;
         this.sentSlot = null;
         return;
@@ -111,7 +111,7 @@ export class ObserverLink implements FrameHandler, Dependent {
       case FrameType.touches:
         relay.report(this, payload.f64(), payload.f64(), this.known(payload));
         return;
-      case FrameType.question:
+      case FrameType.observerReadIndex:
         relay.ask(this, payload.f64(), payload.f64());
         this.options.replica.turn.wake();
         return;
@@ -127,14 +127,14 @@ export class ObserverLink implements FrameHandler, Dependent {
     this.options.onClosed();
   }
 
-  tellWay(way: number, leader: number | null, ballot: Ballot): void {
+  sendRelayEpoch(relayEpoch: number, leader: number | null, ballot: Ballot): void {
     const { frames } = this.options;
     // It sends everything again.
     this.pending.length = 0;
     this.pendingBytes = 0;
     this.readOn();
-    const writer = frames.begin(FrameType.way);
-    writer.f64(way);
+    const writer = frames.begin(FrameType.relayEpoch);
+    writer.f64(relayEpoch);
     writer.i32(leader ?? 0);
     putBallot(writer, ballot);
     frames.end();
@@ -142,7 +142,7 @@ export class ObserverLink implements FrameHandler, Dependent {
 
   /** Its clients wait for that slot. */
   marked(number: number, slot: number): void {
-    if (this.isResting) this.tellStanding(slot, true);
+    if (this.isResting) this.sendProgress(slot, true);
     const index = this.pending.findIndex((one) => one.number === number);
     for (const { bytes } of this.pending.splice(0, index + 1)) this.pendingBytes -= bytes;
     this.readOn();
@@ -154,28 +154,28 @@ export class ObserverLink implements FrameHandler, Dependent {
     frames.end();
   }
 
-  tellIndex(number: number, slot: number): void {
+  sendReadIndex(number: number, slot: number): void {
     const { frames } = this.options;
-    const writer = frames.begin(FrameType.tellIndex);
+    const writer = frames.begin(FrameType.readIndex);
     writer.f64(number);
     writer.f64(slot);
     frames.end();
   }
 
-  private readonly onDigest = (digest: StateDigest): void => this.tellOpinion([digest]);
+  private readonly onDigest = (digest: StateDigest): void => this.sendDigests([digest]);
 
   /** Of this replica's own state, for the observer to compare. */
-  private tellOpinion(digests: readonly StateDigest[]): void {
+  private sendDigests(digests: readonly StateDigest[]): void {
     const { frames } = this.options;
-    putDigests(frames.begin(FrameType.opinion), digests);
+    putDigests(frames.begin(FrameType.voterDigests), digests);
     frames.end();
   }
 
-  private tellStanding(slot: number, isWaitedFor: boolean): void {
-    if (slot <= this.toldSlot && !isWaitedFor) return;
-    this.toldSlot = Math.max(slot, this.toldSlot);
+  private sendProgress(slot: number, isWaitedFor: boolean): void {
+    if (slot <= this.announcedSlot && !isWaitedFor) return;
+    this.announcedSlot = Math.max(slot, this.announcedSlot);
     const { frames } = this.options;
-    const writer = frames.begin(FrameType.standing);
+    const writer = frames.begin(FrameType.progress);
     writer.f64(slot);
     writer.bool(isWaitedFor);
     frames.end();
@@ -191,12 +191,12 @@ export class ObserverLink implements FrameHandler, Dependent {
     if (piece !== null && last !== undefined) this.sendEntries({ ...piece, entries }, last);
   }
 
-  private takeChunk(way: number, number: number, commands: Uint8Array): void {
+  private takeChunk(relayEpoch: number, number: number, commands: Uint8Array): void {
     const { replica, frames } = this.options;
-    if (!replica.relayChunk(this.origin, way, number, commands)) {
+    if (!replica.inbox.relayChunk(this.origin, relayEpoch, number, commands)) {
       throw new DecodeError('a chunk that holds no commands');
     }
-    if (!replica.relay.isOpen(way)) return;
+    if (!replica.relay.isOpen(relayEpoch)) return;
     this.pending.push({ number, bytes: commands.length });
     this.pendingBytes += commands.length;
     if (this.pendingBytes <= OBSERVER_PENDING_BYTES) return;

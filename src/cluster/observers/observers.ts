@@ -10,8 +10,8 @@ import { ObserverLink } from './observer-link.ts';
 import { Tail } from './tail.ts';
 
 const CHECK_EVERY_MS = 500;
-const HELD_UP = 'the disk here does not answer: another server has to feed it';
-const BEHIND = 'this server is behind itself: another one has to feed it';
+const DISK_HUNG = 'the disk here does not answer: another server has to feed it';
+const LAGGING = 'this server is behind itself: another one has to feed it';
 const UNREACHED = 'this server does not reach the leader: another one has to feed it';
 /** A connection that broke is back before so many checks, by the second address if need be. */
 const UNREACHED_CHECKS = 6;
@@ -120,17 +120,17 @@ export class Observers {
     const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
     // The disk's answer, too, may lie ready.
-    if (!wasStalled) this.trouble = this.troubleOf(replica);
+    if (!wasStalled) this.trouble = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
       if (this.trouble !== null) link.close();
       else link.check(nowMs, wasStalled);
     }
   }
 
-  private troubleOf({ heldUpMs }: Replica): string | null {
+  private refusalReason({ heldUpMs }: Replica): string | null {
     this.unreachedChecks = this.options.reachesLeader() ? 0 : this.unreachedChecks + 1;
-    if (heldUpMs > HELD_UP_MS_MAX) return HELD_UP;
+    if (heldUpMs > HELD_UP_MS_MAX) return DISK_HUNG;
     if (this.unreachedChecks >= UNREACHED_CHECKS) return UNREACHED;
-    return this.options.isCatchingUp() ? BEHIND : null;
+    return this.options.isCatchingUp() ? LAGGING : null;
   }
 }

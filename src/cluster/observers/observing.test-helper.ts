@@ -62,7 +62,7 @@ export class TestVoter {
     const reachesLeader = () => this.reachesLeader;
     const options = { io, clock, listener, identity, refuse, applied, isCatchingUp };
     this.observers = new Observers({ ...options, reachesLeader });
-    this.observers.start(this as unknown as Replica);
+    this.observers.start(Object.assign(this, { inbox: this }) as unknown as Replica);
     void this.listener.open(`zk${id}`, 2888);
   }
 
@@ -76,10 +76,10 @@ export class TestVoter {
     for (const listener of this.digests.listeners) listener(digest);
   }
 
-  relayChunk(origin: number, way: number, number: number, bytes: Uint8Array): boolean {
+  relayChunk(origin: number, relayEpoch: number, number: number, bytes: Uint8Array): boolean {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     if (!areSubmittable(view, 0, bytes.length)) return false;
-    if (this.relay.isOpen(way)) this.chunks.push(`${origin}: ${number}`);
+    if (this.relay.isOpen(relayEpoch)) this.chunks.push(`${origin}: ${number}`);
     return true;
   }
 }
@@ -93,8 +93,8 @@ export class TestObserver {
     decidedSlot: 0,
     learnFrom: { slot: 0, hash: new Uint8Array(32) },
   };
-  readonly digests: Pick<DigestCheck, 'onDiffers' | 'onOtherLog'> = {
-    onDiffers: ({ slot }) => this.told.push(`wrong at ${slot}`),
+  readonly digests: Pick<DigestCheck, 'onDigestMismatch' | 'onOtherLog'> = {
+    onDigestMismatch: ({ slot }) => this.told.push(`wrong at ${slot}`),
     onOtherLog: (slot) => this.told.push(`alone with slot ${slot}`),
   };
   isBehindDisk = false;
@@ -119,7 +119,7 @@ export class TestObserver {
       tree: world.tree,
       onLost: () => this.told.push('lost'),
     });
-    this.upstream.start(this as unknown as Replica);
+    this.upstream.start(Object.assign(this, { inbox: this }) as unknown as Replica);
   }
 
   get voter(): number | undefined {
@@ -143,7 +143,7 @@ export class TestObserver {
     this.told.push(`confirmed ${number}`);
   }
 
-  onTellIndex(number: number, slot: number): void {
+  onReadIndex(number: number, slot: number): void {
     this.told.push(`index ${number} is ${slot}`);
   }
 }

@@ -196,7 +196,7 @@ describe('the state of an observer', () => {
     const observer = world.observer(300);
     world.clock.advance(1_000);
     for (const voter of world.voters) voter.digest(others.includes(voter.id) ? other : mine);
-    observer.upstream.tellDigests(1, BALLOT, [mine]);
+    observer.upstream.sendDigests(1, BALLOT, [mine]);
     world.clock.advance(5_000);
     return { observer, wrong: observer.told.filter((line) => line.startsWith('wrong')) };
   }

@@ -23,7 +23,7 @@ export interface UpstreamListener {
   onWelcome(link: UpstreamLink): void;
   /** It could not be reached, it refused, or the connection is gone. */
   onGone(link: UpstreamLink): void;
-  onWay(link: UpstreamLink): void;
+  onRelayEpoch(link: UpstreamLink): void;
   /** Everything that is not about the link itself. */
   onNews(link: UpstreamLink, type: number, payload: Reader): void;
 }
@@ -35,7 +35,7 @@ export class UpstreamLink implements FrameHandler {
   /** The member sends what is decided. */
   isFed = false;
   /** Named by everything that is meant for the leader; 0 before the first is known. */
-  way = 0;
+  relayEpoch = 0;
   leaderId: number | null = null;
   ballot: Ballot = NO_BALLOT;
   frames: FrameStream | null = null;
@@ -96,7 +96,7 @@ export class UpstreamLink implements FrameHandler {
   /** Asks for no more entries: they come by another way. */
   rest(): void {
     this.isFed = false;
-    this.frames?.begin(FrameType.rest);
+    this.frames?.begin(FrameType.pauseEntries);
     this.frames?.end();
   }
 
@@ -112,29 +112,29 @@ export class UpstreamLink implements FrameHandler {
   forward({ number, commands }: Chunk): void {
     if (this.frames === null) return;
     const writer = this.frames.begin(FrameType.chunk);
-    writer.f64(this.way);
+    writer.f64(this.relayEpoch);
     writer.f64(number);
     writer.raw(commands.bytes, 0, commands.at);
     this.frames.end();
   }
 
   report(number: number, touches: readonly Touch[]): void {
-    const { frames, way } = this;
+    const { frames, relayEpoch } = this;
     if (frames === null) return;
     const parts = inFrames(touches);
     parts.forEach((part, i) => {
       const writer = frames.begin(FrameType.touches);
-      writer.f64(way);
+      writer.f64(relayEpoch);
       writer.f64(i === parts.length - 1 ? number : NO_REPORT);
       putTouches(writer, part);
       frames.end();
     });
   }
 
-  askIndex(number: number): void {
+  requestReadIndex(number: number): void {
     if (this.frames === null) return;
-    const writer = this.frames.begin(FrameType.question);
-    writer.f64(this.way);
+    const writer = this.frames.begin(FrameType.observerReadIndex);
+    writer.f64(this.relayEpoch);
     writer.f64(number);
     this.frames.end();
   }
@@ -149,8 +149,8 @@ export class UpstreamLink implements FrameHandler {
         this.isWelcome = true;
         this.listener.onWelcome(this);
         return;
-      case FrameType.way:
-        this.takeWay(payload);
+      case FrameType.relayEpoch:
+        this.takeRelayEpoch(payload);
         return;
       default:
         this.listener.onNews(this, type, payload);
@@ -162,12 +162,12 @@ export class UpstreamLink implements FrameHandler {
     this.over();
   }
 
-  private takeWay(payload: Reader): void {
-    this.way = payload.f64();
+  private takeRelayEpoch(payload: Reader): void {
+    this.relayEpoch = payload.f64();
     const leader = payload.i32();
     this.leaderId = leader === 0 ? null : leader;
     this.ballot = takeBallot(payload);
-    this.listener.onWay(this);
+    this.listener.onRelayEpoch(this);
   }
 
   private over(): void {

@@ -20,7 +20,7 @@ import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 const HASH_BYTES = 32;
 const CHECK_EVERY_MS = 100;
 /** Signs of life, and another try where something got stuck. */
-const CHECKS_PER_SIGN = 5;
+const CHECKS_PER_KEEPALIVE = 5;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
 /** A member that comes to lead keeps its observers so long at least: leaders change back, too. */
@@ -56,7 +56,7 @@ export interface UpstreamOptions {
 export class Upstream implements PeerPort, UpstreamListener {
   private readonly options: UpstreamOptions;
   private readonly broadcast: Broadcast;
-  private readonly opinions = new ObserverDigestCheck();
+  private readonly digestCheck = new ObserverDigestCheck();
   private readonly histories = new HistoryCheck();
   /** Who was last found to have another state. */
   private doubted: number | null = null;
@@ -132,13 +132,13 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.current?.report(number, touches);
   }
 
-  askIndex(_to: number, _ballot: Ballot, number: number): void {
-    this.current?.askIndex(number);
+  requestReadIndex(_to: number, _ballot: Ballot, number: number): void {
+    this.current?.requestReadIndex(number);
   }
 
   /** They are compared here. */
-  tellDigests(_to: number, _ballot: Ballot, digests: readonly StateDigest[]): void {
-    this.opinions.own(digests);
+  sendDigests(_to: number, _ballot: Ballot, digests: readonly StateDigest[]): void {
+    this.digestCheck.own(digests);
     this.compare();
   }
 
@@ -154,8 +154,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   send(): void {}
   relay(): void {}
   confirmReport(): void {}
-  tellIndex(): void {}
-  tellDiffers(): void {}
+  sendReadIndex(): void {}
+  sendDigestMismatch(): void {}
 
   onWelcome(link: UpstreamLink): void {
     const former = this.current;
@@ -185,7 +185,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (this.candidate === null) this.seek();
   }
 
-  onWay(link: UpstreamLink): void {
+  onRelayEpoch(link: UpstreamLink): void {
     if (link !== this.current) return;
     this.leaderId = link.leaderId ?? this.leaderId;
     this.replica?.follow(link.leaderId, link.ballot);
@@ -195,25 +195,25 @@ export class Upstream implements PeerPort, UpstreamListener {
     const { replica } = this;
     if (link !== this.current || replica === null) return;
     switch (type) {
-      case FrameType.opinion:
-        this.opinions.told(link.member.serverId, takeDigests(payload));
+      case FrameType.voterDigests:
+        this.digestCheck.told(link.member.serverId, takeDigests(payload));
         this.compare();
         return;
       case FrameType.entries:
         this.learn(link, replica, payload);
         return;
-      case FrameType.lacks:
+      case FrameType.mustFetch:
         link.isFed = false;
         this.options.fetch(link.member.serverId);
         return;
       case FrameType.confirmReport:
-        replica.onReportConfirmed(payload.f64());
+        replica.inbox.onReportConfirmed(payload.f64());
         return;
-      case FrameType.tellIndex:
+      case FrameType.readIndex:
         this.takeIndex(replica, payload.f64(), payload.f64());
         return;
-      case FrameType.standing:
-        this.takeStanding(replica, payload.f64(), payload.bool());
+      case FrameType.progress:
+        this.takeProgress(replica, payload.f64(), payload.bool());
         return;
       default:
         link.frames?.destroy();
@@ -234,16 +234,16 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private compare(): void {
-    const right = this.opinions.judge(this.voterIds);
-    if (right !== null) this.replica?.digests.onDiffers(right);
+    const right = this.digestCheck.judge(this.voterIds);
+    if (right !== null) this.replica?.digests.onDigestMismatch(right);
   }
 
   private takeIndex(replica: Replica, number: number, slot: number): void {
-    replica.onTellIndex(number, slot);
-    this.takeStanding(replica, slot, true);
+    replica.inbox.onReadIndex(number, slot);
+    this.takeProgress(replica, slot, true);
   }
 
-  private takeStanding(replica: Replica, slot: number, isWaitedFor: boolean): void {
+  private takeProgress(replica: Replica, slot: number, isWaitedFor: boolean): void {
     const { decidedSlot } = replica.paxos;
     this.broadcast.heard(slot, decidedSlot);
     if (!isWaitedFor || !this.broadcast.isUsed || slot <= decidedSlot) return;
@@ -317,7 +317,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.leaveLeaderless(current);
     this.chooseSource(current, replica);
     current.listen(nowMs);
-    if (++this.checks % CHECKS_PER_SIGN !== 0) return;
+    if (++this.checks % CHECKS_PER_KEEPALIVE !== 0) return;
     current.sign();
     this.catchUp();
     this.leaveDoubted(current);
@@ -365,7 +365,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   /** Where its state is another than the one here, the next voter says which of them is wrong. */
   private leaveDoubted({ member: { serverId } }: UpstreamLink): void {
-    const isDoubted = this.opinions.differs(serverId) || this.histories.differs(serverId);
+    const isDoubted = this.digestCheck.differs(serverId) || this.histories.differs(serverId);
     if (this.candidate !== null || !isDoubted) return;
     const message = 'the state here is not the one that this server has: another one is asked';
     if (serverId !== this.doubted) this.options.io.logger.warn({ server: serverId }, message);

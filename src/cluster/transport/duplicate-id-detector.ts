@@ -1,7 +1,7 @@
 const WINDOW_MS = 10_000;
 /** A link that is moved, or lost for a moment, replaces a connection that lives once or twice. */
 const TIMES = 5;
-const SAY_EVERY_MS = 60_000;
+const LOG_EVERY_MS = 60_000;
 
 /**
  * Notices a member that is two processes, on copies of one data directory: each connects in the
@@ -21,7 +21,7 @@ export class DuplicateIdDetector {
     const recent = [...before.filter((ms) => nowMs - ms < WINDOW_MS), nowMs];
     this.replacedMs.set(serverId, recent.slice(-TIMES));
     if (recent.length < TIMES || nowMs < (this.quietUntilMs.get(serverId) ?? 0)) return false;
-    this.quietUntilMs.set(serverId, nowMs + SAY_EVERY_MS);
+    this.quietUntilMs.set(serverId, nowMs + LOG_EVERY_MS);
     return true;
   }
 }

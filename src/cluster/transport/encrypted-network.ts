@@ -10,14 +10,18 @@ import type {
   StreamHandler,
 } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { EncryptedStream, type SealContext, type SealTrouble } from './encrypted-stream.ts';
+import {
+  EncryptedStream,
+  type EncryptionContext,
+  type EncryptionFailure,
+} from './encrypted-stream.ts';
 import { refusalFrame } from './frames.ts';
 
 /** Whoever dials again and again, or lets dial, does not fill the log. */
 const SILENCE_MS = 60_000;
 const REFUSAL = 'a key is needed here: give this server the gossip.keyFile that the others have';
 
-const TROUBLES: Readonly<Record<SealTrouble, string>> = {
+const FAILURE_MESSAGES: Readonly<Record<EncryptionFailure, string>> = {
   plain: 'refused a connection that is not sealed: that server has no gossip.keyFile',
   wrongKey: 'refused a connection: that server has another gossip.keyFile',
   refused: 'another server refuses the key of this one: they need the same gossip.keyFile',
@@ -41,9 +45,9 @@ export interface EncryptedNetworkOptions {
 /** Connections between replicas for those only who have a key. */
 export class EncryptedNetwork implements Network {
   private readonly options: EncryptedNetworkOptions;
-  private readonly context: SealContext;
+  private readonly context: EncryptionContext;
   private readonly streams = new Set<EncryptedStream>();
-  private readonly quietUntilMs = new Map<SealTrouble, number>();
+  private readonly quietUntilMs = new Map<EncryptionFailure, number>();
   private keys: readonly Uint8Array[];
 
   constructor(options: EncryptedNetworkOptions) {
@@ -55,7 +59,7 @@ export class EncryptedNetwork implements Network {
       secrets,
       keys: () => this.keys,
       refusal: refusalFrame(checksums, REFUSAL),
-      onTrouble: (trouble, stream) => this.complain(trouble, stream),
+      onFailure: (trouble, stream) => this.logFailure(trouble, stream),
       onClose: (stream) => this.streams.delete(stream),
     };
   }
@@ -74,11 +78,11 @@ export class EncryptedNetwork implements Network {
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener> {
     return this.options.network.listen(options, (stream) => {
-      const sealed = new EncryptedStream(stream, this.context, null);
-      sealed.handler = accept(sealed);
-      if (sealed.handler === null) return null;
-      this.streams.add(sealed);
-      return sealed;
+      const encrypted = new EncryptedStream(stream, this.context, null);
+      encrypted.handler = accept(encrypted);
+      if (encrypted.handler === null) return null;
+      this.streams.add(encrypted);
+      return encrypted;
     });
   }
 
@@ -91,19 +95,19 @@ export class EncryptedNetwork implements Network {
       // Not the first of when it was dialled: that one may be gone, and `setKeys` did not see it.
       const [key] = this.keys;
       if (key === undefined) throw new Error('there is no key to seal with');
-      const sealed = new EncryptedStream(stream, this.context, key);
-      sealed.handler = open(sealed);
-      this.streams.add(sealed);
-      return sealed;
+      const encrypted = new EncryptedStream(stream, this.context, key);
+      encrypted.handler = open(encrypted);
+      this.streams.add(encrypted);
+      return encrypted;
     };
     return this.options.network.connect(peer, begin, failed);
   }
 
-  private complain(trouble: SealTrouble, { remoteAddress, remotePort }: Stream): void {
+  private logFailure(trouble: EncryptionFailure, { remoteAddress, remotePort }: Stream): void {
     const nowMs = this.options.nowMs();
     if (nowMs < (this.quietUntilMs.get(trouble) ?? 0)) return;
     this.quietUntilMs.set(trouble, nowMs + SILENCE_MS);
-    this.options.logger.warn({ from: remoteAddress, port: remotePort }, TROUBLES[trouble]);
+    this.options.logger.warn({ from: remoteAddress, port: remotePort }, FAILURE_MESSAGES[trouble]);
   }
 }
 

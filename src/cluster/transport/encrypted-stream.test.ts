@@ -52,7 +52,7 @@ class Side {
       secrets: new NodeSecrets(),
       keys: () => keys,
       refusal: REFUSAL,
-      onTrouble: (trouble: string) => this.troubles.push(trouble),
+      onFailure: (trouble: string) => this.troubles.push(trouble),
       onClose: () => {},
     };
     this.stream = new EncryptedStream(this.wire, context, dials ? (keys[0] ?? null) : null);

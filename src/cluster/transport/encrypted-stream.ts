@@ -13,7 +13,7 @@ const PURPOSE = new Uint8Array([...'quoll peers 1'].map((letter) => letter.charC
 const [FROM_DIALLER, FROM_LISTENER] = [1, 2];
 
 /** Why a connection did not come about. */
-export type SealTrouble =
+export type EncryptionFailure =
   /** The one who dialled has no key, and one is needed here. */
   | 'plain'
   /** What came was sealed with no key of ours. */
@@ -24,14 +24,14 @@ export type SealTrouble =
   | 'silent';
 
 /** What all streams of a network have in common. */
-export interface SealContext {
+export interface EncryptionContext {
   readonly ciphers: Ciphers;
   readonly secrets: Secrets;
   /** All that open; without a key of no bytes, nothing plain is taken. */
   readonly keys: () => readonly Uint8Array[];
   /** What one who can't read anything sealed is told, before the connection ends. */
   readonly refusal: Uint8Array;
-  readonly onTrouble: (trouble: SealTrouble, stream: Stream) => void;
+  readonly onFailure: (trouble: EncryptionFailure, stream: Stream) => void;
   readonly onClose: (stream: EncryptedStream) => void;
 }
 
@@ -53,7 +53,7 @@ export class EncryptedStream implements Stream, StreamHandler {
   /** The one of the file that this connection hangs on; of no bytes: plain. Null: not known yet. */
   key: Uint8Array | null;
   private readonly stream: Stream;
-  private readonly context: SealContext;
+  private readonly context: EncryptionContext;
   private readonly isDialler: boolean;
   private readonly salt: Uint8Array;
   private theirSalt: Uint8Array | null = null;
@@ -72,7 +72,7 @@ export class EncryptedStream implements Stream, StreamHandler {
   private isOver = false;
 
   /** `key`: what to seal with, for the side that dials. */
-  constructor(stream: Stream, context: SealContext, key: Uint8Array | null) {
+  constructor(stream: Stream, context: EncryptionContext, key: Uint8Array | null) {
     this.stream = stream;
     this.context = context;
     this.isDialler = key !== null;
@@ -122,7 +122,7 @@ export class EncryptedStream implements Stream, StreamHandler {
 
   onClose(): void {
     const isUnheard = this.isDialler && !this.isPlain && this.theirSalt === null;
-    if (isUnheard && !this.isOver) this.context.onTrouble('silent', this.stream);
+    if (isUnheard && !this.isOver) this.context.onFailure('silent', this.stream);
     this.isOver = true;
     this.context.onClose(this);
     this.handler?.onClose();
@@ -247,17 +247,17 @@ export class EncryptedStream implements Stream, StreamHandler {
   }
 
   /** In plain, because whoever has no key of ours could not read anything else. */
-  private refuse(trouble: SealTrouble): void {
+  private refuse(trouble: EncryptionFailure): void {
     this.isOver = true;
-    this.context.onTrouble(trouble, this.stream);
+    this.context.onFailure(trouble, this.stream);
     this.stream.write(this.context.refusal);
     this.stream.end();
   }
 
-  private fail(trouble: SealTrouble): void {
+  private fail(trouble: EncryptionFailure): void {
     this.isOver = true;
     // Later it is the connection that is broken, not what the two have in common.
-    if (!this.hasOpened) this.context.onTrouble(trouble, this.stream);
+    if (!this.hasOpened) this.context.onFailure(trouble, this.stream);
     this.stream.destroy();
   }
 }

@@ -9,7 +9,7 @@ export const Purpose = {
   /** Decided entries and snapshots, for the one who dialled. */
   fetch: 2,
   /** What is known of the ensemble, for one who is about to found or to enter it. */
-  founding: 3,
+  bootstrap: 3,
   /** What is known of the ensemble, for one who joins as an observer that nobody configured. */
   joining: 4,
   /** The one link of such an observer. */

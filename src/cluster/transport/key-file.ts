@@ -5,7 +5,7 @@ import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 
 /** How soon a change of the file is noticed without a signal. */
-const LOOK_EVERY_MS = 5_000;
+const POLL_EVERY_MS = 5_000;
 /** Far more than so many keys with a comment each. */
 const FILE_BYTES_MAX = 65_536;
 
@@ -28,7 +28,7 @@ export class KeyFile {
   /** What was wrong with the file when it was last read. */
   private trouble: string | null = null;
   private isReading = false;
-  private stopLooking: () => void = () => {};
+  private stopPolling: () => void = () => {};
 
   constructor(options: KeyFileOptions) {
     this.options = options;
@@ -43,7 +43,7 @@ export class KeyFile {
     this.text = text;
     this.keys = keys;
     this.warn(keys);
-    this.stopLooking = clock.every(LOOK_EVERY_MS, () => void this.look());
+    this.stopPolling = clock.every(POLL_EVERY_MS, () => void this.look());
   }
 
   /** `listener` hears of other keys than those before, until the result is called. */
@@ -53,7 +53,7 @@ export class KeyFile {
   }
 
   stop(): void {
-    this.stopLooking();
+    this.stopPolling();
   }
 
   /** Reads the file again. One that is bad changes nothing. */
@@ -63,7 +63,7 @@ export class KeyFile {
     try {
       this.take(await this.read());
     } catch (error) {
-      this.complain(error instanceof Error ? error.message : String(error));
+      this.logFailure(error instanceof Error ? error.message : String(error));
     } finally {
       this.isReading = false;
     }
@@ -73,7 +73,7 @@ export class KeyFile {
     const { logger } = this.options;
     const keys = parseKeyLines(text);
     if (typeof keys === 'string') {
-      this.complain(keys);
+      this.logFailure(keys);
       return;
     }
     this.trouble = null;
@@ -91,7 +91,7 @@ export class KeyFile {
     this.options.logger.warn({ path: this.options.path }, message);
   }
 
-  private complain(trouble: string): void {
+  private logFailure(trouble: string): void {
     if (trouble === this.trouble) return;
     this.trouble = trouble;
     const { logger, path } = this.options;

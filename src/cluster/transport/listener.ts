@@ -33,9 +33,9 @@ export function logRefusal(
   else logger.warn(fields, message);
 }
 
-const COMPLAIN_EVERY_MS = 60_000;
+const LOG_EVERY_MS = 60_000;
 /** Strangers may give any number of reasons. */
-const COMPLAINTS_MAX = 64;
+const LOGGED_REASONS_MAX = 64;
 
 /** Connections of replicas that never say who they are, at most. */
 const STRANGERS_MAX = 64;
@@ -133,20 +133,20 @@ export class PeerListener {
       };
       return;
     }
-    this.complain(frames.stream.remoteAddress, hello.serverId, accepted);
+    this.logFailure(frames.stream.remoteAddress, hello.serverId, accepted);
     frames.begin(FrameType.refused).ustring(accepted);
     frames.end();
     frames.finish();
   }
 
   /** Whoever is refused comes again twice a second, for as long as nobody does something. */
-  private complain(from: string, server: number, reason: string): void {
+  private logFailure(from: string, server: number, reason: string): void {
     const nowMs = this.io.nowMs();
     const { quietUntilMs } = this;
     for (const [known, untilMs] of quietUntilMs) if (nowMs >= untilMs) quietUntilMs.delete(known);
     const what = `${server} ${reason}`;
-    if (quietUntilMs.has(what) || quietUntilMs.size >= COMPLAINTS_MAX) return;
-    quietUntilMs.set(what, nowMs + COMPLAIN_EVERY_MS);
+    if (quietUntilMs.has(what) || quietUntilMs.size >= LOGGED_REASONS_MAX) return;
+    quietUntilMs.set(what, nowMs + LOG_EVERY_MS);
     logRefusal(this.io.logger, { from, server, reason }, 'refused a connection of another server');
   }
 

@@ -9,7 +9,7 @@ const [lost, first, second] = [1, 2, 3].map((byte) => new Uint8Array(16).fill(by
 ];
 
 function hello(identity: Uint8Array): Hello {
-  const purpose = Purpose.founding;
+  const purpose = Purpose.bootstrap;
   return { purpose, clusterId: null, serverId: 1, identity, toServerId: 2, line: '' };
 }
 

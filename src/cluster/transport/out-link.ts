@@ -39,7 +39,7 @@ export class OutLink implements FrameHandler {
   refusal: string | null = null;
   private readonly options: OutLinkOptions;
   /** Each reason is said once: whoever answers at another address may give another one. */
-  private readonly said = new Set<string>();
+  private readonly loggedReasons = new Set<string>();
   private dialled: FrameStream | null = null;
   /** The identity of whoever is at the other end. */
   private welcomedBy: Uint8Array | null = null;
@@ -119,7 +119,7 @@ export class OutLink implements FrameHandler {
     }
     this.welcomedBy = welcomedBy;
     this.refusal = null;
-    this.said.clear();
+    this.loggedReasons.clear();
     this.retryMs = RETRY_MS_MIN;
     this.dialled.trust();
     this.frames = this.dialled;
@@ -138,8 +138,8 @@ export class OutLink implements FrameHandler {
 
   private refuse(reason: string): void {
     const { io } = this.options;
-    if (!this.said.has(reason) && this.said.size < REASONS_MAX) {
-      this.said.add(reason);
+    if (!this.loggedReasons.has(reason) && this.loggedReasons.size < REASONS_MAX) {
+      this.loggedReasons.add(reason);
       logRefusal(io.logger, { server: this.serverId, reason }, 'another server refuses this one');
     }
     this.refusal = reason;

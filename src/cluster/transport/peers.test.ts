@@ -34,15 +34,15 @@ class Ears {
     this.heard.push([from, ballot, digests]);
   }
 
-  onDiffers(from: number, ballot: Ballot, digest: StateDigest): void {
+  onDigestMismatch(from: number, ballot: Ballot, digest: StateDigest): void {
     this.heard.push([from, ballot, digest]);
   }
 
-  onAskIndex(...all: unknown[]): void {
+  onReadIndexRequest(...all: unknown[]): void {
     this.heard.push(all);
   }
 
-  onTellIndex(...all: unknown[]): void {
+  onReadIndex(...all: unknown[]): void {
     this.heard.push(all);
   }
 }
@@ -75,7 +75,7 @@ async function side(id: number, logger: Logger = silentLogger) {
     hasRoom: () => room.isThere,
   });
   const ears = new Ears();
-  peers.start(ears as unknown as Replica);
+  peers.start({ inbox: ears } as unknown as Replica);
   return { peers, ears, listener, identity, room };
 }
 
@@ -87,10 +87,10 @@ it('what replicas tell each other arrives as it was told, a long report in frame
   const touches = Array.from({ length: 250_000 }, (_, i) => ({ high: ~i, low: i }));
   one.peers.report(2, BALLOT, LAST_REPORT, touches);
   const digest = { slot: 2 ** 33, high: -5, low: 7 };
-  one.peers.tellDigests(2, BALLOT, [digest, { ...digest, low: -1 }]);
-  one.peers.tellDiffers(2, BALLOT, digest);
-  one.peers.askIndex(2, BALLOT, 5);
-  one.peers.tellIndex(2, 5, 2 ** 34);
+  one.peers.sendDigests(2, BALLOT, [digest, { ...digest, low: -1 }]);
+  one.peers.sendDigestMismatch(2, BALLOT, digest);
+  one.peers.requestReadIndex(2, BALLOT, 5);
+  one.peers.sendReadIndex(2, 5, 2 ** 34);
   await expect.poll(() => two.ears.heard.length).toBe(4);
   expect(two.ears.heard).toEqual([
     [1, BALLOT, [digest, { ...digest, low: -1 }]],
@@ -115,14 +115,14 @@ it('what replicas tell each other arrives as it was told, a long report in frame
 it('a member that runs twice, on copies of one directory, is noticed', async () => {
   const said: string[] = [];
   const one = await side(1, { ...silentLogger, warn: (_, message) => said.push(message) });
-  const twins = [await side(2), await side(2)];
+  const duplicateIds = [await side(2), await side(2)];
   const addresses = [{ host: '127.0.0.1', port: one.listener.port }];
-  for (const { peers } of twins) {
+  for (const { peers } of duplicateIds) {
     peers.setMembers([{ serverId: 1, addresses, identity: one.identity }]);
   }
   await expect.poll(() => said, { timeout: 10_000 }).toHaveLength(1);
   expect(said[0]).toContain('run twice');
-  for (const { peers, listener } of [one, ...twins]) {
+  for (const { peers, listener } of [one, ...duplicateIds]) {
     peers.stop();
     await listener.close();
   }

@@ -30,7 +30,7 @@ import { OutLink, SILENCE_MS_MAX } from './out-link.ts';
 const CHECK_EVERY_MS = 500;
 /** Who lives has sent something within this time. */
 const ALIVE_MS = 2 * CHECK_EVERY_MS;
-const TWINS = 'a server seems to run twice, on copies of one data directory: stop the copy';
+const DUPLICATE_ID = 'a server seems to run twice, on copies of one data directory: stop the copy';
 /** Of a report that goes on in the next frame: its confirmation means nothing. */
 const NO_REPORT = -1;
 
@@ -67,9 +67,9 @@ export class Peers implements PeerPort {
   private readonly outgoing = new Map<number, OutLink>();
   private readonly incoming = new Map<number, FrameStream>();
   readonly levels: Map<number, number> = new Map();
-  private readonly twins = new DuplicateIdDetector();
+  private readonly duplicateIds = new DuplicateIdDetector();
   /** Those that have said last that their log has room. */
-  private readonly roomy = new Set<number>();
+  private readonly withDiskSpace = new Set<number>();
   private replica: Replica | null = null;
   private stopChecks: () => void = () => {};
   private lastCheckMs = 0;
@@ -95,7 +95,7 @@ export class Peers implements PeerPort {
     this.outgoing.clear();
     this.incoming.clear();
     this.levels.clear();
-    this.roomy.clear();
+    this.withDiskSpace.clear();
     this.replica = null;
   }
 
@@ -125,7 +125,7 @@ export class Peers implements PeerPort {
 
   /** False, too, until it has said so. */
   hasRoom(id: number): boolean {
-    return this.roomy.has(id);
+    return this.withDiskSpace.has(id);
   }
 
   send(to: number, message: Message): void {
@@ -169,29 +169,29 @@ export class Peers implements PeerPort {
     this.write(to, FrameType.confirmReport, (writer) => writer.f64(number));
   }
 
-  askIndex(to: number, ballot: Ballot, number: number): void {
-    this.write(to, FrameType.askIndex, (writer) => {
+  requestReadIndex(to: number, ballot: Ballot, number: number): void {
+    this.write(to, FrameType.requestReadIndex, (writer) => {
       putBallot(writer, ballot);
       writer.f64(number);
     });
   }
 
-  tellIndex(to: number, number: number, slot: number): void {
-    this.write(to, FrameType.tellIndex, (writer) => {
+  sendReadIndex(to: number, number: number, slot: number): void {
+    this.write(to, FrameType.readIndex, (writer) => {
       writer.f64(number);
       writer.f64(slot);
     });
   }
 
-  tellDigests(to: number, ballot: Ballot, digests: readonly StateDigest[]): void {
+  sendDigests(to: number, ballot: Ballot, digests: readonly StateDigest[]): void {
     this.write(to, FrameType.digests, (writer) => {
       putBallot(writer, ballot);
       putDigests(writer, digests);
     });
   }
 
-  tellDiffers(to: number, ballot: Ballot, digest: StateDigest): void {
-    this.write(to, FrameType.differs, (writer) => {
+  sendDigestMismatch(to: number, ballot: Ballot, digest: StateDigest): void {
+    this.write(to, FrameType.digestMismatch, (writer) => {
       putBallot(writer, ballot);
       putDigest(writer, digest);
     });
@@ -230,8 +230,8 @@ export class Peers implements PeerPort {
       hello,
       identity: member.identity,
       seenAt: () => this.options.seenAt?.(member) ?? [],
-      onOpen: () => this.replica?.onConnected(id),
-      onClosed: () => this.replica?.onDisconnected(id),
+      onOpen: () => this.replica?.inbox.onConnected(id),
+      onClosed: () => this.replica?.inbox.onDisconnected(id),
     });
     this.outgoing.set(id, link);
   }
@@ -255,9 +255,9 @@ export class Peers implements PeerPort {
         if (this.incoming.get(id) !== frames) return;
         this.incoming.delete(id);
         this.levels.delete(id);
-        this.roomy.delete(id);
+        this.withDiskSpace.delete(id);
         this.options.onLearner(hello, false);
-        this.replica?.onDisconnected(id);
+        this.replica?.inbox.onDisconnected(id);
       },
     };
   }
@@ -266,8 +266,8 @@ export class Peers implements PeerPort {
     older.destroy();
     const { logger, nowMs } = this.options.io;
     const isAlive = nowMs() - older.heardMs < ALIVE_MS;
-    if (!isAlive || !this.twins.replaced(id, nowMs())) return;
-    logger.warn({ server: id, from: newer.stream.remoteAddress }, TWINS);
+    if (!isAlive || !this.duplicateIds.replaced(id, nowMs())) return;
+    logger.warn({ server: id, from: newer.stream.remoteAddress }, DUPLICATE_ID);
   }
 
   private receive(from: number, type: number, payload: Reader): void {
@@ -275,11 +275,11 @@ export class Peers implements PeerPort {
     if (replica === null) return;
     switch (type) {
       case FrameType.alive:
-        if (payload.bool()) this.roomy.add(from);
-        else this.roomy.delete(from);
+        if (payload.bool()) this.withDiskSpace.add(from);
+        else this.withDiskSpace.delete(from);
         return;
       case FrameType.message:
-        replica.onMessage(from, decodeMessage(payload));
+        replica.inbox.onMessage(from, decodeMessage(payload));
         return;
       case FrameType.forward:
         receiveChunk(replica, from, payload);
@@ -288,22 +288,22 @@ export class Peers implements PeerPort {
         receiveChunk(replica, payload.i32(), payload);
         return;
       case FrameType.report:
-        replica.onReport(from, takeBallot(payload), payload.f64(), takeTouches(payload));
+        replica.inbox.onReport(from, takeBallot(payload), payload.f64(), takeTouches(payload));
         return;
       case FrameType.confirmReport:
-        replica.onReportConfirmed(payload.f64());
+        replica.inbox.onReportConfirmed(payload.f64());
         return;
-      case FrameType.askIndex:
-        replica.onAskIndex(from, takeBallot(payload), payload.f64());
+      case FrameType.requestReadIndex:
+        replica.inbox.onReadIndexRequest(from, takeBallot(payload), payload.f64());
         return;
-      case FrameType.tellIndex:
-        replica.onTellIndex(payload.f64(), payload.f64());
+      case FrameType.readIndex:
+        replica.inbox.onReadIndex(payload.f64(), payload.f64());
         return;
       case FrameType.digests:
-        replica.onDigests(from, takeBallot(payload), takeDigests(payload));
+        replica.inbox.onDigests(from, takeBallot(payload), takeDigests(payload));
         return;
-      case FrameType.differs:
-        replica.onDiffers(from, takeBallot(payload), takeDigest(payload));
+      case FrameType.digestMismatch:
+        replica.inbox.onDigestMismatch(from, takeBallot(payload), takeDigest(payload));
         return;
       default:
         throw new DecodeError(`a frame of type ${type} between members`);
@@ -331,6 +331,6 @@ export class Peers implements PeerPort {
 function receiveChunk(replica: Replica, origin: number, payload: Reader): void {
   const ballot = takeBallot(payload);
   const number = payload.f64();
-  if (replica.onForward(origin, ballot, number, takeRest(payload))) return;
+  if (replica.inbox.onForward(origin, ballot, number, takeRest(payload))) return;
   throw new DecodeError('a chunk that holds no commands');
 }

@@ -11,7 +11,7 @@ import {
 } from './digest-votes.ts';
 
 const FAULTY = 'its memory or disk is faulty, or Quoll is';
-const SET_BACK =
+const ROLLED_BACK =
   'the others were set back to an old copy, or their disks have lost what they had called durable';
 
 /** The state here is not the one that the majority has: it can't be trusted, nor go on. */
@@ -38,7 +38,7 @@ export interface DigestCheckOptions {
   readonly serverId: number;
   readonly state: { readonly digestHigh: number; readonly digestLow: number };
   readonly paxos: Pick<Paxos, 'isAlone' | 'configuration'>;
-  readonly peers: Pick<PeerPort, 'tellDigests' | 'tellDiffers'>;
+  readonly peers: Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
   readonly onFatal: (error: Error) => void;
   /** States differ, and no majority says which is right; null: that is over. */
   readonly onDispute: (slot: number | null) => void;
@@ -85,7 +85,7 @@ export class DigestCheck {
     const digest = { slot, high: state.digestHigh | 0, low: state.digestLow | 0 };
     this.own.push(digest);
     if (this.own.length > DIGESTS_MAX) this.own.shift();
-    this.tell([digest]);
+    this.sendToLeader([digest]);
     for (const listener of this.listeners) listener(digest);
   }
 
@@ -95,7 +95,7 @@ export class DigestCheck {
     this.ballot = ballot;
     this.votes.clear();
     this.disputedSlot = null;
-    this.tell(this.own);
+    this.sendToLeader(this.own);
   }
 
   /** For a leader. */
@@ -105,7 +105,7 @@ export class DigestCheck {
   }
 
   /** The leader says that a majority has another digest than this replica told. */
-  onDiffers(digest: StateDigest): void {
+  onDigestMismatch(digest: StateDigest): void {
     const own = this.own.find(({ slot }) => slot === digest.slot);
     if (own === undefined || sameDigest(own, digest)) return;
     this.options.onFatal(new DivergedError(this.options.serverId, digest.slot));
@@ -113,15 +113,15 @@ export class DigestCheck {
 
   /** The log here ends with an entry that a majority does not have: nothing can follow it. */
   onOtherLog(slot: number): void {
-    this.options.onFatal(new DivergedError(this.options.serverId, slot, SET_BACK));
+    this.options.onFatal(new DivergedError(this.options.serverId, slot, ROLLED_BACK));
   }
 
-  private tell(digests: readonly StateDigest[]): void {
+  private sendToLeader(digests: readonly StateDigest[]): void {
     const { serverId, peers } = this.options;
     const { leaderId, ballot } = this;
     if (leaderId === null || ballot === null || digests.length === 0) return;
     if (leaderId === serverId) this.onDigests(serverId, digests);
-    else peers.tellDigests(leaderId, ballot, digests);
+    else peers.sendDigests(leaderId, ballot, digests);
   }
 
   private judge(): void {
@@ -129,10 +129,10 @@ export class DigestCheck {
     const { ballot } = this;
     if (ballot === null) return;
     const voters = paxos.configuration.quorums.voters.map(({ id }) => id);
-    const { deviants, disputedSlot } = this.votes.judge(voters);
-    for (const { id, digest } of deviants) {
-      if (id === serverId) this.onDiffers(digest);
-      else peers.tellDiffers(id, ballot, digest);
+    const { mismatches, disputedSlot } = this.votes.judge(voters);
+    for (const { id, digest } of mismatches) {
+      if (id === serverId) this.onDigestMismatch(digest);
+      else peers.sendDigestMismatch(id, ballot, digest);
     }
     this.setDisputed(disputedSlot);
   }

@@ -18,7 +18,7 @@ function told(votes: DigestVotes, nth: number, ...lows: (number | null)[]): void
 }
 
 const THREE = [1, 2, 3];
-const NOBODY = { deviants: [], disputedSlot: null };
+const NOBODY = { mismatches: [], disputedSlot: null };
 
 describe('state digests', () => {
   it('that are equal accuse nobody', () => {
@@ -32,30 +32,30 @@ describe('state digests', () => {
     told(votes, 1, WRONG, RIGHT);
     expect(votes.judge(THREE)).toEqual(NOBODY);
     told(votes, 1, null, null, RIGHT);
-    expect(votes.judge(THREE).deviants).toEqual([{ id: 1, digest: digest(1, RIGHT) }]);
+    expect(votes.judge(THREE).mismatches).toEqual([{ id: 1, digest: digest(1, RIGHT) }]);
   });
 
   it('differ in either half', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, RIGHT);
     votes.note(3, { ...digest(1, RIGHT), high: 2 });
-    expect(votes.judge(THREE).deviants.map(({ id }) => id)).toEqual([3]);
+    expect(votes.judge(THREE).mismatches.map(({ id }) => id)).toEqual([3]);
   });
 
   it('name each deviant once, and again if it tells the same again', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, RIGHT, WRONG);
-    expect(votes.judge(THREE).deviants).toHaveLength(1);
-    expect(votes.judge(THREE).deviants).toHaveLength(0);
+    expect(votes.judge(THREE).mismatches).toHaveLength(1);
+    expect(votes.judge(THREE).mismatches).toHaveLength(0);
     told(votes, 1, null, null, WRONG);
-    expect(votes.judge(THREE).deviants).toHaveLength(1);
+    expect(votes.judge(THREE).mismatches).toHaveLength(1);
   });
 
   it('of observers are held against the majority, and are no part of it', () => {
     const votes = new DigestVotes();
     // Server 4 observes. With it two would have the wrong one.
     told(votes, 1, RIGHT, RIGHT, WRONG, WRONG);
-    expect(votes.judge(THREE).deviants.map(({ id }) => id)).toEqual([3, 4]);
+    expect(votes.judge(THREE).mismatches.map(({ id }) => id)).toEqual([3, 4]);
     const few = new DigestVotes();
     told(few, 1, RIGHT, null, null, RIGHT);
     expect([few.judge(THREE), few.compared]).toEqual([NOBODY, 0]);
@@ -67,10 +67,10 @@ describe('state digests', () => {
     told(votes, 2, RIGHT, WRONG);
     expect(votes.judge(THREE)).toEqual(NOBODY);
     told(votes, 3, RIGHT, WRONG);
-    expect(votes.judge(THREE)).toEqual({ deviants: [], disputedSlot: EVERY });
+    expect(votes.judge(THREE)).toEqual({ mismatches: [], disputedSlot: EVERY });
     told(votes, 1, null, null, RIGHT);
     expect(votes.judge(THREE)).toEqual({
-      deviants: [{ id: 2, digest: digest(1, RIGHT) }],
+      mismatches: [{ id: 2, digest: digest(1, RIGHT) }],
       disputedSlot: null,
     });
   });
@@ -78,7 +78,7 @@ describe('state digests', () => {
   it('that are all different are a dispute that nobody can end', () => {
     const votes = new DigestVotes();
     for (const nth of [1, 2, 3]) told(votes, nth, RIGHT, WRONG, OTHER);
-    expect(votes.judge(THREE)).toEqual({ deviants: [], disputedSlot: EVERY });
+    expect(votes.judge(THREE)).toEqual({ mismatches: [], disputedSlot: EVERY });
   });
 
   it('of one voter only, or of none, are no dispute, however long the others are silent', () => {
@@ -90,8 +90,8 @@ describe('state digests', () => {
   it('count by the voters of now: a reconfiguration can make a majority, or end it', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, WRONG, WRONG, RIGHT, RIGHT);
-    expect(votes.judge([1, 2, 3, 4]).deviants).toEqual([]);
-    expect(votes.judge([1, 2, 3, 4, 5]).deviants.map(({ id }) => id)).toEqual([2, 3]);
+    expect(votes.judge([1, 2, 3, 4]).mismatches).toEqual([]);
+    expect(votes.judge([1, 2, 3, 4, 5]).mismatches.map(({ id }) => id)).toEqual([2, 3]);
     const fewer = new DigestVotes();
     told(fewer, 1, RIGHT, RIGHT);
     expect(fewer.judge([1, 2, 3, 4])).toEqual(NOBODY);

@@ -13,14 +13,14 @@ export const DIGESTS_MAX = 64;
 const PATIENCE = 2;
 
 /** A replica whose state is another than the majority's. */
-export interface Deviant {
+export interface Mismatch {
   readonly id: number;
   /** What the majority has. */
   readonly digest: StateDigest;
 }
 
-export interface Judgement {
-  readonly deviants: readonly Deviant[];
+export interface Comparison {
+  readonly mismatches: readonly Mismatch[];
   /** The first slot at which states differ and none is a majority's; null: there is none. */
   readonly disputedSlot: number | null;
 }
@@ -64,21 +64,21 @@ export class DigestVotes {
   }
 
   /** Only the voters make a majority; observers are held against it. */
-  judge(voters: readonly number[]): Judgement {
-    const deviants: Deviant[] = [];
+  judge(voters: readonly number[]): Comparison {
+    const mismatches: Mismatch[] = [];
     let disputedSlot: number | null = null;
     for (const slot of [...this.slots.keys()].sort((a, b) => a - b)) {
       const votes = this.slots.get(slot) as Map<number, StateDigest>;
       const majority = majorityOf(votes, voters);
       if (majority !== null) {
         this.noteAgreement(slot);
-        deviants.push(...this.newDeviants(slot, votes, majority));
+        mismatches.push(...this.newMismatches(slot, votes, majority));
         continue;
       }
       const isOverdue = slot <= this.newestSlot - PATIENCE * DIGEST_EVERY_SLOTS;
       if (isOverdue && differ(votes, voters)) disputedSlot ??= slot;
     }
-    return { deviants, disputedSlot };
+    return { mismatches, disputedSlot };
   }
 
   /** Whether two have told different digests of the same slot. */
@@ -87,20 +87,20 @@ export class DigestVotes {
     return false;
   }
 
-  private newDeviants(
+  private newMismatches(
     slot: number,
     votes: ReadonlyMap<number, StateDigest>,
     majority: StateDigest,
-  ): Deviant[] {
+  ): Mismatch[] {
     const named = this.named.get(slot) ?? new Set<number>();
     this.named.set(slot, named);
-    const deviants: Deviant[] = [];
+    const mismatches: Mismatch[] = [];
     for (const [id, digest] of votes) {
       if (named.has(id) || sameDigest(digest, majority)) continue;
       named.add(id);
-      deviants.push({ id, digest: majority });
+      mismatches.push({ id, digest: majority });
     }
-    return deviants;
+    return mismatches;
   }
 
   private noteAgreement(slot: number): void {

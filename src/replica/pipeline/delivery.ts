@@ -18,7 +18,7 @@ export interface DeliveryOptions {
   readonly watches: Watches;
   readonly sessions: LocalSessions;
   readonly leadership: Leadership;
-  readonly intake: ProposalQueue;
+  readonly proposals: ProposalQueue;
   readonly outbox: Outbox;
   readonly relay: Relay;
   /** Something may be confirmed or sent now that waited for a mark. */
@@ -85,7 +85,7 @@ export class Delivery {
   }
 
   private deliverMark({ sessionHigh, sessionLow, sequence }: Outcome): void {
-    const { serverId, intake, outbox, leadership, relay, state, onMark } = this.options;
+    const { serverId, proposals, outbox, leadership, relay, state, onMark } = this.options;
     if (sessionHigh !== serverId) {
       // The slot that is being applied is the one behind the last that was.
       relay.marked(sessionHigh, sequence, state.slot + 1);
@@ -97,7 +97,7 @@ export class Delivery {
       onMark();
       return;
     }
-    intake.forget(serverId, sequence);
+    proposals.forget(serverId, sequence);
     outbox.release(sequence);
     if (outbox.isHeldBack) onMark();
   }

@@ -9,15 +9,15 @@ import { NO_PEERS } from '../peer-port.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import { Outbox } from './outbox.ts';
 import { ReadIndexQueue } from './read-index-queue.ts';
-import { type Dependent, Relay } from './relay.ts';
+import { Relay, type RelayedObserver } from './relay.ts';
 
 const BALLOT: Ballot = { round: 7, replica: 1 };
 const MEGABYTE = 1_048_576;
 const SILENT = {
-  tellWay: () => {},
+  sendRelayEpoch: () => {},
   marked: () => {},
   confirmReport: () => {},
-  tellIndex: () => {},
+  sendReadIndex: () => {},
 };
 
 function chunkOf(bytes: number): Uint8Array {
@@ -30,16 +30,16 @@ function chunkOf(bytes: number): Uint8Array {
 /** A voter that follows server 1, with two observers. */
 function voter() {
   const relay = new Relay();
-  const observers: Dependent[] = [300, 301].map((origin) => ({ origin, ...SILENT }));
+  const observers: RelayedObserver[] = [300, 301].map((origin) => ({ origin, ...SILENT }));
   for (const observer of observers) relay.add(observer);
   const sent: string[] = [];
   /** How many chunks the connection to the leader takes in a turn. */
   const link = { room: 100 };
-  const upward = new Forwarder({
+  const forwarder = new Forwarder({
     serverId: 2,
     relay,
     outbox: new Outbox(0),
-    barriers: new ReadIndexQueue(),
+    readIndexes: new ReadIndexQueue(),
     clock: new SimClock(),
     peers: {
       ...NO_PEERS,
@@ -47,17 +47,17 @@ function voter() {
       relay: (_to, _ballot, origin, n) => void sent.push(`${origin}: ${n}`),
     },
   } as Partial<ForwarderOptions> as ForwarderOptions);
-  let way = 0;
+  let relayEpoch = 0;
   const follow = (): void => {
-    upward.leaderId = 1;
+    forwarder.leaderId = 1;
     relay.leaderIs(1, BALLOT);
-    way++;
+    relayEpoch++;
   };
   follow();
   /** What leaves for the leader in a turn in which these have come. */
   const passedOn = (origin = 0, numbers: number[] = [], bytes = MEGABYTE): string[] => {
-    for (const number of numbers) upward.relayChunk(origin, way, number, chunkOf(bytes));
-    upward.route();
+    for (const number of numbers) forwarder.relayChunk(origin, relayEpoch, number, chunkOf(bytes));
+    forwarder.route();
     return sent.splice(0);
   };
   return { relay, observers, link, follow, passedOn };
@@ -91,7 +91,7 @@ describe('what observers send', () => {
     const { relay, observers, follow, passedOn } = voter();
     passedOn(300, [1, 2, 3, 4, 5, 6, 7, 8]);
     passedOn(301, [1]);
-    relay.remove(observers[0] as Dependent);
+    relay.remove(observers[0] as RelayedObserver);
     relay.marked(300, 7, 9);
     expect(passedOn()).toEqual(['301: 1']);
     passedOn(301, [2, 3, 4, 5, 6, 7, 8]);

@@ -17,8 +17,8 @@ export interface ForwarderOptions {
   readonly peers: PeerPort;
   readonly clock: Clock;
   readonly outbox: Outbox;
-  readonly intake: ProposalQueue;
-  readonly barriers: ReadIndexQueue;
+  readonly proposals: ProposalQueue;
+  readonly readIndexes: ReadIndexQueue;
   readonly freshness: Freshness;
   readonly sessions: LocalSessions;
   readonly leadership: Leadership;
@@ -52,21 +52,21 @@ export class Forwarder {
       const { origin, number, bytes } = relayed;
       peers.relay(leaderId, leaderBallot, origin, number, bytes);
     }
-    this.askIndex();
+    this.requestReadIndex();
   }
 
   /**
    * A chunk of an observer, which leaves with the next turn at the earliest. False if it holds no
    * commands: that is found out here, because the leader would take it for this replica's fault.
    */
-  relayChunk(origin: number, way: number, number: number, bytes: Uint8Array): boolean {
-    const { intake, relay, serverId } = this.options;
+  relayChunk(origin: number, relayEpoch: number, number: number, bytes: Uint8Array): boolean {
+    const { proposals, relay, serverId } = this.options;
     const { leaderId } = this;
     const view = viewOf(bytes);
     if (!areSubmittable(view, 0, bytes.length)) return false;
-    if (leaderId === null || !relay.isOpen(way)) return true;
+    if (leaderId === null || !relay.isOpen(relayEpoch)) return true;
     if (leaderId !== serverId) relay.chunks.add({ origin, number, bytes });
-    else intake.arrive(origin, number, bytes, view, 0, bytes.length);
+    else proposals.arrive(origin, number, bytes, view, 0, bytes.length);
     return true;
   }
 
@@ -90,10 +90,10 @@ export class Forwarder {
   }
 
   private forward(leaderId: number, chunk: Chunk): void {
-    const { intake, serverId, peers } = this.options;
+    const { proposals, serverId, peers } = this.options;
     const { number, commands } = chunk;
     if (leaderId !== serverId) peers.forward(leaderId, this.leaderBallot, chunk);
-    else intake.arrive(leaderId, number, commands.bytes, commands.view, 0, commands.at);
+    else proposals.arrive(leaderId, number, commands.bytes, commands.view, 0, commands.at);
   }
 
   /** A leader that has not opened yet has no quorum that it could ask. */
@@ -115,18 +115,18 @@ export class Forwarder {
     else peers.report(leaderId, leaderBallot, number, touches);
   }
 
-  private askIndex(): void {
-    const { barriers, relay, clock } = this.options;
+  private requestReadIndex(): void {
+    const { readIndexes, relay, clock } = this.options;
     if (!this.mayAsk) return;
-    this.ask(barriers.takeQuestion(clock.monotonicMs()));
-    this.ask(relay.takeQuestion());
+    this.ask(readIndexes.takeIndexRequest(clock.monotonicMs()));
+    this.ask(relay.takeIndexRequest());
   }
 
   private ask(number: number | null): void {
     const { leaderId, leaderBallot } = this;
     const { serverId, peers, leadership } = this.options;
     if (leaderId === null || number === null) return;
-    if (leaderId === serverId) leadership.onAskIndex(leaderId, number);
-    else peers.askIndex(leaderId, leaderBallot, number);
+    if (leaderId === serverId) leadership.onReadIndexRequest(leaderId, number);
+    else peers.requestReadIndex(leaderId, leaderBallot, number);
   }
 }

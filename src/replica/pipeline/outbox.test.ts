@@ -18,7 +18,7 @@ function numbers(outbox: Outbox): number[] {
 }
 
 /** An outbox with three chunks under way, numbered from 7. */
-function underWay(): Outbox {
+function inFlight(): Outbox {
   const outbox = new Outbox(7);
   for (let i = 0; i < 3; i++) {
     put(outbox, i);
@@ -38,7 +38,7 @@ describe('what waits for its leader', () => {
   });
 
   it('is sent again from the first on, in the same order, when the leader is another', () => {
-    const outbox = underWay();
+    const outbox = inFlight();
     outbox.rewind();
     put(outbox, 9);
     expect(numbers(outbox)).toEqual([7, 8, 9, 10]);
@@ -56,7 +56,7 @@ describe('what waits for its leader', () => {
   });
 
   it('is kept no longer than until a mark behind it has been applied', () => {
-    const outbox = underWay();
+    const outbox = inFlight();
     expect([outbox.isEmpty, outbox.pendingBytes]).toEqual([false, 36]);
     outbox.release(8);
     expect(outbox.pendingBytes).toBe(12);
@@ -67,7 +67,7 @@ describe('what waits for its leader', () => {
   });
 
   it('goes on behind what was released while part of it had been sent again', () => {
-    const outbox = underWay();
+    const outbox = inFlight();
     outbox.rewind();
     outbox.next();
     outbox.next();
@@ -77,14 +77,14 @@ describe('what waits for its leader', () => {
   });
 
   it('is not sent again when it turns out to be decided before its turn comes', () => {
-    const outbox = underWay();
+    const outbox = inFlight();
     outbox.rewind();
     outbox.release(8);
     expect(numbers(outbox)).toEqual([9]);
   });
 
   it('is not taken for done by the mark of an earlier life', () => {
-    const outbox = underWay();
+    const outbox = inFlight();
     outbox.release(1_000);
     outbox.release(3);
     expect(outbox.pendingBytes).toBe(36);

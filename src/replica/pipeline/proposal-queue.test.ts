@@ -35,8 +35,13 @@ function write(sequence: number, opcode: number = Op.create): CommandInput {
   return { kind: CommandKind.write, opcode, high: 1, low: 2, generation: 1, sequence };
 }
 
-function arrive(intake: ProposalQueue, origin: number, number: number, bytes: Uint8Array): boolean {
-  return intake.arrive(origin, number, bytes, viewOf(bytes), 0, bytes.length);
+function arrive(
+  proposals: ProposalQueue,
+  origin: number,
+  number: number,
+  bytes: Uint8Array,
+): boolean {
+  return proposals.arrive(origin, number, bytes, viewOf(bytes), 0, bytes.length);
 }
 
 /** The headers of the commands of one batch, as plain values. */
@@ -53,14 +58,14 @@ function headers(bytes: Uint8Array): CommandHeader[] {
   return list;
 }
 
-function taken(intake: ProposalQueue): CommandHeader[] {
-  const batch = intake.take();
+function taken(proposals: ProposalQueue): CommandHeader[] {
+  const batch = proposals.take();
   return batch === null ? [] : headers(batch.written().slice());
 }
 
 /** Kinds of what is taken, and a number that tells them apart. */
-function told(intake: ProposalQueue): [number, number][] {
-  return taken(intake).map(({ kind, sequence }) => [kind, sequence]);
+function told(proposals: ProposalQueue): [number, number][] {
+  return taken(proposals).map(({ kind, sequence }) => [kind, sequence]);
 }
 
 describe('what arrives at the leader', () => {
@@ -74,10 +79,10 @@ describe('what arrives at the leader', () => {
     const gathered = body(BATCH_BYTES_MAX - 1 - emptyBytes - markBytes);
     const sentAhead = body(BATCH_BYTES_MAX - 1 - emptyBytes);
     const longest = body(JUTE_MAXBUFFER_MAX + IDENTITIES_BYTES_MAX);
-    const intake = intakeAt();
-    arrive(intake, 2, 1, chunkOf(gathered));
-    arrive(intake, 3, 1, chunkOf(sentAhead, longest));
-    const batchBytes = intake.take()?.at ?? 0;
+    const proposals = intakeAt();
+    arrive(proposals, 2, 1, chunkOf(gathered));
+    arrive(proposals, 3, 1, chunkOf(sentAhead, longest));
+    const batchBytes = proposals.take()?.at ?? 0;
     expect(batchBytes).toBeGreaterThan(JUTE_MAXBUFFER_MAX + 2 * (BATCH_BYTES_MAX - 1));
     expect(batchBytes).toBeLessThanOrEqual(LOG_BODY_BYTES_MAX);
   });
@@ -94,21 +99,21 @@ describe('what arrives at the leader', () => {
   });
 
   it('is kept once, however often its sender has to send it again', () => {
-    const intake = intakeAt();
+    const proposals = intakeAt();
     const [first, second] = [chunkOf(write(1), write(2)), chunkOf(write(3))];
     for (let i = 0; i < 100; i++) {
-      arrive(intake, 3, 77, first);
-      arrive(intake, 3, 78, second);
+      arrive(proposals, 3, 77, first);
+      arrive(proposals, 3, 78, second);
     }
-    expect(intake.pendingBytes).toBe(first.length + second.length);
-    const writes = told(intake).filter(([kind]) => kind === CommandKind.write);
+    expect(proposals.pendingBytes).toBe(first.length + second.length);
+    const writes = told(proposals).filter(([kind]) => kind === CommandKind.write);
     expect(writes.map(([, sequence]) => sequence)).toEqual([1, 2, 3]);
   });
 
   it('gets time and configuration of the leader, and a mark behind each chunk', () => {
-    const intake = intakeAt();
-    arrive(intake, 3, 77, chunkOf({ ...write(1), timeMs: 1, flags: 128 }, write(2)));
-    const commands = taken(intake);
+    const proposals = intakeAt();
+    arrive(proposals, 3, 77, chunkOf({ ...write(1), timeMs: 1, flags: 128 }, write(2)));
+    const commands = taken(proposals);
     expect(commands.map(({ timeMs, flags }) => [timeMs, flags])).toEqual([
       [5_000, FLAGS],
       [5_000, FLAGS],
@@ -120,24 +125,24 @@ describe('what arrives at the leader', () => {
   });
 
   it('keeps its order, chunk by chunk, and is counted until it is taken', () => {
-    const intake = intakeAt();
+    const proposals = intakeAt();
     const chunk = chunkOf(write(1));
-    arrive(intake, 2, 5, chunk);
-    arrive(intake, 3, 9, chunkOf(write(1), write(2)));
-    expect(intake.pendingBytes).toBe(3 * chunk.length);
+    arrive(proposals, 2, 5, chunk);
+    arrive(proposals, 3, 9, chunkOf(write(1), write(2)));
+    expect(proposals.pendingBytes).toBe(3 * chunk.length);
     const { write: w, mark: m } = CommandKind;
-    expect(told(intake)).toEqual([
+    expect(told(proposals)).toEqual([
       [w, 1],
       [m, 5],
       [w, 1],
       [w, 2],
       [m, 9],
     ]);
-    expect(intake.pendingBytes).toBe(0);
+    expect(proposals.pendingBytes).toBe(0);
   });
 
   it('is refused unless it consists of whole commands that clients can cause', () => {
-    const intake = intakeAt();
+    const proposals = intakeAt();
     const good = chunkOf(write(1));
     const longer = good.slice();
     longer[3] = (longer[3] as number) + 1;
@@ -151,27 +156,27 @@ describe('what arrives at the leader', () => {
       chunkOf({ kind: CommandKind.mark, high: 2, sequence: 4 }),
       chunkOf({ kind: CommandKind.sessionAges }),
     ];
-    for (const bytes of bad) expect(arrive(intake, 2, 1, bytes)).toBe(false);
-    expect([intake.pendingBytes, intake.take()]).toEqual([0, null]);
-    expect(arrive(intake, 2, 1, good)).toBe(true);
+    for (const bytes of bad) expect(arrive(proposals, 2, 1, bytes)).toBe(false);
+    expect([proposals.pendingBytes, proposals.take()]).toEqual([0, null]);
+    expect(arrive(proposals, 2, 1, good)).toBe(true);
   });
 
   it('stops at a reconfiguration, which gets a slot of its own, until that was dealt with', () => {
-    const intake = intakeAt();
-    arrive(intake, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
-    arrive(intake, 3, 6, chunkOf(write(1)));
+    const proposals = intakeAt();
+    arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
+    arrive(proposals, 3, 6, chunkOf(write(1)));
     const { write: w, mark: m } = CommandKind;
-    expect(told(intake)).toEqual([[w, 1]]);
-    expect(told(intake)).toEqual([]);
-    const [solitary] = headers(intake.solitary?.bytes ?? new Uint8Array(0));
-    expect([solitary?.opcode, solitary?.flags, solitary?.timeMs]).toEqual([
+    expect(told(proposals)).toEqual([[w, 1]]);
+    expect(told(proposals)).toEqual([]);
+    const [pendingReconfig] = headers(proposals.pendingReconfig?.bytes ?? new Uint8Array(0));
+    expect([pendingReconfig?.opcode, pendingReconfig?.flags, pendingReconfig?.timeMs]).toEqual([
       Op.reconfig,
       FLAGS,
       5_000,
     ]);
-    expect(intake.pendingBytes).toBeGreaterThan(0);
-    intake.resume();
-    expect(told(intake)).toEqual([
+    expect(proposals.pendingBytes).toBeGreaterThan(0);
+    proposals.resume();
+    expect(told(proposals)).toEqual([
       [w, 3],
       [m, 5],
       [w, 1],
@@ -180,21 +185,21 @@ describe('what arrives at the leader', () => {
   });
 
   it('has its mark behind a reconfiguration that ends it, so that this is not lost with a leader', () => {
-    const intake = intakeAt();
-    arrive(intake, 2, 5, chunkOf(write(1), write(2, Op.reconfig)));
-    expect(told(intake)).toEqual([[CommandKind.write, 1]]);
-    expect(told(intake)).toEqual([]);
-    intake.resume();
-    expect(told(intake)).toEqual([[CommandKind.mark, 5]]);
+    const proposals = intakeAt();
+    arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig)));
+    expect(told(proposals)).toEqual([[CommandKind.write, 1]]);
+    expect(told(proposals)).toEqual([]);
+    proposals.resume();
+    expect(told(proposals)).toEqual([[CommandKind.mark, 5]]);
   });
 
   it('lets commands of the leader itself pass a reconfiguration that waits', () => {
-    const intake = intakeAt();
-    arrive(intake, 2, 5, chunkOf(write(1, Op.reconfig)));
-    expect(told(intake)).toEqual([]);
-    intake.begin(CommandKind.expireSession, 1, 2, 3, 0, Op.closeSession);
-    intake.end();
-    const [command] = taken(intake);
+    const proposals = intakeAt();
+    arrive(proposals, 2, 5, chunkOf(write(1, Op.reconfig)));
+    expect(told(proposals)).toEqual([]);
+    proposals.begin(CommandKind.expireSession, 1, 2, 3, 0, Op.closeSession);
+    proposals.end();
+    const [command] = taken(proposals);
     expect([command?.kind, command?.generation, command?.timeMs, command?.flags]).toEqual([
       CommandKind.expireSession,
       3,
@@ -204,30 +209,34 @@ describe('what arrives at the leader', () => {
   });
 
   it('is forgotten up to the chunk that is known to be applied, and only that of its sender', () => {
-    const intake = intakeAt();
-    for (const number of [5, 6, 7]) arrive(intake, 2, number, chunkOf(write(number)));
-    arrive(intake, 3, 6, chunkOf(write(1)));
-    intake.forget(2, 9);
-    intake.forget(1, 6);
-    expect(intake.pendingBytes).toBe(4 * chunkOf(write(1)).length);
-    intake.forget(2, 6);
+    const proposals = intakeAt();
+    for (const number of [5, 6, 7]) arrive(proposals, 2, number, chunkOf(write(number)));
+    arrive(proposals, 3, 6, chunkOf(write(1)));
+    proposals.forget(2, 9);
+    proposals.forget(1, 6);
+    expect(proposals.pendingBytes).toBe(4 * chunkOf(write(1)).length);
+    proposals.forget(2, 6);
     const { write: w, mark: m } = CommandKind;
-    expect(told(intake)).toEqual([
+    expect(told(proposals)).toEqual([
       [w, 7],
       [m, 7],
       [w, 1],
       [m, 6],
     ]);
-    expect(intake.pendingBytes).toBe(0);
+    expect(proposals.pendingBytes).toBe(0);
   });
 
   it('is forgotten as a whole by one who leads no more', () => {
-    const intake = intakeAt();
-    arrive(intake, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
-    intake.take();
-    intake.begin(CommandKind.expireSession, 1, 2, 3);
-    intake.end();
-    intake.clear();
-    expect([intake.pendingBytes, intake.solitary, intake.take()]).toEqual([0, null, null]);
+    const proposals = intakeAt();
+    arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
+    proposals.take();
+    proposals.begin(CommandKind.expireSession, 1, 2, 3);
+    proposals.end();
+    proposals.clear();
+    expect([proposals.pendingBytes, proposals.pendingReconfig, proposals.take()]).toEqual([
+      0,
+      null,
+      null,
+    ]);
   });
 });

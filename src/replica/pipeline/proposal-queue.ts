@@ -27,7 +27,7 @@ interface Arrival {
 }
 
 /** A command that has to have a slot of its own. */
-export interface Solitary {
+export interface PendingReconfig {
   readonly bytes: Uint8Array;
 }
 
@@ -43,7 +43,7 @@ export class ProposalQueue {
   private arrivals: Arrival[] = [];
   private bytesWaiting = 0;
   /** What comes behind waits until this one has been dealt with. */
-  private held: Solitary | null = null;
+  private held: PendingReconfig | null = null;
 
   constructor(clock: Clock, flags: number) {
     this.clock = clock;
@@ -56,7 +56,7 @@ export class ProposalQueue {
   }
 
   /** A reconfiguration that waits for a slot of its own; ask when `take` has no more. */
-  get solitary(): Solitary | null {
+  get pendingReconfig(): PendingReconfig | null {
     return this.held;
   }
 

@@ -16,7 +16,7 @@ import { Proposer } from './proposer.ts';
 /** A leader's proposer, and a consensus that only notes what it is given. */
 class Bench {
   readonly clock: SimClock = new SimClock(9_000);
-  readonly intake: ProposalQueue = new ProposalQueue(this.clock, 0);
+  readonly proposals: ProposalQueue = new ProposalQueue(this.clock, 0);
   readonly state: State = new State({ seed: [1, 2] });
   private chunks = 0;
   readonly proposed: { kind: number; body: Uint8Array }[] = [];
@@ -39,7 +39,7 @@ class Bench {
     state: this.state,
     paxos: this.paxos as unknown as Paxos,
     clock: this.clock,
-    intake: this.intake,
+    proposals: this.proposals,
     stats: new ReplicaStats(),
     identityOf: () => undefined,
   });
@@ -52,7 +52,7 @@ class Bench {
     const writer = new Writer();
     for (const command of commands) writer.buffer(encodeCommand(command));
     const bytes = writer.written().slice();
-    this.intake.arrive(2, ++this.chunks, bytes, viewOf(bytes), 0, bytes.length);
+    this.proposals.arrive(2, ++this.chunks, bytes, viewOf(bytes), 0, bytes.length);
   }
 }
 
@@ -115,7 +115,7 @@ describe('a leader proposes', () => {
     expect(bench.proposer.propose(true)).toBe(false);
     bench.state.applied(1);
     expect(bench.proposer.propose(true)).toBe(true);
-    expect([bench.proposed.length, bench.intake.solitary]).toEqual([2, null]);
+    expect([bench.proposed.length, bench.proposals.pendingReconfig]).toEqual([2, null]);
     expect(bench.proposer.propose(true)).toBe(true);
     expect(bench.proposed).toHaveLength(3);
   });
@@ -148,7 +148,7 @@ describe('a leader proposes', () => {
     bench.proposer.propose(true);
     const first = bench.lastBody.buffer;
     bench.proposer.forget();
-    bench.intake.clear();
+    bench.proposals.clear();
     bench.paxos.releasedSlot = 9;
     bench.proposer.release(9);
     for (let i = 0; i < 6; i++) {

@@ -27,7 +27,7 @@ export interface ProposerOptions {
   readonly state: State;
   readonly paxos: Paxos;
   readonly clock: Clock;
-  readonly intake: ProposalQueue;
+  readonly proposals: ProposalQueue;
   readonly stats: ReplicaStats;
   readonly identityOf: IdentityOf;
 }
@@ -47,15 +47,15 @@ export class Proposer {
    * one gathers.
    */
   propose(diskIsIdle: boolean): boolean {
-    const { paxos, intake, clock, stats } = this.options;
+    const { paxos, proposals, clock, stats } = this.options;
     if (paxos.wantsOpening) {
       paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.isAlone));
       return true;
     }
     if (!paxos.isOpen || !diskIsIdle) return false;
     if (this.isAhead) return false;
-    const batch = intake.take();
-    if (batch === null) return this.proposeSolitary();
+    const batch = proposals.take();
+    if (batch === null) return this.proposeReconfig();
     stats.batchBytes.record(batch.at);
     const slot = paxos.propose(EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
@@ -64,17 +64,17 @@ export class Proposer {
 
   /** Whether the next batch had better gather for a while; a full one gains nothing by it. */
   private get isAhead(): boolean {
-    const { paxos, intake } = this.options;
+    const { paxos, proposals } = this.options;
     const undecided = paxos.lastSlot - paxos.decidedSlot;
-    return undecided >= SLOTS_UNDECIDED_MAX && intake.pendingBytes < BATCH_BYTES_MAX;
+    return undecided >= SLOTS_UNDECIDED_MAX && proposals.pendingBytes < BATCH_BYTES_MAX;
   }
 
   /** Everything up to the slot has been applied: buffers that nobody refers to serve again. */
   release(appliedSlot: number): void {
-    const { paxos, intake } = this.options;
+    const { paxos, proposals } = this.options;
     const upTo = Math.min(appliedSlot, paxos.releasedSlot);
     while (this.proposed.length > 0 && (this.proposed[0] as Proposed).slot <= upTo) {
-      intake.release((this.proposed.shift() as Proposed).batch);
+      proposals.release((this.proposed.shift() as Proposed).batch);
     }
   }
 
@@ -87,13 +87,13 @@ export class Proposer {
    * A reconfiguration gets a slot of its own, once everything before it has been applied: the
    * leader has to know its outcome, because the slot behind it is decided by other voters.
    */
-  private proposeSolitary(): boolean {
-    const { paxos, intake, state, serverId, identityOf } = this.options;
-    const { solitary } = intake;
-    if (solitary === null || state.slot < paxos.lastSlot) return false;
-    const proposal = proposalFor(solitary.bytes, state, paxos, serverId, identityOf);
+  private proposeReconfig(): boolean {
+    const { paxos, proposals, state, serverId, identityOf } = this.options;
+    const { pendingReconfig } = proposals;
+    if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;
+    const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);
     paxos.propose(proposal.kind, proposal.body);
-    intake.resume();
+    proposals.resume();
     return true;
   }
 }

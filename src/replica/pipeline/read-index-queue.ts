@@ -33,7 +33,7 @@ export class ReadIndexQueue {
   }
 
   /** Groups to ask the leader for; each once. */
-  takeQuestion(nowMs: number): number | null {
+  takeIndexRequest(nowMs: number): number | null {
     if (this.gathering.length === 0) return null;
     const number = ++this.lastNumber;
     this.asked.push({ number, clients: this.gathering, askedMs: nowMs, slot: null });
@@ -46,7 +46,7 @@ export class ReadIndexQueue {
    * that was never decided: the log of the new one can end before it, and who had asked would wait
    * for writes of others until it is as long.
    */
-  voidAnswers(): void {
+  discardAnswers(): void {
     for (const group of this.asked) group.slot = null;
   }
 
@@ -62,7 +62,7 @@ export class ReadIndexQueue {
    * different ways, and that of the answer may break and come back unnoticed while that of the
    * question lasts: then nobody else would ask again.
    */
-  askLostAgain(nowMs: number): boolean {
+  retryLost(nowMs: number): boolean {
     const isLost = this.asked.some(
       ({ slot, askedMs }) => slot === null && nowMs - askedMs > ANSWER_MS_MAX,
     );

@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot } from '../../paxos/ballot.ts';
-import { type Dependent, Relay } from './relay.ts';
+import { Relay, type RelayedObserver } from './relay.ts';
 
 const BALLOT: Ballot = { round: 7, replica: 1 };
 
 /** An observer that remembers what it was told. */
-class Ears implements Dependent {
+class Ears implements RelayedObserver {
   readonly origin: number;
   readonly told: string[] = [];
-  way = 0;
+  relayEpoch = 0;
 
   constructor(origin: number) {
     this.origin = origin;
   }
 
-  tellWay(way: number, leader: number | null): void {
-    this.way = way;
+  sendRelayEpoch(relayEpoch: number, leader: number | null): void {
+    this.relayEpoch = relayEpoch;
     this.told.push(`leader ${leader}`);
   }
 
@@ -27,7 +27,7 @@ class Ears implements Dependent {
     this.told.push(`confirmed ${number}`);
   }
 
-  tellIndex(number: number, slot: number): void {
+  sendReadIndex(number: number, slot: number): void {
     this.told.push(`index ${number} is ${slot}`);
   }
 }
@@ -49,8 +49,8 @@ describe('a voter, for the observers that hang on it,', () => {
   it('speaks for all of them in one report, a session that two name once', () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
-    relay.report(one, one.way, 5, [touch(1), touch(2)]);
-    relay.report(two, two.way, 9, [touch(2), touch(3)]);
+    relay.report(one, one.relayEpoch, 5, [touch(1), touch(2)]);
+    relay.report(two, two.relayEpoch, 9, [touch(2), touch(3)]);
     expect(relay.takeReport(40)).toEqual([touch(1), touch(2), touch(3)]);
     expect(relay.hasReports).toBe(false);
     relay.reportConfirmed(39);
@@ -62,10 +62,10 @@ describe('a voter, for the observers that hang on it,', () => {
   it('takes a confirmation for one of that report alone: the leader may have ignored others', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
-    relay.report(one, one.way, 5, [touch(1)]);
+    relay.report(one, one.relayEpoch, 5, [touch(1)]);
     relay.takeReport(40);
-    relay.report(one, one.way, 6, [touch(1)]);
-    relay.report(one, one.way, 7, [touch(2)]);
+    relay.report(one, one.relayEpoch, 6, [touch(1)]);
+    relay.report(one, one.relayEpoch, 7, [touch(2)]);
     relay.takeReport(41);
     relay.reportConfirmed(41);
     relay.reportConfirmed(40);
@@ -75,11 +75,11 @@ describe('a voter, for the observers that hang on it,', () => {
   it('asks one question for all that were asked in a turn, apart from its own', () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
-    relay.ask(one, one.way, 1);
-    relay.ask(two, two.way, 1);
-    const number = relay.takeQuestion();
+    relay.ask(one, one.relayEpoch, 1);
+    relay.ask(two, two.relayEpoch, 1);
+    const number = relay.takeIndexRequest();
     expect(number).toBeLessThan(0);
-    expect(relay.takeQuestion()).toBeNull();
+    expect(relay.takeIndexRequest()).toBeNull();
     relay.answered(number as number, 77);
     relay.answered(number as number, 78);
     expect([one.told, two.told]).toEqual([['index 1 is 77'], ['index 1 is 77']]);
@@ -88,39 +88,39 @@ describe('a voter, for the observers that hang on it,', () => {
   it('drops what was meant for a leader that is lost, and what it would have answered', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
-    const former = one.way;
+    const former = one.relayEpoch;
     relay.report(one, former, 5, [touch(1)]);
     relay.ask(one, former, 1);
     relay.takeReport(40);
-    const question = relay.takeQuestion() as number;
+    const question = relay.takeIndexRequest() as number;
     relay.leaderIs(2, { round: 8, replica: 2 });
     one.told.length = 0;
     relay.reportConfirmed(40);
     relay.answered(question, 77);
     relay.report(one, former, 6, [touch(1)]);
     relay.ask(one, former, 2);
-    expect([one.told, relay.hasReports, relay.takeQuestion()]).toEqual([[], false, null]);
-    expect([relay.isOpen(former), relay.isOpen(one.way)]).toEqual([false, true]);
+    expect([one.told, relay.hasReports, relay.takeIndexRequest()]).toEqual([[], false, null]);
+    expect([relay.isOpen(former), relay.isOpen(one.relayEpoch)]).toEqual([false, true]);
   });
 
   it('counts a new connection to the same leader as another way: frames may be lost', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
-    const former = one.way;
+    const former = one.relayEpoch;
     relay.leaderIs(1, BALLOT);
-    expect([relay.isOpen(former), relay.isOpen(one.way)]).toEqual([false, true]);
+    expect([relay.isOpen(former), relay.isOpen(one.relayEpoch)]).toEqual([false, true]);
   });
 
   it('has no way while nobody leads', () => {
     const { relay, ears } = relayWith(300);
     relay.leaderIs(null, BALLOT);
-    expect(relay.isOpen((ears[0] as Ears).way)).toBe(false);
+    expect(relay.isOpen((ears[0] as Ears).relayEpoch)).toBe(false);
   });
 
   it('tells marks to whom they are for, and nothing to who has left', () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
-    relay.report(two, two.way, 9, [touch(3)]);
+    relay.report(two, two.relayEpoch, 9, [touch(3)]);
     relay.takeReport(40);
     relay.remove(two);
     relay.reportConfirmed(40);

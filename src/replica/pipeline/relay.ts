@@ -4,26 +4,26 @@ import type { Touch } from '../peer-port.ts';
 import { RelayedChunks } from './relayed-chunks.ts';
 
 /** An observer that nobody has configured and that hangs on this replica. */
-export interface Dependent {
+export interface RelayedObserver {
   /** What the marks behind its chunks name. */
   readonly origin: number;
   /** What it sends from here on has to name this way; `leader` null: there is none. */
-  tellWay(way: number, leader: number | null, ballot: Ballot): void;
+  sendRelayEpoch(relayEpoch: number, leader: number | null, ballot: Ballot): void;
   /** All that it sent up to this chunk has been applied here, the last of it in `slot`. */
   marked(number: number, slot: number): void;
   confirmReport(number: number): void;
-  tellIndex(number: number, slot: number): void;
+  sendReadIndex(number: number, slot: number): void;
 }
 
 interface Asked {
-  readonly dependent: Dependent;
+  readonly observer: RelayedObserver;
   readonly number: number;
 }
 
 /** Reports on their way to the leader; whoever waits for an older one reports again. */
 const REPORTS_MAX = 256;
 /** Questions that wait; beyond that they are dropped, and whoever asked asks again. */
-const QUESTIONS_MAX = 65_536;
+const INDEX_REQUESTS_MAX = 65_536;
 
 /**
  * What observers want of the leader goes through here, and is put together on the way: the leader
@@ -36,44 +36,44 @@ const QUESTIONS_MAX = 65_536;
  */
 export class Relay {
   readonly chunks: RelayedChunks = new RelayedChunks();
-  private way = 0;
+  private relayEpoch = 0;
   private leader: number | null = null;
   private ballot: Ballot = NO_BALLOT;
-  private readonly dependents = new Map<number, Dependent>();
+  private readonly observers = new Map<number, RelayedObserver>();
   /** Sessions of observers that have spoken since the last report. */
   private touches = new PairMap<Touch>();
   /** The reports of each that the next one of this replica speaks for. */
-  private gathering = new Map<Dependent, number[]>();
+  private gathering = new Map<RelayedObserver, number[]>();
   /** By the number of this replica's report. */
-  private readonly reports = new Map<number, Map<Dependent, number[]>>();
+  private readonly reports = new Map<number, Map<RelayedObserver, number[]>>();
   private asking: Asked[] = [];
   private readonly questions = new Map<number, readonly Asked[]>();
-  private lastQuestion = 0;
+  private lastIndexRequest = 0;
 
   get hasReports(): boolean {
     return this.gathering.size > 0;
   }
 
-  find(origin: number): Dependent | undefined {
-    return this.dependents.get(origin);
+  find(origin: number): RelayedObserver | undefined {
+    return this.observers.get(origin);
   }
 
-  add(dependent: Dependent): void {
-    this.dependents.set(dependent.origin, dependent);
-    dependent.tellWay(this.way, this.leader, this.ballot);
+  add(observer: RelayedObserver): void {
+    this.observers.set(observer.origin, observer);
+    observer.sendRelayEpoch(this.relayEpoch, this.leader, this.ballot);
   }
 
-  remove(dependent: Dependent): void {
-    if (this.dependents.get(dependent.origin) !== dependent) return;
-    this.dependents.delete(dependent.origin);
-    this.chunks.forget(dependent.origin);
-    this.gathering.delete(dependent);
-    for (const report of this.reports.values()) report.delete(dependent);
+  remove(observer: RelayedObserver): void {
+    if (this.observers.get(observer.origin) !== observer) return;
+    this.observers.delete(observer.origin);
+    this.chunks.forget(observer.origin);
+    this.gathering.delete(observer);
+    for (const report of this.reports.values()) report.delete(observer);
   }
 
   /** There is another leader, or a new connection to it. */
   leaderIs(leader: number | null, ballot: Ballot): void {
-    this.way++;
+    this.relayEpoch++;
     this.leader = leader;
     this.ballot = ballot;
     this.chunks.clear();
@@ -82,20 +82,25 @@ export class Relay {
     this.reports.clear();
     this.asking = [];
     this.questions.clear();
-    for (const dependent of this.dependents.values()) {
-      dependent.tellWay(this.way, leader, ballot);
+    for (const observer of this.observers.values()) {
+      observer.sendRelayEpoch(this.relayEpoch, leader, ballot);
     }
   }
 
-  isOpen(way: number): boolean {
-    return way === this.way && this.leader !== null;
+  isOpen(relayEpoch: number): boolean {
+    return relayEpoch === this.relayEpoch && this.leader !== null;
   }
 
-  report(dependent: Dependent, way: number, number: number, touches: readonly Touch[]): void {
-    if (!this.isOpen(way)) return;
+  report(
+    observer: RelayedObserver,
+    relayEpoch: number,
+    number: number,
+    touches: readonly Touch[],
+  ): void {
+    if (!this.isOpen(relayEpoch)) return;
     for (const touch of touches) this.touches.set(touch.high, touch.low, touch);
-    const numbers = this.gathering.get(dependent);
-    if (numbers === undefined) this.gathering.set(dependent, [number]);
+    const numbers = this.gathering.get(observer);
+    if (numbers === undefined) this.gathering.set(observer, [number]);
     else numbers.push(number);
   }
 
@@ -116,20 +121,20 @@ export class Relay {
     const report = this.reports.get(number);
     for (const other of this.reports.keys()) if (other <= number) this.reports.delete(other);
     if (report === undefined) return;
-    for (const [dependent, theirs] of report) {
-      for (const one of theirs) dependent.confirmReport(one);
+    for (const [observer, theirs] of report) {
+      for (const one of theirs) observer.confirmReport(one);
     }
   }
 
-  ask(dependent: Dependent, way: number, number: number): void {
-    if (!this.isOpen(way) || this.asking.length >= QUESTIONS_MAX) return;
-    this.asking.push({ dependent, number });
+  ask(observer: RelayedObserver, relayEpoch: number, number: number): void {
+    if (!this.isOpen(relayEpoch) || this.asking.length >= INDEX_REQUESTS_MAX) return;
+    this.asking.push({ observer, number });
   }
 
   /** One question for all that were asked in this turn; below 0, to tell it from this replica's. */
-  takeQuestion(): number | null {
+  takeIndexRequest(): number | null {
     if (this.asking.length === 0) return null;
-    const number = --this.lastQuestion;
+    const number = --this.lastIndexRequest;
     this.questions.set(number, this.asking);
     this.asking = [];
     const [oldest] = this.questions.keys();
@@ -140,11 +145,11 @@ export class Relay {
   answered(number: number, slot: number): void {
     const asked = this.questions.get(number);
     this.questions.delete(number);
-    for (const one of asked ?? []) one.dependent.tellIndex(one.number, slot);
+    for (const one of asked ?? []) one.observer.sendReadIndex(one.number, slot);
   }
 
   marked(origin: number, number: number, slot: number): void {
     this.chunks.marked(origin, number);
-    this.dependents.get(origin)?.marked(number, slot);
+    this.observers.get(origin)?.marked(number, slot);
   }
 }

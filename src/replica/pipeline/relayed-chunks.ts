@@ -15,8 +15,8 @@ export interface RelayedChunk {
  */
 export class RelayedChunks {
   private waiting: RelayedChunk[] = [];
-  private underWay: RelayedChunk[] = [];
-  private underWayBytes = 0;
+  private inFlight: RelayedChunk[] = [];
+  private inFlightBytes = 0;
 
   /** True while some wait until others have been applied. */
   get isHeldBack(): boolean {
@@ -31,11 +31,11 @@ export class RelayedChunks {
   next(): RelayedChunk | null {
     const [chunk] = this.waiting;
     if (chunk === undefined) return null;
-    const bytes = this.underWayBytes + chunk.bytes.length;
-    if (this.underWayBytes > 0 && bytes > COMMANDS_UNDER_WAY_BYTES_MAX) return null;
+    const bytes = this.inFlightBytes + chunk.bytes.length;
+    if (this.inFlightBytes > 0 && bytes > COMMANDS_UNDER_WAY_BYTES_MAX) return null;
     this.waiting.shift();
-    this.underWay.push(chunk);
-    this.underWayBytes = bytes;
+    this.inFlight.push(chunk);
+    this.inFlightBytes = bytes;
     return chunk;
   }
 
@@ -44,13 +44,13 @@ export class RelayedChunks {
    * has sent it twice, and the leader may have taken the two for one.
    */
   marked(origin: number, number: number): void {
-    const last = this.underWay.findLastIndex(
+    const last = this.inFlight.findLastIndex(
       (one) => one.origin === origin && one.number === number,
     );
     if (last < 0) return;
-    this.underWay = this.underWay.filter((one, i) => {
+    this.inFlight = this.inFlight.filter((one, i) => {
       if (one.origin !== origin || i > last) return true;
-      this.underWayBytes -= one.bytes.length;
+      this.inFlightBytes -= one.bytes.length;
       return false;
     });
   }
@@ -63,7 +63,7 @@ export class RelayedChunks {
   /** There is another way to the leader: all send again. */
   clear(): void {
     this.waiting = [];
-    this.underWay = [];
-    this.underWayBytes = 0;
+    this.inFlight = [];
+    this.inFlightBytes = 0;
   }
 }

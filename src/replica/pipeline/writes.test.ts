@@ -55,7 +55,7 @@ class Bench {
     this.done.shift()?.(error);
   }
 
-  get underWay(): number {
+  get inFlight(): number {
     return this.done.length;
   }
 
@@ -69,7 +69,7 @@ describe('writes of the consensus', () => {
   it('go to the disk one at a time and in order', () => {
     const bench = new Bench();
     bench.writes.add([{ kind: 'state', state: STATE }, append(1), adoption(1)]);
-    expect([bench.calls, bench.underWay]).toEqual([['state'], 1]);
+    expect([bench.calls, bench.inFlight]).toEqual([['state'], 1]);
     bench.end();
     bench.end();
     expect(bench.calls).toEqual(['state', 'append 1 decided 0', 'adopt 1 true']);

@@ -42,7 +42,7 @@ export class Writes {
   private readonly queue: Write[] = [];
   private done = 0;
   /** Writes in the call under way; 0 if there is none. */
-  private underWay = 0;
+  private inFlight = 0;
   private startedMs = 0;
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
@@ -64,12 +64,12 @@ export class Writes {
   }
 
   get isIdle(): boolean {
-    return this.underWay === 0 && this.queue.length === 0;
+    return this.inFlight === 0 && this.queue.length === 0;
   }
 
   /** How long the disk has owed an answer. */
   get waitedMs(): number {
-    return this.underWay === 0 ? 0 : this.nowMs() - this.startedMs;
+    return this.inFlight === 0 ? 0 : this.nowMs() - this.startedMs;
   }
 
   /** Nothing more will become durable by itself: it is, or the disk has failed. */
@@ -82,14 +82,14 @@ export class Writes {
       this.queue.push(write);
       this.pendingBytes += bytesOf(write);
     }
-    if (this.underWay === 0) this.next();
+    if (this.inFlight === 0) this.next();
   }
 
   private next(): void {
     const first = this.queue[0];
     if (first === undefined || this.failed) return;
     this.append = null;
-    this.underWay = 1;
+    this.inFlight = 1;
     this.startedMs = this.nowMs();
     if (first.kind === 'append') this.appendAll();
     else if (first.kind === 'state') this.store.saveState(first.state, this.onDone);
@@ -108,22 +108,22 @@ export class Writes {
       decided = write.decided;
       count++;
     }
-    this.underWay = count;
+    this.inFlight = count;
     this.append = { startedMs: this.startedMs, bytes };
     this.store.append(entries, decided, this.onDone);
   }
 
   /** After an error nothing is known of the disk: no further write, and no further answer. */
   private finish(error: Error | null): void {
-    assert(this.underWay > 0, 'a write ended twice');
+    assert(this.inFlight > 0, 'a write ended twice');
     if (error !== null) {
       this.failed = true;
       this.onFatal(error);
       return;
     }
-    for (const write of this.queue.splice(0, this.underWay)) this.pendingBytes -= bytesOf(write);
-    this.done += this.underWay;
-    this.underWay = 0;
+    for (const write of this.queue.splice(0, this.inFlight)) this.pendingBytes -= bytesOf(write);
+    this.done += this.inFlight;
+    this.inFlight = 0;
     const { append } = this;
     // The next write goes to the disk while what this one made true is carried out.
     const done = this.done;

@@ -220,8 +220,8 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       ),
       edit(
         'replica/pipeline/proposer.ts',
-        'if (solitary === null || state.slot < paxos.lastSlot) return false;',
-        'if (solitary === null) return false;',
+        'if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;',
+        'if (pendingReconfig === null) return false;',
       ),
     ],
     focus: { ...MEMBERS_CHANGE, steps: ['write'] },

@@ -9,7 +9,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     name: 'commands are not sent again to a new leader',
     layer,
     breaks: 'rule 6',
-    edits: [edit('replica/replica.ts', 'this.outbox.rewind();', '')],
+    edits: [edit('replica/leader-tracker.ts', 'outbox.rewind();', '')],
     focus: PIPELINES,
   },
   {
@@ -19,8 +19,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/pipeline/relay.ts',
-        'return way === this.way && this.leader !== null;',
-        'return way > 0 && this.leader !== null;',
+        'return relayEpoch === this.relayEpoch && this.leader !== null;',
+        'return relayEpoch > 0 && this.leader !== null;',
       ),
     ],
     focus: {
@@ -59,7 +59,11 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
         'this.gathering',
       ),
       // Dropping from the intake what is applied is the second line of defence.
-      edit('replica/pipeline/delivery.ts', 'intake.forget(serverId, sequence);', 'void intake;'),
+      edit(
+        'replica/pipeline/delivery.ts',
+        'proposals.forget(serverId, sequence);',
+        'void proposals;',
+      ),
     ],
     // With five, the others are a quorum without the new leader and its slow disk.
     focus: {
@@ -75,9 +79,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
-        'replica/replica.ts',
-        'if (!this.leadsUnder(ballot)) return true;\n    this.turn.wake();',
-        'this.turn.wake();',
+        'replica/peer-inbox.ts',
+        'if (!leader.leadsUnder(ballot)) return true;\n    turn.wake();',
+        'turn.wake();',
       ),
     ],
     focus: TAKING_TURNS,

@@ -13,7 +13,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/replica.ts',
-        'if (!this.keepsClocks) return;\n    this.leadership.sweep(',
+        'if (!this.leader.tracksSessions) return;\n    this.leadership.sweep(',
         'this.leadership.sweep(',
       ),
     ],
@@ -49,9 +49,9 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
         'return this.startsAt !== null;',
       ),
       edit(
-        'replica/replica.ts',
-        'return this.isLeading && this.leadership.hasBegun;',
-        'return this.isLeading;',
+        'replica/leader-tracker.ts',
+        'return paxos.isOpen && leadership.hasBegun;',
+        'return paxos.isOpen;',
       ),
     ],
     // With five, the others are a quorum without the new leader and its slow disk. Time-outs are

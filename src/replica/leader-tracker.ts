@@ -1,0 +1,123 @@
+import type { Clock } from '../io/clock.ts';
+import { type Ballot, sameBallot } from '../paxos/ballot.ts';
+import type { Paxos } from '../paxos/paxos.ts';
+import type { DigestCheck } from './digests/digest-check.ts';
+import type { Leadership } from './leadership.ts';
+import type { Forwarder } from './pipeline/forwarder.ts';
+import type { Outbox } from './pipeline/outbox.ts';
+import type { ProposalQueue } from './pipeline/proposal-queue.ts';
+import type { Proposer } from './pipeline/proposer.ts';
+import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
+import type { Relay } from './pipeline/relay.ts';
+import type { Freshness } from './sessions/freshness.ts';
+import type { LocalSessions } from './sessions/local-sessions.ts';
+import type { ReplicaStats } from './stats.ts';
+import type { Turn } from './turn.ts';
+
+export interface LeaderTrackerOptions {
+  readonly serverId: number;
+  readonly paxos: Paxos;
+  readonly clock: Clock;
+  readonly turn: Turn;
+  readonly stats: ReplicaStats;
+  readonly leadership: Leadership;
+  readonly proposals: ProposalQueue;
+  readonly proposer: Proposer;
+  readonly forwarder: Forwarder;
+  readonly outbox: Outbox;
+  readonly readIndexes: ReadIndexQueue;
+  readonly relay: Relay;
+  readonly sessions: LocalSessions;
+  readonly freshness: Freshness;
+  readonly digests: DigestCheck;
+  readonly reportTouches: () => void;
+}
+
+/**
+ * Handles leader changes: starts and stops this replica's leader duties, and resends pending
+ * commands, reports and read index requests to the new leader.
+ */
+export class LeaderTracker {
+  /** This replica leads and has opened its ballot; stays true after a stop-sign. */
+  wasOpen = false;
+  private readonly options: LeaderTrackerOptions;
+
+  constructor(options: LeaderTrackerOptions) {
+    this.options = options;
+  }
+
+  get tracksSessions(): boolean {
+    const { paxos, leadership } = this.options;
+    return paxos.isOpen && leadership.hasBegun;
+  }
+
+  leadsUnder(ballot: Ballot): boolean {
+    const { paxos } = this.options;
+    return paxos.role === 'leader' && sameBallot(paxos.ballot, ballot);
+  }
+
+  /** Sets a dynamic observer's leader. Requests in flight may be lost even if it is unchanged. */
+  follow(leaderId: number | null, ballot: Ballot): void {
+    const { forwarder, paxos, turn } = this.options;
+    const isSame = leaderId === forwarder.leaderId && sameBallot(ballot, forwarder.leaderBallot);
+    paxos.told(leaderId, ballot);
+    if (isSame) this.resendPending();
+    else this.noteLeader();
+    turn.wake();
+  }
+
+  /** A new leader, or the same one under a new ballot, has none of the requests sent earlier. */
+  noteLeader(): void {
+    const { paxos, forwarder, stats, clock, serverId, readIndexes, reportTouches } = this.options;
+    const { leaderId, ballot } = paxos;
+    if (leaderId !== forwarder.leaderId || !sameBallot(ballot, forwarder.leaderBallot)) {
+      stats.noteLeader(leaderId, clock.monotonicMs());
+      if (forwarder.leaderId === serverId) this.stopLeading();
+      forwarder.leaderId = leaderId;
+      forwarder.leaderBallot = ballot;
+      readIndexes.discardAnswers();
+      this.resendPending();
+      clock.afterTurn(() => reportTouches());
+    }
+    const isOpen = paxos.isOpen;
+    if (isOpen && !this.wasOpen) this.startLeading();
+    // A stop-sign closes the ballot for proposals, not the leadership.
+    this.wasOpen = isOpen || (this.wasOpen && leaderId === serverId);
+  }
+
+  startSessionTimers(): void {
+    const { leadership, sessions } = this.options;
+    if (leadership.isDue) sessions.follow(leadership.startSessionTimers());
+  }
+
+  resendPending(): void {
+    const { forwarder, sessions, clock, outbox, readIndexes } = this.options;
+    const { digests, relay, freshness, paxos, turn } = this.options;
+    const { leaderId, leaderBallot } = forwarder;
+    sessions.leaderIs(leaderId, clock.monotonicMs());
+    outbox.rewind();
+    readIndexes.askAgain();
+    digests.leaderIs(leaderId, leaderBallot);
+    relay.leaderIs(leaderId, leaderBallot);
+    freshness.forget(sessions.values());
+    if (paxos.isAlone) freshness.always();
+    else freshness.notAlways(sessions.values(), clock.monotonicMs());
+    turn.wake();
+  }
+
+  private startLeading(): void {
+    const { stats, clock, leadership, turn } = this.options;
+    stats.ledSinceMs = clock.monotonicMs();
+    leadership.begin();
+    this.startSessionTimers();
+    turn.wake();
+  }
+
+  private stopLeading(): void {
+    const { proposals, leadership, proposer } = this.options;
+    this.wasOpen = false;
+    proposals.clear();
+    leadership.stop();
+    proposer.forget();
+  }
+}

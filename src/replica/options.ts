@@ -1,0 +1,43 @@
+import type { Clock } from '../io/clock.ts';
+import type { Entry } from '../paxos/entry.ts';
+import type { Paxos } from '../paxos/paxos.ts';
+import type { ExceededQuota } from '../state/outcome.ts';
+import type { State } from '../state/state.ts';
+import type { PeerPort } from './peer-port.ts';
+import type { DurableStore } from './pipeline/writes.ts';
+import type { IdentityOf } from './reconfiguration.ts';
+import type { SessionIds } from './sessions/session-ids.ts';
+import type { SlowAppends } from './stats.ts';
+import type { Turn } from './turn.ts';
+
+export interface ReplicaOptions {
+  readonly serverId: number;
+  readonly state: State;
+  readonly paxos: Paxos;
+  readonly store: DurableStore;
+  readonly peers: PeerPort;
+  readonly clock: Clock;
+  /** Shared with the connections to peers, so that what a turn makes leaves at its end. */
+  readonly turn?: Turn;
+  readonly sessionIds: SessionIds;
+  /** Differs from life to life, and by more than a life can count: see `Outbox`. */
+  readonly firstNumber: number;
+  readonly tickTimeMs: number;
+  /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
+  readonly flags: number;
+  /** Absent: no append counts as slow. */
+  readonly slowAppends?: SlowAppends;
+  /** Of replicas that follow and are no members. */
+  readonly identityOf: IdentityOf;
+  /** See `Leadership`. */
+  readonly founding?: Uint8Array | null;
+  /** The log can no longer be trusted: the process has to stop and recover from disk. */
+  readonly onFatal: (error: Error) => void;
+  /** Replicas differ and no majority is right, from this slot on; null: that is over. */
+  readonly onDispute?: (slot: number | null) => void;
+  readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
+  /** Entries are decided and durable here, and about to be applied; their bytes may change then. */
+  readonly onDecided?: (entries: readonly Entry[]) => void;
+  /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
+  readonly onApplied: (entry: Entry) => void;
+}

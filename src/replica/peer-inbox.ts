@@ -1,0 +1,119 @@
+import { viewOf } from '../base/bytes.ts';
+import type { Clock } from '../io/clock.ts';
+import { type Ballot, sameBallot } from '../paxos/ballot.ts';
+import type { Message } from '../paxos/messages.ts';
+import type { Paxos } from '../paxos/paxos.ts';
+import type { State } from '../state/state.ts';
+import type { DigestCheck } from './digests/digest-check.ts';
+import type { StateDigest } from './digests/digest-votes.ts';
+import { isFromVoter } from './electorate.ts';
+import type { LeaderTracker } from './leader-tracker.ts';
+import type { Leadership } from './leadership.ts';
+import type { Touch } from './peer-port.ts';
+import type { Forwarder } from './pipeline/forwarder.ts';
+import type { ProposalQueue } from './pipeline/proposal-queue.ts';
+import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
+import type { Relay } from './pipeline/relay.ts';
+import type { Freshness } from './sessions/freshness.ts';
+import type { Turn } from './turn.ts';
+
+export interface PeerInboxOptions {
+  readonly state: State;
+  readonly paxos: Paxos;
+  readonly clock: Clock;
+  readonly turn: Turn;
+  readonly leader: LeaderTracker;
+  readonly leadership: Leadership;
+  readonly proposals: ProposalQueue;
+  readonly forwarder: Forwarder;
+  readonly readIndexes: ReadIndexQueue;
+  readonly relay: Relay;
+  readonly freshness: Freshness;
+  readonly digests: DigestCheck;
+}
+
+/**
+ * Handles input from other replicas; `PeerPort` is the outgoing side. A request for the leader
+ * names a ballot and is ignored under any other.
+ */
+export class PeerInbox {
+  private readonly options: PeerInboxOptions;
+
+  constructor(options: PeerInboxOptions) {
+    this.options = options;
+  }
+
+  onMessage(from: number, message: Message): void {
+    const { paxos, state, turn } = this.options;
+    if (!isFromVoter(message, paxos, state)) return;
+    paxos.receive(from, message);
+    turn.wake();
+  }
+
+  /** False if the bytes are not valid commands, so the sender cannot be trusted. */
+  onForward(from: number, ballot: Ballot, number: number, bytes: Uint8Array): boolean {
+    const { leader, turn, proposals } = this.options;
+    if (!leader.leadsUnder(ballot)) return true;
+    turn.wake();
+    return proposals.arrive(from, number, bytes, viewOf(bytes), 0, bytes.length);
+  }
+
+  /** Relays a chunk from an observer connected to this replica; false if it is malformed. */
+  relayChunk(origin: number, relayEpoch: number, number: number, bytes: Uint8Array): boolean {
+    const { turn, forwarder } = this.options;
+    turn.wake();
+    return forwarder.relayChunk(origin, relayEpoch, number, bytes);
+  }
+
+  onReport(from: number, ballot: Ballot, number: number, touches: readonly Touch[]): void {
+    const { leader, leadership, turn } = this.options;
+    if (!leader.leadsUnder(ballot) || !leader.tracksSessions) return;
+    leadership.onReport(from, number, touches);
+    turn.wake();
+  }
+
+  onReportConfirmed(number: number): void {
+    const { freshness, clock, relay } = this.options;
+    freshness.confirmed(number, clock.monotonicMs());
+    relay.reportConfirmed(number);
+  }
+
+  onReadIndexRequest(from: number, ballot: Ballot, number: number): void {
+    const { leader, paxos, leadership, turn } = this.options;
+    if (!leader.leadsUnder(ballot)) return;
+    if (paxos.isOpen) leadership.onReadIndexRequest(from, number);
+    else if (!leader.wasOpen) leadership.earlyIndexRequests.push({ peer: from, number });
+    turn.wake();
+  }
+
+  onReadIndex(number: number, slot: number): void {
+    const { relay, readIndexes, state } = this.options;
+    relay.answered(number, slot);
+    readIndexes.answered(number, slot);
+    readIndexes.applied(state.slot);
+  }
+
+  onDigests(from: number, ballot: Ballot, received: readonly StateDigest[]): void {
+    const { leader, digests } = this.options;
+    if (leader.leadsUnder(ballot)) digests.onDigests(from, received);
+  }
+
+  onDigestMismatch(from: number, ballot: Ballot, digest: StateDigest): void {
+    const { forwarder, digests } = this.options;
+    const { leaderId, leaderBallot } = forwarder;
+    if (from === leaderId && sameBallot(ballot, leaderBallot)) digests.onDigestMismatch(digest);
+  }
+
+  /** The connection to a peer is new: frames in flight on the old one may be lost. */
+  onConnected(peer: number): void {
+    const { paxos, forwarder, leader, turn } = this.options;
+    paxos.connected(peer);
+    if (peer === forwarder.leaderId) leader.resendPending();
+    turn.wake();
+  }
+
+  onDisconnected(peer: number): void {
+    const { paxos } = this.options;
+    paxos.disconnected(peer);
+  }
+}
