@@ -101,7 +101,7 @@ describe('a seal', () => {
     const watching: Ciphers = {
       deriveKey: (...args) => node.deriveKey(...args),
       open: (...args) => node.open(...args),
-      encryption: (own, nonce, ...rest) => {
+      seal: (own, nonce, ...rest) => {
         const pair = `${Buffer.from(own).toString('hex')}/${Buffer.from(nonce).toString('hex')}`;
         expect(used.has(pair)).toBe(false);
         used.add(pair);
