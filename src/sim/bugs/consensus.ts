@@ -156,7 +156,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a log that is not on the disk yet is served',
     layer,
-    breaks: 'found by seed 223 of another bug; docs/found-bugs.md',
+    breaks: 'only durable decided entries are served',
     edits: [
       edit(
         'runtime/fetch-source.ts',

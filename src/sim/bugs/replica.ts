@@ -51,7 +51,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'the buffer of a chunk that was sent again is used again',
     layer,
-    breaks: 'docs/found-bugs.md',
+    breaks: 'a queued chunk keeps its buffer',
     edits: [
       edit(
         'replica/pipeline/outbox.ts',

@@ -41,7 +41,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'clocks of sessions start by a state of long ago',
     layer,
-    breaks: 'rule 19; docs/found-bugs.md',
+    breaks: 'idle times survive failover',
     edits: [
       edit(
         'replica/leadership.ts',
