@@ -2,20 +2,19 @@ import type { EnsembleConfig } from '../config/server-config.ts';
 import { isVoter } from '../paxos/configuration.ts';
 import { printEnsemble } from '../protocol/ensemble-text.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { Role } from '../runtime/role.ts';
 import { membershipText } from '../state/membership.ts';
-import type { EnsembleConf, EnsembleStatus, FollowerFacts } from './status.ts';
+import type { EnsembleConf, EnsembleStatus, FollowerFacts, ServerMode } from './status.ts';
 
 export interface EnsembleStatusOptions {
   readonly ensemble: EnsembleConfig;
   readonly replica: Replica;
-  readonly role: Role;
+  readonly availability: { readonly mode: ServerMode };
   readonly isConnected: (serverId: number) => boolean;
 }
 
 /** What four-letter words and metrics tell of the ensemble. */
 export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
-  const { ensemble, replica, role } = options;
+  const { ensemble, replica } = options;
   const { paxos, stats, state, digests } = replica;
   return {
     conf: confOf(ensemble),
@@ -24,7 +23,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
       const { membership } = state;
       return membership === null ? printEnsemble(ensemble, 0) : membershipText(membership);
     },
-    peerState: () => role.peerState,
+    peerState: () => peerStateOf(options),
     voters: () => paxos.configuration.quorums.voters.length,
     followers: () => (paxos.role === 'leader' ? followersOf(options) : null),
     leaderUptimeMs: () => replica.clock.monotonicMs() - stats.ledSinceMs,
@@ -39,6 +38,15 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     digestText: () => digests.newestText,
     digestsCompared: () => digests.compared,
   };
+}
+
+/** ZooKeeper's `peer_state`. */
+function peerStateOf({ replica, availability }: EnsembleStatusOptions): string {
+  if (replica.paxos.role === 'leader') {
+    return replica.isLeading ? 'leading - broadcast' : 'leading - synchronization';
+  }
+  if (replica.paxos.leaderId === null) return 'looking - election';
+  return availability.mode === 'observer' ? 'observing - broadcast' : 'following - broadcast';
 }
 
 function confOf({

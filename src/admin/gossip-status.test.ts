@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Meta } from '../gossip/member.ts';
 import type { MemberRow } from '../gossip/output.ts';
-import type { GossipAgent } from '../runtime/gossip-agent.ts';
+import type { GossipSource } from './gossip-status.ts';
 import { gossipStatus } from './gossip-status.ts';
 
 function metaOf(serverId: number, some: Partial<Meta> = {}): Meta {
@@ -18,7 +18,7 @@ function row(serverId: number, some: Partial<Meta>, status: MemberRow['status'] 
 
 function factsOf(rows: MemberRow[], currentMeta = rows[0]?.meta) {
   const agent = { driver: { members: () => rows }, currentMeta };
-  return gossipStatus(agent as unknown as GossipAgent).members();
+  return gossipStatus(agent as unknown as GossipSource).members();
 }
 
 describe('facts of gossip', () => {
@@ -46,7 +46,7 @@ describe('facts of gossip', () => {
   });
 
   it('are none before gossip has begun', () => {
-    const agent = { driver: null } as unknown as GossipAgent;
+    const agent = { driver: null } as unknown as GossipSource;
     const facts = gossipStatus(agent);
     expect(facts.members()).toEqual([]);
     expect([facts.healthScore(), facts.streams(), facts.droppedPackets()]).toEqual([0, 0, []]);

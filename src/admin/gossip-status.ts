@@ -1,9 +1,16 @@
+import type { GossipDriver } from '../cluster/gossip/driver.ts';
+import type { Meta } from '../gossip/member.ts';
 import type { MemberRow } from '../gossip/output.ts';
-import type { GossipAgent } from '../runtime/gossip-agent.ts';
 import type { GossipMemberFacts, GossipStatus } from './status.ts';
 
+export interface GossipSource {
+  /** Null while gossip is not running. */
+  readonly driver: GossipDriver | null;
+  readonly currentMeta: Meta;
+}
+
 /** What four-letter words and metrics tell of gossip. */
-export function gossipStatus(agent: GossipAgent): GossipStatus {
+export function gossipStatus(agent: GossipSource): GossipStatus {
   return {
     members: () => membersOf(agent),
     healthScore: () => agent.driver?.gossip?.healthScore ?? 0,
@@ -18,7 +25,7 @@ export function gossipStatus(agent: GossipAgent): GossipStatus {
   };
 }
 
-function membersOf(agent: GossipAgent): GossipMemberFacts[] {
+function membersOf(agent: GossipSource): GossipMemberFacts[] {
   const [own, ...others] = agent.driver?.members() ?? [];
   if (own === undefined) return [];
   const self = { ...own, meta: agent.currentMeta };

@@ -2,6 +2,16 @@ import type { Summary } from '../base/summary.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
+/** Where the process is in its lifecycle. `running` does not imply that there is a leader. */
+export type ServerPhase =
+  | 'starting'
+  | 'bootstrapping'
+  | 'recovering'
+  | 'running'
+  | 'installing-snapshot'
+  | 'stopping'
+  | 'stopped';
+
 /** The lines of `conf`, under ZooKeeper's names. */
 export interface ConfFacts {
   readonly clientPort: number;
@@ -144,7 +154,7 @@ export interface ServerStatus {
   /** Names of the words that answer. */
   readonly whitelist: readonly string[];
   readonly conf: ConfFacts;
-  /** Null for a server alone. */
+  /** Null for a standalone server, and before the first recovery. */
   readonly ensemble: EnsembleStatus | null;
   /** Null for a server that takes no part. */
   readonly gossip: GossipStatus | null;
@@ -153,6 +163,8 @@ export interface ServerStatus {
   readonly storage: StorageFacts;
   /** Null where nobody measures it. */
   readonly loopDelay: LoopDelay | null;
+  readonly phase: ServerPhase;
+  /** Meaningful only while `serving`. */
   mode(): ServerMode;
   /** False while there is no leader, or for a leader that may not serve. */
   serving(): boolean;

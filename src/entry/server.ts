@@ -1,4 +1,4 @@
-import type { ProcessFacts } from '../admin/collect-status.ts';
+import type { ProcessFacts } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';

@@ -17,7 +17,7 @@ function options(maxCnxns = 0) {
     replica: new TestServer().replica,
     hasRoom: () => true,
     isExhausted: () => false,
-    role: null,
+    availability: { isReadOnly: false, refusesClients: false },
     localToken: null,
     descriptorsMax: 1_024,
     fourLetterWord: () => null,

@@ -11,7 +11,7 @@ import { InFlight } from '../server/pending.ts';
 import { Refusals } from '../server/refusals.ts';
 import { Counters, Traffic } from '../server/stats.ts';
 import type { State } from '../state/state.ts';
-import type { Role } from './role.ts';
+import type { Availability } from './roles/availability.ts';
 
 /** What the connections of one server share, from its configuration. */
 export function createContext(options: {
@@ -28,11 +28,9 @@ export function createContext(options: {
   /** True while not even the reserve can hold what is appended. */
   isExhausted: () => boolean;
   fourLetterWord: ServerContext['fourLetterWord'];
-  /** Null for a server alone. */
-  role: Role | null;
+  availability: Pick<Availability, 'isReadOnly' | 'refusesClients'>;
 }): ServerContext {
-  const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord, role } =
-    options;
+  const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   refuseMissingHash(config.digestAlg, secrets);
@@ -73,8 +71,8 @@ export function createContext(options: {
     refusals: new Refusals(replica.clock, options.logger),
     writable: hasRoom,
     attachable: () => !isExhausted(),
-    readOnly: () => role?.isReadOnly ?? false,
-    refusesClients: () => role?.refusesClients ?? false,
+    readOnly: () => options.availability.isReadOnly,
+    refusesClients: () => options.availability.refusesClients,
     memoryFull: memoryGauge(replica.state),
     fourLetterWord,
   };

@@ -1,4 +1,5 @@
-import type { ProcessFacts } from '../admin/collect-status.ts';
+import type { ProcessFacts } from '../admin/process-status.ts';
+import type { ServerStatus } from '../admin/status.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
@@ -28,6 +29,8 @@ export interface Io {
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */
   readonly process?: ProcessFacts;
+  /** Receives the live status of the process before bootstrap and recovery start. */
+  readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still waits for other servers, which may take for ever. */
   readonly stopped?: AbortSignal;
   /** Who shows it is on this machine (`local-access.ts`); absent: nobody can. */

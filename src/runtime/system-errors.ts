@@ -37,7 +37,7 @@ function quorumPortAdvice(error: SystemError, serverId: number): string {
     case 'EADDRINUSE':
       return `${what} Another process has the port: stop it, or choose another one in the line server.${serverId}, on all servers.`;
     case 'EACCES':
-      return `${what} Io below 1024 need a privilege: choose one above in the line server.${serverId}, on all servers.`;
+      return `${what} Ports below 1024 need a privilege: choose one above in the line server.${serverId}, on all servers.`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${what} This machine has no such address: correct the line server.${serverId}, or set quorumListenOnAllIPs=true if the others reach it by an address that is not its own.`;
@@ -52,7 +52,7 @@ function listenAdvice(error: SystemError): string {
     case 'EADDRINUSE':
       return `${what} Another process has the port: stop it, or choose another clientPort (--client-port; 0: any).`;
     case 'EACCES':
-      return `${what} Io below 1024 need a privilege: choose a clientPort above (--client-port).`;
+      return `${what} Ports below 1024 need a privilege: choose a clientPort above (--client-port).`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${what} This machine has no such address: see clientPortAddress (--client-address).`;

@@ -38,6 +38,7 @@ export const FACTS: ServerStatus = {
     logBytes: () => 4_096,
   },
   loopDelay: null,
+  phase: 'running',
   mode: () => 'standalone',
   serving: () => true,
   dataDirBytes: () => 478,

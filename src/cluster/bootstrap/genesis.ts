@@ -4,7 +4,6 @@ import type { EnsembleConfig } from '../../config/server-config.ts';
 import { beginStopSign } from '../../paxos/configuration.ts';
 import { type ChainHash, type Entry, EntryKind } from '../../paxos/entry.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
-import type { Bootstrap } from '../../runtime/bootstrap.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
 import {
@@ -47,13 +46,11 @@ export function membershipIn(genesis: Entry): Membership {
   return decodeMembership(reader);
 }
 
-/**
- * The same command for a log that began when its server was alone, which no other voter has; null
- * where there are others, or no ensemble.
- */
-export function foundingOf(place: Bootstrap | null, clusterId: Uint8Array): Uint8Array | null {
-  if (place === null || place.isOutside || place.hasOthers) return null;
-  const { config, identity } = place;
+/** The same command for a log that began on a standalone server, which is now the only voter. */
+export function foundingOf(
+  { config, identity }: { readonly config: EnsembleConfig; readonly identity: Uint8Array },
+  clusterId: Uint8Array,
+): Uint8Array {
   const writer = new Writer(1_024);
   putFounding(writer, config, clusterId, new Map([[config.serverId, identity]]));
   return writer.written().slice();

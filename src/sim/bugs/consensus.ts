@@ -159,7 +159,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'only durable decided entries are served',
     edits: [
       edit(
-        'runtime/fetch-source.ts',
+        'runtime/roles/fetch-source.ts',
         'return replica.paxos.deliveredSlot;',
         'return replica.paxos.decidedSlot;',
       ),

@@ -30,20 +30,20 @@ const CONNECTIONS_STAY = [
     'for (const end of ends) if (end.isKept !== true) end.destroy();',
   ),
   edit(
-    'runtime/replica-instance.ts',
+    'runtime/instance/replica-instance.ts',
     `    this.clientPort.quiesce();
     await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
-    this.company?.cut();`,
-    `    const { place } = this.options;
-    place.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
-    for (const { stream } of place.kept) stream.isKept = true;
+    this.peering.disconnect();`,
+    `    const { role } = this.options;
+    role.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
+    for (const { stream } of role.kept) stream.isKept = true;
     await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
-    this.company?.cut();`,
+    this.peering.disconnect();`,
   ),
   edit(
-    'runtime/replica-instance.ts',
-    'this.company?.start(this.replica, config, this.gossip);',
-    `for (const connection of place?.kept ?? []) {
+    'runtime/instance/replica-instance.ts',
+    'this.peering.start(this.replica, config, this.gossip);',
+    `for (const connection of role.kept ?? []) {
       const { attachment } = connection;
       connection.context = this.clientPort.context;
       connection.context.connections.add(connection);
@@ -51,7 +51,7 @@ const CONNECTIONS_STAY = [
       this.replica.sessions.attachments.set(high, low, attachment);
       attachment.lease = this.replica.expiry.get(high, low) ?? attachment.lease;
     }
-    this.company?.start(this.replica, config, this.gossip);`,
+    this.peering.start(this.replica, config, this.gossip);`,
   ),
 ];
 
@@ -106,7 +106,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: "rule 22; Michael et al., DISC'17",
     edits: [
       edit(
-        'runtime/member-bootstrap.ts',
+        'runtime/roles/member.ts',
         'const fresh = secrets.randomBytes(16);',
         'const fresh = new Uint8Array(16).fill(config.serverId);',
       ),
@@ -120,7 +120,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: "rule 24; Protocol-Aware Recovery, FAST'18",
     edits: [
       edit(
-        'runtime/replica-instance.ts',
+        'runtime/instance/create-replica.ts',
         'damaged: storage.isDamaged || isIncomplete,',
         'damaged: false,',
       ),

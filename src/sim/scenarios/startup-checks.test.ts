@@ -8,8 +8,7 @@ import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Err, Op } from '../../protocol/constants.ts';
-import type { Bootstrap } from '../../runtime/bootstrap.ts';
-import { isIncomplete } from '../../runtime/startup-checks.ts';
+import { isIncomplete } from '../../runtime/roles/startup-checks.ts';
 import { SimClient } from '../client.ts';
 import { CLIENT_PORT, SUPER_AUTH, serverLine, simulatedConfig } from '../config.ts';
 import { History } from '../history.ts';
@@ -270,12 +269,11 @@ it.each([
 });
 
 it('who was told of a configuration that its log does not reach yet may not lead', () => {
-  const place = { isOutside: false } as Bootstrap;
   const isIncompleteWith = (number: number | null, id: number): boolean => {
     const state = { membership: number === null ? null : { number } };
     const hardState = { configuration: { id } };
     const recovered = { applied: { slot: 9 }, undecided: [], state, hardState };
-    return isIncomplete(place, recovered as unknown as Recovered);
+    return isIncomplete(recovered as unknown as Recovered);
   };
   expect(isIncompleteWith(2, 3)).toBe(true);
   expect(isIncompleteWith(3, 3)).toBe(false);

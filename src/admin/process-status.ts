@@ -1,0 +1,204 @@
+import { BUILT_AT, VERSION } from '../base/build.ts';
+import { Summary } from '../base/summary.ts';
+import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
+import type { Recovered } from '../datadir/recover.ts';
+import type { Clock } from '../io/clock.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { Snapshotter } from '../replica/snapshotter.ts';
+import type { Storage } from '../storage/storage.ts';
+import { ensembleStatus } from './ensemble-status.ts';
+import { type GossipSource, gossipStatus } from './gossip-status.ts';
+import {
+  type ConfFacts,
+  type EnsembleStatus,
+  type GossipStatus,
+  type LoopDelay,
+  type ServerMode,
+  type ServerPhase,
+  type ServerStatus,
+  type StorageFacts,
+  versionText,
+} from './status.ts';
+
+/** How old the sizes of the directories may be when somebody asks. */
+const SIZES_EVERY_MS = 5_000;
+
+/** Bytes below a directory, sampled beside the loop. */
+export interface MeasuredDirectory {
+  readonly bytes: number;
+  sample(): Promise<void>;
+}
+
+/** What only the process can tell of itself and its machine. */
+export interface ProcessFacts {
+  measureDirectory(directory: string): MeasuredDirectory;
+  /** Null where nobody measures it. */
+  measureLoopDelay(): (LoopDelay & { stop(): void }) | null;
+  environment(): readonly (readonly [key: string, value: string])[];
+  /** -1 where the platform does not tell. */
+  openFileDescriptors(): number;
+  maxFileDescriptors(): number;
+}
+
+/** A process that tells nothing, as a simulated one. */
+const SILENT_PROCESS: ProcessFacts = {
+  measureDirectory: () => ({ bytes: 0, sample: () => Promise.resolve() }),
+  measureLoopDelay: () => null,
+  environment: () => [],
+  openFileDescriptors: () => -1,
+  maxFileDescriptors: () => -1,
+};
+
+/** The parts of a replica instance that the status reads. */
+export interface InstanceSource {
+  readonly replica: Replica;
+  readonly storage: Storage;
+  readonly snapshotter: Snapshotter;
+  readonly recovered: Recovered;
+  readonly availability: { readonly mode: ServerMode; readonly isServing: boolean };
+  /** Null for a standalone server. */
+  readonly ensemble: EnsembleConfig | null;
+  /** Null if gossip is disabled. */
+  readonly gossip: GossipSource | null;
+  readonly isConnected: (serverId: number) => boolean;
+  /** The bound port; the configured one may be 0. */
+  readonly clientPort: () => number;
+}
+
+/** The status of a server from process start to exit. Replica instances attach to it in turn. */
+export class ProcessStatus implements ServerStatus {
+  readonly version: string = versionText(VERSION, BUILT_AT);
+  readonly whitelist: readonly string[];
+  readonly startedMs: number;
+  readonly loopDelay: ReturnType<ProcessFacts['measureLoopDelay']>;
+  phase: ServerPhase = 'starting';
+  ensemble: EnsembleStatus | null = null;
+  gossip: GossipStatus | null = null;
+  storage: StorageFacts = unopenedStorage();
+  private instance: InstanceSource | null = null;
+  private readonly config: ServerConfig;
+  private readonly process: ProcessFacts;
+  private readonly dataDir: MeasuredDirectory;
+  private readonly logDir: MeasuredDirectory;
+  private readonly stopSampling: () => void;
+
+  constructor(config: ServerConfig, clock: Clock, process: ProcessFacts = SILENT_PROCESS) {
+    this.config = config;
+    this.process = process;
+    this.whitelist = config.fourLetterWhitelist;
+    this.startedMs = clock.monotonicMs();
+    this.dataDir = process.measureDirectory(this.conf.dataDir);
+    this.logDir = process.measureDirectory(this.conf.dataLogDir);
+    this.stopSampling = clock.every(SIZES_EVERY_MS, () => this.sample());
+    this.loopDelay = process.measureLoopDelay();
+  }
+
+  get conf(): ConfFacts {
+    return confFacts(this.config, this.instance);
+  }
+
+  /** Ignored once a shutdown has started. */
+  enter(phase: ServerPhase): void {
+    if (this.phase !== 'stopping' && this.phase !== 'stopped') this.phase = phase;
+  }
+
+  attach(instance: InstanceSource): void {
+    const { ensemble, gossip } = instance;
+    this.instance = instance;
+    this.ensemble = ensemble === null ? null : ensembleStatus({ ...instance, ensemble });
+    this.gossip = gossip === null ? null : gossipStatus(gossip);
+    this.storage = storageFacts(instance);
+    // Recovery blocks the event loop, but delays no request.
+    this.loopDelay?.reset();
+    this.sample();
+  }
+
+  stop(): void {
+    if (this.phase === 'stopped') return;
+    this.phase = 'stopped';
+    this.stopSampling();
+    this.loopDelay?.stop();
+  }
+
+  mode(): ServerMode {
+    return this.instance?.availability.mode ?? 'standalone';
+  }
+
+  serving(): boolean {
+    return this.phase === 'running' && this.instance?.availability.isServing === true;
+  }
+
+  dataDirBytes(): number {
+    return this.dataDir.bytes;
+  }
+
+  logDirBytes(): number {
+    return this.logDir.bytes;
+  }
+
+  environment(): ReturnType<ProcessFacts['environment']> {
+    return this.process.environment();
+  }
+
+  openFileDescriptors(): number {
+    return this.process.openFileDescriptors();
+  }
+
+  maxFileDescriptors(): number {
+    return this.process.maxFileDescriptors();
+  }
+
+  private sample(): void {
+    void this.dataDir.sample();
+    void this.logDir.sample();
+  }
+}
+
+/** Like ZooKeeper's, the directories are those below the configured ones that hold the files. */
+function confFacts(config: ServerConfig, instance: InstanceSource | null): ConfFacts {
+  return {
+    clientPort: instance?.clientPort() ?? config.clientPort,
+    secureClientPort: -1,
+    dataDir: `${config.dataDir}/quoll`,
+    dataLogDir: `${config.dataLogDir}/quoll`,
+    tickTimeMs: config.tickTimeMs,
+    maxClientCnxns: config.maxClientCnxns,
+    minSessionTimeoutMs: config.minSessionTimeoutMs,
+    maxSessionTimeoutMs: config.maxSessionTimeoutMs,
+    listenBacklog: config.listenBacklog ?? -1,
+    serverId: (instance ?? config).ensemble?.serverId ?? 0,
+  };
+}
+
+function storageFacts({ storage, snapshotter, recovered }: InstanceSource): StorageFacts {
+  const { loadMs, replayMs, replayedCommands } = recovered;
+  return {
+    snapshotMs: snapshotter.tookMs,
+    snapshotLoadMs: only(loadMs),
+    replayedCommands: only(replayedCommands),
+    replayMs: only(replayMs),
+    loadMs: only(loadMs + replayMs),
+    snapshotsFailed: () => snapshotter.failed,
+    snapshotCount: () => storage.snapshots.list().length,
+    logBytes: () => storage.bytesSinceSnapshot,
+  };
+}
+
+function unopenedStorage(): StorageFacts {
+  return {
+    snapshotMs: new Summary(),
+    snapshotLoadMs: new Summary(),
+    replayedCommands: new Summary(),
+    replayMs: new Summary(),
+    loadMs: new Summary(),
+    snapshotsFailed: () => 0,
+    snapshotCount: () => 0,
+    logBytes: () => 0,
+  };
+}
+
+function only(value: number): Summary {
+  const summary = new Summary();
+  summary.record(value);
+  return summary;
+}

@@ -1,0 +1,73 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { silentLogger } from '../../io/logger.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { setBody } from '../../server/server.test-helper.ts';
+import type { ScrubbedDamage } from '../../storage/types.ts';
+import { TestRun } from '../running-server.test-helper.ts';
+import { handleCorruption } from './corruption.ts';
+
+/** What is done about damage. */
+function done(damage: Partial<ScrubbedDamage>): string[] {
+  const all: string[] = [];
+  handleCorruption(
+    { kind: 'log', file: 'f', slot: 12, message: 'bad checksum', ...damage },
+    {
+      logger: { ...silentLogger, error: () => all.push('said') },
+      snapshotSlot: () => 10,
+      writeSnapshot: () => all.push('snapshot'),
+    },
+  );
+  return all;
+}
+
+describe('damage that a running server finds', () => {
+  it('is made up for by a snapshot of what is in memory', () => {
+    for (const damage of [{}, { slot: -1 }, { kind: 'snapshot', slot: 10 } as const]) {
+      expect(done(damage)).toEqual(['said', 'snapshot']);
+    }
+  });
+
+  it('in the log before a snapshot takes nothing but a word', () => {
+    expect(done({ slot: 10 })).toEqual(['said']);
+  });
+
+  it('is looked for, and a damaged snapshot is written anew', async () => {
+    const lines = ['snapSizeLimitInKb=1'];
+    const run = await TestRun.start(lines);
+    const client = await run.client();
+    expect(await client.create('/a')).toBe(Err.ok);
+    for (let i = 1; i <= 2; i++) {
+      await client.call(Op.setData, setBody('/a', 'x'.repeat(2_000)));
+      await run.said.times(i, 'snapshot written');
+    }
+    await run.end(true);
+    const directory = `${run.directory}/data/quoll/snapshots`;
+    const [oldest = ''] = readdirSync(directory).sort();
+    const bytes = readFileSync(`${directory}/${oldest}`);
+    const middle = bytes.length >> 1;
+    bytes[middle] = (bytes[middle] as number) ^ 1;
+    writeFileSync(`${directory}/${oldest}`, bytes);
+    const again = await TestRun.start(lines, { directory: run.directory });
+    await again.said.times(1, 'a snapshot is damaged: another one is written; check the disk');
+    await again.said.times(1, 'snapshot written');
+    await again.end();
+  });
+
+  it('in the first entry of all keeps nobody from starting who has a snapshot', async () => {
+    const run = await TestRun.start([]);
+    const client = await run.client();
+    expect(await client.create('/a')).toBe(Err.ok);
+    // So many that the snapshot is of another segment.
+    const body = setBody('/a', 'x'.repeat(100_000));
+    for (let i = 0; i < 4; i++) await client.call(Op.setData, body);
+    await run.end(true);
+    const segment = `${run.directory}/data/quoll/log/0000000000000000.qlog`;
+    const bytes = readFileSync(segment);
+    bytes.fill(1, 650, 660);
+    writeFileSync(segment, bytes);
+    const again = await TestRun.start([], { directory: run.directory });
+    expect(await (await again.client()).create('/b')).toBe(Err.ok);
+    await again.end();
+  });
+});

@@ -1,0 +1,94 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { type Recovered, recover } from '../../datadir/recover.ts';
+import { type Disk, DiskError, isDiskError } from '../../io/disk.ts';
+import type { Logger } from '../../io/logger.ts';
+import { openStorage, type Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import type { ServerRole } from '../roles/role.ts';
+
+const NO_SPACE = 'no space for the log: writes are refused, reads go on; make space';
+
+/** Opens and recovers the server's storage, once for each replica instance. */
+export class DataDirectory {
+  /** False while the log's disk is full. */
+  hasRoom = true;
+  private readonly config: ServerConfig;
+  private readonly io: Io;
+  private readonly role: ServerRole;
+
+  constructor(config: ServerConfig, io: Io, role: ServerRole) {
+    this.config = config;
+    this.io = io;
+    this.role = role;
+  }
+
+  /** Formats an empty directory with `clusterId`, or with a new id if that is null. */
+  open(clusterId: Uint8Array | null): Promise<Storage> {
+    const { config, io, role } = this;
+    const { logger, disk, clock, secrets, checksums } = io;
+    return openStorage(disk, {
+      ...io.storageSizes,
+      clock,
+      checksums,
+      dataDir: config.dataDir,
+      ...(config.dataLogDir === config.dataDir ? {} : { dataLogDir: config.dataLogDir }),
+      logger,
+      identityIfBlank: {
+        clusterId: clusterId ?? secrets.randomBytes(16),
+        replicaId: role.replicaId(),
+      },
+      forceSync: config.forceSync,
+      repair: role.isDynamic,
+      snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
+      onRoom: (hasRoom) => {
+        this.hasRoom = hasRoom;
+        if (hasRoom) logger.info({}, 'there is space again: writes are accepted');
+        else logger.error({ directory: config.dataLogDir }, NO_SPACE);
+      },
+    });
+  }
+
+  async recover(storage: Storage): Promise<Recovered> {
+    const { config, io, role } = this;
+    const { clock, secrets, logger, observer, prepare, levelSupported } = io;
+    const recovered = await recover({
+      storage,
+      clock,
+      secrets,
+      serverId: role.serverId,
+      maxTreeBytes: config.maxTreeBytes,
+      isMember: role.isReplicated,
+      ...(observer === undefined ? {} : { observer }),
+      ...(prepare === undefined ? {} : { prepare }),
+      ...(levelSupported === undefined ? {} : { levelSupported }),
+      firstConfiguration: role.initialConfiguration,
+    });
+    logRecovery(logger, recovered);
+    return role.withConfiguration(recovered);
+  }
+}
+
+/** An empty directory in place of one whose disk is not mounted would look like a fresh start. */
+export async function refuseMissingDirectories(disk: Disk, config: ServerConfig): Promise<void> {
+  for (const directory of [config.dataDir, config.dataLogDir]) {
+    try {
+      await disk.list(directory);
+    } catch (error) {
+      if (!isDiskError(error, 'ENOENT')) throw error;
+      const message =
+        `${directory} does not exist, and datadir.autocreate=false forbids to create it: ` +
+        'mount its disk, or create it';
+      throw new DiskError('ENOENT', directory, message);
+    }
+  }
+}
+
+function logRecovery(logger: Logger, recovered: Recovered): void {
+  const { snapshotSlot, applied, loadMs, replayMs, replayedCommands, state } = recovered;
+  const znodes = state.tree.count;
+  const times = { loadMs: Math.round(loadMs), replayMs: Math.round(replayMs) };
+  logger.info(
+    { snapshotSlot, slot: applied.slot, znodes, ...times, replayedCommands },
+    'recovered',
+  );
+}

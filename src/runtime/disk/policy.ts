@@ -1,0 +1,84 @@
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
+import type { Replica } from '../../replica/replica.ts';
+
+/** How often an operation that failed on a full disk is retried. */
+export const DISK_FULL_RETRY_MS = 1_000;
+/**
+ * One second. A shorter stall may only mean the slowest of several slow disks, where a failover
+ * costs more than it saves. If the process itself stalled, the next check sees the write complete.
+ */
+const CHECKS_BEFORE_TRANSFER = 10;
+/** Four seconds: disconnected clients lose their requests in flight. */
+const CHECKS_BEFORE_DISCONNECT = 40;
+
+export interface DiskPolicyOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly replica: Replica;
+  readonly tickTimeMs: number;
+  /** False while the disk is full. */
+  readonly hasRoom: () => boolean;
+  /** True while the log's reserve is used up too. */
+  readonly isExhausted: () => boolean;
+  /** True if another server leads and has disk space. */
+  readonly leaderHasRoom: () => boolean;
+}
+
+/** Decides what a full or hung disk means for writes, leadership and clients. */
+export class DiskPolicy {
+  private readonly options: DiskPolicyOptions;
+  private stalledChecks = 0;
+  private lastTick: number;
+
+  constructor(options: DiskPolicyOptions) {
+    this.options = options;
+    this.lastTick = this.tick;
+  }
+
+  /** A follower with a full disk accepts writes as long as its reserve can hold them. */
+  get acceptsWrites(): boolean {
+    const { hasRoom, isExhausted, leaderHasRoom } = this.options;
+    return hasRoom() || (!isExhausted() && leaderHasRoom());
+  }
+
+  get isExhausted(): boolean {
+    return this.options.isExhausted();
+  }
+
+  /** A server that cannot append would serve increasingly stale reads and no watch events. */
+  get refusesClients(): boolean {
+    return this.stalledChecks >= CHECKS_BEFORE_DISCONNECT;
+  }
+
+  /** Call every 100 ms on a server that has peers to fail over to. */
+  check(): void {
+    const { logger, replica, hasRoom } = this.options;
+    const { heldUpMs } = replica;
+    const isFull = !hasRoom();
+    // Without a leader no other server is better, and a full disk can still serve reads.
+    const isLastResort = isFull && replica.paxos.leaderId === null;
+    this.stalledChecks = heldUpMs > HELD_UP_MS_MAX && !isLastResort ? this.stalledChecks + 1 : 0;
+    if (this.stalledChecks === CHECKS_BEFORE_DISCONNECT) {
+      if (isFull)
+        logger.warn({ heldUpMs }, 'no space for the log: clients are sent to the other servers');
+      else
+        logger.warn(
+          { heldUpMs },
+          'the disk does not answer: clients are sent to the other servers',
+        );
+    }
+    const { tick } = this;
+    const isDue = isFull ? tick !== this.lastTick : this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
+    this.lastTick = tick;
+    // A leader proposes only as fast as its own disk writes, so it would block a healthy quorum.
+    if (!isDue || !replica.isLeading || !replica.handOver()) return;
+    if (isFull) logger.warn({}, 'no space for the log: another server is asked to lead');
+    else logger.warn({ heldUpMs }, 'the disk does not answer: another server is asked to lead');
+  }
+
+  private get tick(): number {
+    return Math.floor(this.options.clock.monotonicMs() / this.options.tickTimeMs);
+  }
+}

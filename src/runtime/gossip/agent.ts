@@ -1,0 +1,289 @@
+import { hexOf } from '../../base/bytes.ts';
+import { parseAddress } from '../../cluster/gossip/address.ts';
+import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
+import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import { isRoot, type Member, type Meta } from '../../gossip/member.ts';
+import { TUNING } from '../../gossip/options.ts';
+import type { Change, ChangeKind } from '../../gossip/output.ts';
+import { DiskError } from '../../io/disk.ts';
+import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Turn } from '../../replica/turn.ts';
+import type { Membership } from '../../state/membership.ts';
+import { loadIncarnation, saveIncarnation } from '../../storage/incarnation.ts';
+import { chainHash } from '../../storage/record.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import {
+  fanoutOf,
+  type GossipEndpoint,
+  type GossipRole,
+  isSameMeta,
+  metaOf,
+  usesGossip,
+  voterAddresses,
+} from './meta.ts';
+
+/** How often this server looks at what it says of itself. */
+const CHECK_INTERVAL_MS = 1_000;
+/** Whoever has heard nobody after so many looks is kept apart, and should know it. */
+const CHECKS_BEFORE_ISOLATED = 30;
+/** Gossip that could not begin, or that failed, begins anew after so long. */
+const RETRY_MS = 10_000;
+
+/**
+ * No member counts as fast as this: from 1, or from the seconds since 1970 where its disk has lost
+ * the count. At this pace the highest incarnation fits the 40 bits of a seal until 2318.
+ */
+const INCARNATION_MS = 10;
+
+const CHANGE_MESSAGES: Readonly<Partial<Record<ChangeKind, string>>> = {
+  joined: 'gossip: a server is there',
+  suspected: 'gossip: a server does not answer',
+  cleared: 'gossip: a server answers again',
+  died: 'gossip: a server is dead',
+  left: 'gossip: a server has left',
+};
+
+/** Until it has looked where it is. */
+const UNRESOLVED: GossipEndpoint = { listenHost: undefined, host: '', port: 0, bulkAddress: '' };
+
+export interface AgentOptions {
+  readonly config: ServerConfig;
+  readonly io: Io;
+  readonly storage: Storage;
+  readonly role: GossipRole;
+  readonly replica: Replica;
+  readonly membership: () => Membership | null;
+  /** Everything up to here has been applied. */
+  readonly applied: () => Anchor;
+  readonly clientPort: () => number;
+  /** In thousandths of what this server bears. */
+  readonly load: () => number;
+}
+
+/** One server's part in gossip, for one life. Nothing waits for it, and nothing fails with it. */
+export class GossipAgent {
+  /** The next slots, each once and in order, for a replica that reads by gossip. */
+  onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
+  /** Nobody near has the next slot any more. */
+  onFetchFrom: (member: Member) => void = () => {};
+  /** Null until it has begun, and after a failure. */
+  driver: GossipDriver | null = null;
+  private readonly options: AgentOptions;
+  private readonly gossip: GossipConfig;
+  private endpoint: GossipEndpoint = UNRESOLVED;
+  private readonly turn: Turn;
+  private meta: Meta | null = null;
+  private fanout: number = TUNING.degreeMax;
+  private lastError: string | null = null;
+  private isolatedChecks = 0;
+  private isStopped = false;
+  private stopChecking: () => void = () => {};
+  private unsubscribeKeys: () => void = () => {};
+  private cancelRetry: () => void = () => {};
+
+  private constructor(options: AgentOptions, gossip: GossipConfig) {
+    this.options = options;
+    this.gossip = gossip;
+    this.turn = options.role.turn();
+  }
+
+  /** Null for a server that takes no part. */
+  static for(options: AgentOptions): GossipAgent | null {
+    const { config, role, io } = options;
+    const isEnabled = usesGossip(config, role) && io.datagrams !== undefined;
+    return isEnabled && config.gossip !== null ? new GossipAgent(options, config.gossip) : null;
+  }
+
+  get currentMeta(): Meta {
+    const { replica, clientPort, load } = this.options;
+    const { endpoint, serverId } = this;
+    return metaOf({ endpoint, replica, serverId, clientPort: clientPort(), load: load() });
+  }
+
+  /** Begins in the background. */
+  start(): void {
+    const { clock, keyFile } = this.options.io;
+    this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => this.refresh());
+    this.unsubscribeKeys =
+      keyFile?.onKeys((keys) => this.driver?.setKeys(keys)) ?? this.unsubscribeKeys;
+    void this.begin();
+  }
+
+  announce(entry: Entry): void {
+    this.driver?.announce(entry);
+  }
+
+  /** The configuration is another one, or it is read for the first time. */
+  membersChanged(): void {
+    this.driver?.keepAsking(this.voters);
+    this.refresh();
+  }
+
+  /** Tells what has changed. */
+  refresh(): void {
+    const { driver } = this;
+    if (driver === null) return;
+    this.checkIsolation(driver);
+    const fanout = fanoutOf(this.options.replica, this.serverId);
+    if (fanout !== this.fanout) driver.limitFanout(fanout);
+    this.fanout = fanout;
+    const meta = this.currentMeta;
+    if (this.meta !== null && isSameMeta(meta, this.meta)) return;
+    this.meta = meta;
+    driver.setMeta(meta);
+  }
+
+  /** Everything else works without gossip, so nobody would notice. */
+  private checkIsolation(driver: GossipDriver): void {
+    const { replica, role, io } = this.options;
+    const isIsolated = driver.gossip?.size === 1 && role.hasPeers && replica.hasLeader;
+    this.isolatedChecks = isIsolated ? this.isolatedChecks + 1 : 0;
+    if (this.isolatedChecks !== CHECKS_BEFORE_ISOLATED) return;
+    const message =
+      'gossip: nobody is heard: a firewall drops packets, or gossip is off at the others';
+    io.logger.warn({ asked: this.voters }, message);
+  }
+
+  /** Says goodbye, a second at most, and ends. */
+  async leave(): Promise<void> {
+    this.end();
+    await this.driver?.leave();
+    this.driver = null;
+  }
+
+  async stop(): Promise<void> {
+    this.end();
+    await this.driver?.stop();
+    this.driver = null;
+  }
+
+  private get serverId(): number {
+    return this.options.role.serverId;
+  }
+
+  private end(): void {
+    this.isStopped = true;
+    this.stopChecking();
+    this.cancelRetry();
+    this.unsubscribeKeys();
+  }
+
+  private async begin(): Promise<void> {
+    if (this.isStopped) return;
+    let driver: GossipDriver | null = null;
+    try {
+      const { role } = this.options;
+      const endpoint = await role.gossipEndpoint(this.gossip, () => this.ownAddress());
+      driver = this.newDriver(endpoint);
+      this.driver = driver;
+      await driver.start();
+    } catch (error) {
+      this.failed(error);
+      return;
+    }
+    if (this.isStopped || this.driver !== driver) {
+      await driver.stop();
+      return;
+    }
+    const { clock } = this.options.io;
+    driver.gossip?.limitIncarnations(() => Math.floor(clock.wallMs() / INCARNATION_MS));
+    this.lastError = null;
+    this.fanout = TUNING.degreeMax;
+    this.membersChanged();
+    driver.join(this.voters);
+  }
+
+  private get voters(): string[] {
+    const { role, membership } = this.options;
+    return voterAddresses(role, membership());
+  }
+
+  /** The one that packets to a voter leave from. Where one is down its name may mean nothing. */
+  private async ownAddress(): Promise<string> {
+    const { datagrams } = this.options.io;
+    let lastError: unknown = new Error('no voter is known yet');
+    for (const voter of this.voters.flatMap((text) => parseAddress(text) ?? [])) {
+      try {
+        if (datagrams !== undefined) return await datagrams.addressTowards(voter);
+      } catch (error) {
+        lastError = error;
+      }
+    }
+    throw lastError;
+  }
+
+  private newDriver(endpoint: GossipEndpoint): GossipDriver {
+    const { io, storage, applied } = this.options;
+    const { network, checksums, clock, logger, secrets } = io;
+    const { datagrams, ciphers = null, keyFile } = io;
+    const { replicaId, clusterId } = storage.identity;
+    if (datagrams === undefined) throw new Error('there is no way to send packets');
+    const nowMs = () => clock.monotonicMs();
+    const driver = new GossipDriver({
+      // Gossip seals by itself, packets and streams alike.
+      io: { network, checksums, turn: this.turn, logger, nowMs },
+      ...{ clock, datagrams, secrets, ciphers, keys: keyFile?.keys ?? [], clusterId },
+      chain: chainHash(checksums),
+      incarnations: this.incarnations,
+      id: hexOf(replicaId),
+      host: endpoint.listenHost,
+      port: endpoint.port,
+      metaAt: (port) => {
+        this.endpoint = { ...endpoint, port };
+        this.meta = this.currentMeta;
+        return this.meta;
+      },
+      anchor: applied(),
+      onFailed: (error) => this.failed(error),
+    });
+    driver.onDeliveries = (entries, after) => this.onDeliveries(entries, after);
+    driver.onFetchFrom = (member) => this.onFetchFrom(member);
+    driver.onChange = (change) => this.note(change, driver);
+    return driver;
+  }
+
+  /** What an operator looks for; of those that only read there may be thousands. */
+  private note({ kind, id, incarnation, member }: Change, driver: GossipDriver): void {
+    const message = CHANGE_MESSAGES[kind];
+    if (message === undefined) return;
+    const meta = member?.meta ?? driver.members().find((row) => row.id === id)?.meta ?? null;
+    const { logger } = this.options.io;
+    const fields = { server: meta?.serverId, address: meta?.address, id, incarnation };
+    if (meta !== null && isRoot(meta)) logger.info(fields, message);
+    else logger.debug(fields, message);
+  }
+
+  private get incarnations(): Incarnations {
+    const { config, io } = this.options;
+    const { disk, checksums, clock, logger } = io;
+    const save = (incarnation: number) =>
+      saveIncarnation(disk, checksums, config.dataDir, incarnation);
+    return {
+      save,
+      next: async () => {
+        const last = await loadIncarnation(disk, checksums, config.dataDir);
+        if (last === null)
+          logger.warn({}, 'gossip: the incarnation can not be read, a high one is taken');
+        // Seconds grow faster than anybody starts: higher than what was counted from 1 before.
+        const incarnation = (last ?? Math.floor(clock.wallMs() / 1_000)) + 1;
+        await save(incarnation);
+        return incarnation;
+      },
+    };
+  }
+
+  private failed(error: unknown): void {
+    this.driver = null;
+    if (this.isStopped) return;
+    const { clock, logger, observer } = this.options.io;
+    const lastError = String(error);
+    if (lastError !== this.lastError) {
+      logger.error({ error }, 'gossip: it can not go on, and begins anew in a while');
+    }
+    this.lastError = lastError;
+    if (!(error instanceof DiskError)) observer?.onGossipFailed?.(error);
+    this.cancelRetry = clock.after(RETRY_MS, () => void this.begin());
+  }
+}

@@ -1,0 +1,134 @@
+import { VERSION } from '../../base/build.ts';
+import { addressText } from '../../cluster/gossip/address.ts';
+import type { EnsembleConfig, GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import { isPassingChange, type Meta } from '../../gossip/member.ts';
+import { TUNING } from '../../gossip/options.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Turn } from '../../replica/turn.ts';
+import type { Membership } from '../../state/membership.ts';
+
+/** Where gossip of this server is, here and for others. */
+export interface GossipEndpoint {
+  /** Undefined: all addresses. */
+  readonly listenHost: string | undefined;
+  readonly host: string;
+  readonly port: number;
+  /** Where others fetch log and snapshots; empty: nowhere. */
+  readonly bulkAddress: string;
+}
+
+/** What gossip needs from the server's role. */
+export interface GossipRole {
+  readonly serverId: number;
+  /** From the server lines, or from the answer to a join. */
+  readonly servers: EnsembleConfig['servers'];
+  readonly hasPeers: boolean;
+  /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
+  turn(): Turn;
+  canGossip(gossip: GossipConfig): boolean;
+  /** `findHost` returns the local address from which a voter is reached. */
+  gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint>;
+}
+
+export function usesGossip({ gossip }: ServerConfig, role: GossipRole): boolean {
+  return gossip !== null && role.canGossip(gossip);
+}
+
+/** From `gossip.address` and `gossip.port`. */
+export async function configuredEndpoint(
+  { port, address, listensEverywhere }: GossipConfig,
+  findHost: () => Promise<string>,
+): Promise<GossipEndpoint> {
+  const host = address ?? (await findHost());
+  return { listenHost: listensEverywhere ? undefined : host, host, port, bulkAddress: '' };
+}
+
+/** The configured endpoint, with a port where other observers fetch the log and snapshots. */
+export async function observerEndpoint(
+  gossip: GossipConfig,
+  findHost: () => Promise<string>,
+  openFetchPort: (host: string | undefined) => Promise<number>,
+): Promise<GossipEndpoint> {
+  const endpoint = await configuredEndpoint(gossip, findHost);
+  const port = await openFetchPort(endpoint.listenHost);
+  return { ...endpoint, bulkAddress: addressText({ host: endpoint.host, port }) };
+}
+
+/** From the member's own server line. */
+export function memberEndpoint(config: EnsembleConfig): GossipEndpoint {
+  const own = config.servers.find(({ id }) => id === config.serverId)?.addresses[0];
+  if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
+  const { host, quorumPort, electionPort } = own;
+  return {
+    listenHost: config.quorumListenOnAllIPs ? undefined : host,
+    host,
+    port: electionPort,
+    bulkAddress: addressText({ host, port: quorumPort }),
+  };
+}
+
+/**
+ * Gossip addresses of the configured voters: from the log where it knows them, and then from the
+ * files, too, which alone know where they are when all have moved at once.
+ */
+export function voterAddresses(role: GossipRole, membership: Membership | null): string[] {
+  const named = role.servers;
+  const members = membership?.members ?? named;
+  const all = members
+    .filter(({ role }) => role === 'participant')
+    .flatMap((member) => [member, ...named.filter(({ id }) => id === member.id)])
+    .flatMap(({ addresses }) => addresses[0] ?? [])
+    .map(({ host, electionPort }) => addressText({ host, port: electionPort }));
+  return [...new Set(all)];
+}
+
+export interface MetaOptions {
+  readonly endpoint: GossipEndpoint;
+  readonly replica: Replica;
+  readonly serverId: number;
+  readonly clientPort: number;
+  readonly load: number;
+}
+
+/** What this server says of itself. */
+export function metaOf(options: MetaOptions): Meta {
+  const { endpoint, replica, serverId, clientPort, load } = options;
+  const { paxos, state } = replica;
+  const isMember = isVoter(paxos.configuration, serverId);
+  return {
+    role: isMember ? 'voter' : 'observer',
+    // Whoever joined by itself has an id that no configuration knows, and reads by gossip.
+    serverId: serverId > SERVER_ID_MAX ? 0 : serverId,
+    address: addressText(endpoint),
+    bulkAddress: endpoint.bulkAddress,
+    clientPort,
+    version: VERSION,
+    leader: paxos.leaderId ?? 0,
+    leaderRound: paxos.ballot.round,
+    load,
+    appliedSlot: state.slot,
+    appliedZxid: state.zxid,
+  };
+}
+
+export function isSameMeta(a: Meta, b: Meta): boolean {
+  return (
+    isPassingChange(a, b) &&
+    a.load === b.load &&
+    a.appliedSlot === b.appliedSlot &&
+    a.appliedZxid === b.appliedZxid
+  );
+}
+
+/** Nobody else is a root: all that read hang on this one. */
+const SINGLE_VOTER_FANOUT = 4;
+
+/** How many this server pushes the log to: a leader's uplink is for the other voters. */
+export function fanoutOf({ paxos }: Replica, serverId: number): number {
+  const { configuration, role } = paxos;
+  if (!isVoter(configuration, serverId)) return TUNING.degreeMax;
+  if (configuration.quorums.voters.length === 1) return SINGLE_VOTER_FANOUT;
+  return role === 'leader' ? 0 : TUNING.degreeMax;
+}

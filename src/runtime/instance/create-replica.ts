@@ -1,0 +1,109 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Entry } from '../../paxos/entry.ts';
+import { Paxos } from '../../paxos/paxos.ts';
+import { Replica } from '../../replica/replica.ts';
+import { SessionIds } from '../../replica/sessions/session-ids.ts';
+import { chainHash } from '../../storage/record.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { firstNumberOf, randomFraction } from '../context.ts';
+import { ReplicaStore } from '../disk/store.ts';
+import type { Io, MessageSizes } from '../io.ts';
+import { type Peering, TICK_MS } from '../roles/peering.ts';
+import type { ServerRole } from '../roles/role.ts';
+import { flagsOf } from './command-flags.ts';
+import { QuotaWarnings } from './quota-warnings.ts';
+
+const MESSAGE_SIZES: MessageSizes = { retainBytes: 16_777_216, chunkBytes: 1_048_576 };
+
+export interface ReplicaInputs {
+  readonly config: ServerConfig;
+  readonly io: Io;
+  readonly role: ServerRole;
+  readonly storage: Storage;
+  readonly recovered: Recovered;
+}
+
+export interface ReplicaEvents {
+  readonly onApplied: (entry: Entry) => void;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** Builds the replica loop and its Paxos core on recovered storage. */
+export function createReplica(
+  inputs: ReplicaInputs,
+  peering: Peering,
+  events: ReplicaEvents,
+): Replica {
+  const { config, io, storage, recovered, role } = inputs;
+  const isIncomplete = role.needsCatchUp(recovered);
+  const { clock, checksums, logger, observer, secrets } = io;
+  const { state } = recovered;
+  const sizes = io.messageSizes ?? MESSAGE_SIZES;
+  const quotaWarnings = new QuotaWarnings(clock, logger);
+  const { serverId, timing } = role;
+  const replica: Replica = new Replica({
+    serverId,
+    state,
+    paxos: new Paxos({
+      id: serverId,
+      chain: chainHash(checksums),
+      random: (below) => Math.floor(randomFraction(secrets) * below),
+      heartbeatTicks: Math.ceil(timing.heartbeatIntervalMs / TICK_MS),
+      electionTicks: Math.ceil(timing.electionTimeoutMs / TICK_MS),
+      chunkBytes: sizes.chunkBytes,
+      retainBytes: role.isReplicated ? sizes.retainBytes : 0,
+      state: recovered.hardState,
+      applied: recovered.applied,
+      entries: recovered.undecided,
+      damaged: storage.isDamaged || isIncomplete,
+      lacksStopSign: isIncomplete,
+      isOutside: role.isDynamic,
+    }),
+    store: new ReplicaStore({ storage, clock, logger }),
+    peers: peering.peers,
+    identityOf: (id) => peering.identityOf(id),
+    founding: role.conversionCommand(storage.identity.clusterId),
+    firstNumber: firstNumberOf(secrets),
+    clock,
+    turn: role.turn(),
+    // The top byte has no room for the number of one who joined.
+    sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
+    tickTimeMs: config.tickTimeMs,
+    flags: flagsOf(config),
+    slowAppends: {
+      thresholdMs: config.fsyncWarningThresholdMs,
+      report: (tookMs, bytes) => {
+        const fields = { ms: Math.round(tookMs), bytes };
+        logger.warn(fields, 'the disk was slow to take a write to the log');
+      },
+    },
+    onFatal: events.onFatal,
+    onDispute: (slot) => logDigestMismatch(logger, slot),
+    // One server says it, as with ZooKeeper.
+    onSoftQuota: (quota) => {
+      if (replica.isLeading) quotaWarnings.exceeded(quota);
+    },
+    onDecided: (entries) => peering.decided(entries),
+    onApplied: (entry) => {
+      observer?.onDecided(entry);
+      observer?.onApplied(entry.slot, state.digestHigh, state.digestLow);
+      events.onApplied(entry);
+    },
+  });
+  return replica;
+}
+
+function logDigestMismatch(logger: Logger, slot: number | null): void {
+  if (slot === null) {
+    logger.warn({}, 'a majority agrees on the state again: writes go on');
+    return;
+  }
+  logger.error(
+    { slot },
+    'the states of the servers differ and no majority says which is right: no write is decided any ' +
+      'more; start the servers that are missing, or compare zk_quoll_state_digest of mntr and ' +
+      'replace the one that is wrong',
+  );
+}

@@ -1,0 +1,26 @@
+import { utf8Decode } from '../../base/utf8.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import { Seldom } from '../../io/seldom.ts';
+import type { ExceededQuota } from '../../state/outcome.ts';
+
+/** A client that goes on and on would fill the log. */
+const LOG_INTERVAL_MS = 10_000;
+
+/** Says which soft quota is exceeded, as ZooKeeper's log does, but not at every write. */
+export class QuotaWarnings {
+  private readonly logger: Logger;
+  private readonly seldom: Seldom;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.logger = logger;
+    this.seldom = new Seldom(clock, LOG_INTERVAL_MS);
+  }
+
+  exceeded({ path, what, limit, use }: ExceededQuota): void {
+    const writesUnsaid = this.seldom.ask();
+    if (writesUnsaid === null) return;
+    const fields = { path: utf8Decode(path.bytes, 0, path.at), of: what, limit, use };
+    this.logger.warn({ ...fields, writesUnsaid }, 'a soft quota is exceeded');
+  }
+}

@@ -1,0 +1,318 @@
+import { createFourLetterWords } from '../../admin/four-letter/words.ts';
+import type { ProcessStatus } from '../../admin/process-status.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import type { Expiring } from '../../replica/leadership.ts';
+import { Reaper } from '../../replica/reaper.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { Snapshotter } from '../../replica/snapshotter.ts';
+import type { ServerContext } from '../../server/context.ts';
+import { ClientPort } from '../../server/server.ts';
+import type { ScrubbedDamage } from '../../storage/types.ts';
+import { createContext, loadOf } from '../context.ts';
+import { handleCorruption } from '../disk/corruption.ts';
+import { DiskPolicy } from '../disk/policy.ts';
+import { GossipAgent } from '../gossip/agent.ts';
+import type { Availability } from '../roles/availability.ts';
+import type { Peering } from '../roles/peering.ts';
+import { createReplica, type ReplicaInputs } from './create-replica.ts';
+import { Drain } from './drain.ts';
+import { startSessionSweep } from './session-sweep.ts';
+
+const SERVING_POLL_MS = 1;
+
+export interface ReplicaInstanceOptions extends ReplicaInputs {
+  readonly status: ProcessStatus;
+  readonly clientPort: number;
+  readonly hasRoom: () => boolean;
+  readonly onFatal: (error: Error) => void;
+  /** The process must start a new instance, from the snapshot of a peer. */
+  readonly onRestart: () => void;
+}
+
+/** A replica from its recovery to its end: the loop, the client port, timers, and the others. */
+export class ReplicaInstance {
+  private readonly options: ReplicaInstanceOptions;
+  private readonly replica: Replica;
+  private readonly snapshotter: Snapshotter;
+  private readonly reaper: Reaper;
+  private readonly clientPort: ClientPort;
+  private readonly context: ServerContext;
+  private readonly gossip: GossipAgent | null;
+  private readonly peering: Peering;
+  private readonly availability: Availability;
+  private readonly drain: Drain;
+  private stopSweep: () => void = () => {};
+  private lastSlot: number;
+  private lastHash: Uint8Array;
+  private ended = false;
+  private isClosing = false;
+  /** What has ended it. */
+  failure: Error | null = null;
+  /** Set when a snapshot install starts; settles when the next instance may open the directory. */
+  private restarting: Promise<void> | null = null;
+
+  constructor(options: ReplicaInstanceOptions) {
+    this.options = options;
+    const { config, io, storage, recovered, role, status, hasRoom } = options;
+    const { state, snapshotSlot } = recovered;
+    const { clock, secrets, logger } = io;
+    this.lastSlot = recovered.applied.slot;
+    this.lastHash = recovered.applied.hash;
+    const logBytesMax = config.snapSizeLimitBytes;
+    const onFatal = (error: Error): void => this.fail(error);
+    const snapshots = { state, storage, logger, clock, logBytesMax, snapshotSlot, onFatal };
+    this.snapshotter = new Snapshotter(snapshots);
+    const peering = this.createPeering();
+    this.peering = peering;
+    const onApplied = (entry: Entry): void => this.applied(entry);
+    const replica = createReplica(options, peering, { onApplied, onFatal });
+    this.replica = replica;
+    this.drain = new Drain(replica, io);
+    this.reaper = new Reaper(replica, config.containers);
+    const { tickTimeMs } = config;
+    const disk = new DiskPolicy({
+      clock,
+      logger,
+      replica,
+      tickTimeMs,
+      hasRoom,
+      isExhausted: () => storage.log.isExhausted,
+      leaderHasRoom: () => peering.leaderHasRoom,
+    });
+    const onLeader = (leader: number | null): void => this.onLeader(leader);
+    this.availability = role.createAvailability({ replica, peering, disk, tickTimeMs, onLeader });
+    this.gossip = this.createGossip();
+    status.attach({
+      replica,
+      storage,
+      recovered,
+      ensemble: role.config,
+      availability: this.availability,
+      snapshotter: this.snapshotter,
+      gossip: this.gossip,
+      isConnected: (id) => peering.isConnected(id),
+      clientPort: () => this.port,
+    });
+    const fourLetterWord = createFourLetterWords(status);
+    this.context = createContext({
+      config,
+      replica,
+      secrets,
+      logger,
+      localToken: io.localToken ?? null,
+      descriptorsMax: status.maxFileDescriptors(),
+      hasRoom: () => disk.acceptsWrites,
+      isExhausted: () => disk.isExhausted,
+      fourLetterWord,
+      availability: this.availability,
+    });
+    this.clientPort = new ClientPort(this.context);
+  }
+
+  get address(): string {
+    return this.clientPort.address;
+  }
+
+  get port(): number {
+    return this.clientPort.port;
+  }
+
+  async open(): Promise<void> {
+    const { config, io, clientPort, role } = this.options;
+    // A standalone server leads as soon as its first fsync completes.
+    if (!role.isReplicated) await this.serving();
+    await this.clientPort.open(io.network, {
+      host: config.clientPortAddress,
+      port: clientPort,
+      backlog: config.listenBacklog,
+    });
+    this.peering.start(this.replica, config, this.gossip);
+    this.gossip?.start();
+    this.availability.start((which) => this.clientPort.drop(which));
+    this.options.storage.scrub((damage) => this.onCorruption(damage));
+    this.reaper.start();
+    this.stopSweep = startSessionSweep(this.replica, io.clock, config.tickTimeMs);
+  }
+
+  /** Resolves once somebody leads, so that whoever asks is answered. */
+  async serving(): Promise<void> {
+    const { clock } = this.options.io;
+    while (!this.ended && !this.replica.hasLeader) {
+      await new Promise<void>((resolve) => clock.after(SERVING_POLL_MS, resolve));
+    }
+  }
+
+  expireSession(high: number, low: number): Expiring {
+    return this.replica.expireSession(high, low);
+  }
+
+  /** Answers what was accepted, hands leadership over, writes a snapshot, closes. */
+  async close(): Promise<void> {
+    if (this.ended) return;
+    if (this.restarting !== null) {
+      await this.drain.snapshotInstall(this.restarting);
+      return;
+    }
+    this.ended = true;
+    this.isClosing = true;
+    const { storage, io } = this.options;
+    const { clock } = io;
+    this.clientPort.quiesce();
+    this.stopTimers();
+    await this.drain.requests();
+    const isIdle = this.replica.isQuiet;
+    await this.peering.transferLeadership(this.replica);
+    // One turn more, so that the last replies leave before their connections are closed.
+    await new Promise<void>((resolve) => clock.afterTurn(() => clock.afterTurn(resolve)));
+    this.peering.stop();
+    const left = this.gossip?.leave();
+    // In the middle of a slot an image would be exact at none.
+    if (isIdle) await this.snapshotter.finish(() => this.snapshotPoint());
+    await this.clientPort.close();
+    await left;
+    // The others went on meanwhile: what they sent before the links were cut is being written.
+    if (isIdle && (await this.drain.diskWrites())) await storage.close();
+  }
+
+  /** Null in the middle of a slot. */
+  private snapshotPoint(): { slot: number; hash: Uint8Array } | null {
+    if (!this.replica.isQuiet) return null;
+    return { slot: this.replica.state.slot, hash: this.lastHash };
+  }
+
+  /** Ends without ceremony: what was not written is not written any more. */
+  async abandon(): Promise<void> {
+    if (this.ended) return;
+    this.ended = true;
+    this.stopTimers();
+    this.peering.stop();
+    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
+  }
+
+  private createPeering(): Peering {
+    const { io, storage, recovered, role } = this.options;
+    return role.createPeering({
+      io,
+      storage,
+      applied: recovered.applied,
+      membership: () => recovered.state.membership,
+      restartFromSnapshot: (install) => this.restartFromSnapshot(install),
+      mayRestart: () => this.mayRestart(),
+      writeSnapshot: () => {
+        if (storage.snapshots.newestSlot < this.replica.state.slot) this.writeSnapshot();
+      },
+    });
+  }
+
+  /**
+   * Ends for the sake of the next life, which begins once `change` has been made to the disk, or
+   * has failed. Only one may want that, and not the one who is being told to end: `close` would
+   * write its snapshot and release the directory while a peer's takes the place of the log.
+   */
+  private restartFromSnapshot(change: () => Promise<unknown>): Promise<void> {
+    if (this.ended) return Promise.reject(new Error('this server is about to end'));
+    if (this.restarting !== null)
+      return Promise.reject(new Error('another life is about to begin'));
+    this.options.status.enter('installing-snapshot');
+    const done = this.stopForRestart()
+      .then(change)
+      .then(() => {})
+      // Whether the change could be made or not, nobody is served any more.
+      .finally(() => this.options.onRestart());
+    this.restarting = done.catch(() => {});
+    return done;
+  }
+
+  /**
+   * A life that is told to end, and lacks what the others have trimmed already, can't hear any more
+   * what became of its clients' writes: it need not wait for that.
+   */
+  private mayRestart(): boolean {
+    if (this.isClosing) this.drain.cancel();
+    return !this.ended && this.restarting === null;
+  }
+
+  /**
+   * What clients were told and watch is unknown in the next life: they have to go. What is on its
+   * way to the disk ends first, and nothing more begins: a snapshot that was still being written
+   * would remove segments from under the next life.
+   */
+  private async stopForRestart(): Promise<void> {
+    this.stopTimers();
+    this.clientPort.quiesce();
+    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
+    this.peering.disconnect();
+    await new Promise<void>((resolve) => this.replica.whenWritten(resolve));
+    await this.snapshotter.settled();
+  }
+
+  private createGossip(): GossipAgent | null {
+    const { config, io, storage, recovered, role } = this.options;
+    const { state } = recovered;
+    return GossipAgent.for({
+      ...{ config, io, storage, role },
+      load: () => loadOf(this.context),
+      replica: this.replica,
+      membership: () => state.membership,
+      applied: () => ({ slot: this.lastSlot, hash: this.lastHash }),
+      clientPort: () => this.port,
+    });
+  }
+
+  private applied(entry: Entry): void {
+    this.lastSlot = entry.slot;
+    this.lastHash = entry.hash;
+    this.gossip?.announce(entry);
+    if (entry.kind === EntryKind.configuration) {
+      this.peering.membersChanged();
+      this.gossip?.membersChanged();
+    }
+    if (this.restarting === null) this.snapshotter.applied(entry.slot, entry.hash);
+  }
+
+  private onCorruption(damage: ScrubbedDamage): void {
+    if (this.ended || this.restarting !== null) return;
+    const { io, storage } = this.options;
+    handleCorruption(damage, {
+      logger: io.logger,
+      snapshotSlot: () => storage.snapshots.newestSlot,
+      writeSnapshot: () => this.writeSnapshot(),
+    });
+  }
+
+  /** Now, if nothing is being applied, else behind the slot that is. */
+  private writeSnapshot(): void {
+    const { slot } = this.replica.state;
+    // The next life may be about to put a peer's snapshot in its place.
+    if (slot === 0 || this.ended || this.restarting !== null) return;
+    this.snapshotter.request();
+    if (this.replica.isQuiet) this.snapshotter.applied(slot, this.lastHash);
+  }
+
+  /** What an operator looks for first when clients complain. */
+  private onLeader(leader: number | null): void {
+    const { logger, observer } = this.options.io;
+    observer?.onLeader(leader);
+    if (leader === null) logger.info({}, 'no leader: writes wait');
+    else logger.info({ leader }, 'a server leads');
+    this.gossip?.refresh();
+  }
+
+  /** The log can't be trusted any more: nobody is answered from here on. */
+  private fail(error: Error): void {
+    this.failure ??= error;
+    if (this.isClosing) {
+      // No end in order: what was accepted is not answered, and whoever restarts it must know.
+      this.drain.cancel();
+      this.options.onFatal(error);
+    }
+    if (this.ended) return;
+    void this.abandon().finally(() => this.options.onFatal(error));
+  }
+
+  private stopTimers(): void {
+    this.reaper.stop();
+    this.availability.stop();
+    this.stopSweep();
+  }
+}

@@ -1,0 +1,118 @@
+import { expect, it } from 'vitest';
+import { SimClock } from '../../io/memory/clock.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { DiskPolicy } from '../disk/policy.ts';
+import { EnsembleAvailability } from './availability.ts';
+
+const LOGGER = { info: () => {}, warn: () => {}, error: () => {} };
+
+/** A member whose disk may hang, and who it has asked to lead. */
+function roleOf(
+  replica: { isLeading: boolean; heldUpMs: number; hasRoom?: boolean; reachesLeader?: boolean },
+  leaderId: number | null = 1,
+) {
+  const clock = new SimClock();
+  const asked: number[] = [];
+  const dropped: string[] = [];
+  const paxos = { role: replica.isLeading ? 'leader' : 'follower', leaderId };
+  const handOver = () => asked.push(clock.monotonicMs()) > 0;
+  const ensemble = { leaderServes: true, readOnlyMode: true };
+  const role = new EnsembleAvailability({
+    ensemble: ensemble as never,
+    tickTimeMs: 2_000,
+    clock,
+    logger: LOGGER as never,
+    disk: new DiskPolicy({
+      clock,
+      tickTimeMs: 2_000,
+      logger: LOGGER as never,
+      replica: replica as unknown as Replica,
+      hasRoom: () => replica.hasRoom ?? true,
+      leaderHasRoom: () => true,
+      isExhausted: () => false,
+    }),
+    reachesLeader: () => replica.reachesLeader ?? true,
+    replica: Object.assign(replica, { paxos, handOver }) as unknown as Replica,
+  });
+  role.start((which) => dropped.push(which));
+  return { role, clock, asked, dropped };
+}
+
+it('a leader whose disk does not answer, while others have for a second, asks one of them to lead', () => {
+  const replica = { isLeading: true, heldUpMs: 900 };
+  const { clock, asked, dropped } = roleOf(replica);
+  clock.advance(1_000);
+  expect(asked).toEqual([]);
+  // It may have stood still itself, or all disks may be slow and its own the slowest this time.
+  replica.heldUpMs = 1_100;
+  clock.advance(900);
+  replica.heldUpMs = 0;
+  clock.advance(100);
+  expect(asked).toEqual([]);
+  replica.heldUpMs = 1_100;
+  clock.advance(1_000);
+  expect(asked).toHaveLength(1);
+  expect(dropped).toEqual([]);
+});
+
+it('a server that can no longer follow leaves its clients to the others, until its disk answers', () => {
+  const replica = { isLeading: false, heldUpMs: 1_100 };
+  const { role, clock, dropped } = roleOf(replica);
+  clock.advance(3_900);
+  expect([dropped, role.refusesClients]).toEqual([[], false]);
+  clock.advance(1_000);
+  expect([dropped, role.refusesClients]).toEqual([['all'], true]);
+  replica.heldUpMs = 0;
+  clock.advance(100);
+  expect(role.refusesClients).toBe(false);
+});
+
+it('a server that hears the leader and does not reach it leaves its clients to the others', () => {
+  const replica = { isLeading: false, heldUpMs: 0, reachesLeader: false };
+  const { role, clock, dropped } = roleOf(replica);
+  // As long as it takes to find out that one of the leader's addresses is dead, and try the next.
+  clock.advance(2_500);
+  expect([dropped, role.refusesClients]).toEqual([[], false]);
+  clock.advance(1_000);
+  expect([dropped, role.refusesClients]).toEqual([['all'], true]);
+  replica.reachesLeader = true;
+  clock.advance(100);
+  expect(role.refusesClients).toBe(false);
+});
+
+it('a server that begins to serve reads only keeps nobody waiting for a session', () => {
+  const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0 }, null);
+  clock.advance(1_900);
+  expect([role.isReadOnly, dropped]).toEqual([false, []]);
+  clock.advance(1_000);
+  expect([role.isReadOnly, dropped]).toEqual([true, ['opening']]);
+});
+
+it('a leader with a full disk tries to transfer leadership once per tick', () => {
+  const { clock, asked } = roleOf({ isLeading: true, heldUpMs: 0, hasRoom: false });
+  clock.advance(6_000);
+  expect(asked).toHaveLength(3);
+});
+
+it('a full disk is no reason to send anybody away, as long as the server can follow', () => {
+  const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0, hasRoom: false });
+  clock.advance(60_000);
+  expect([dropped, role.refusesClients]).toEqual([[], false]);
+});
+
+it('a server that can no longer follow for want of space keeps no clients with what is ever older', () => {
+  const replica = { isLeading: false, heldUpMs: 1_100, hasRoom: false };
+  const { role, clock, dropped } = roleOf(replica);
+  clock.advance(5_000);
+  expect([dropped, role.refusesClients]).toEqual([['all'], true]);
+  replica.heldUpMs = 0;
+  clock.advance(100);
+  expect(role.refusesClients).toBe(false);
+});
+
+it('a full disk can be read as long as nobody leads, by clients that ask for no more', () => {
+  const full = { isLeading: false, heldUpMs: 60_000, hasRoom: false };
+  const { role, clock } = roleOf(full, null);
+  clock.advance(60_000);
+  expect([role.isReadOnly, role.refusesClients]).toEqual([true, false]);
+});

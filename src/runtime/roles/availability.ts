@@ -1,0 +1,130 @@
+import type { ServerMode } from '../../admin/status.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { DiskPolicy } from '../disk/policy.ts';
+
+/** As in ZooKeeper: a server looks for a leader for so long before it serves reads without one. */
+const READ_ONLY_AFTER_MS = 2_000;
+const CHECK_INTERVAL_MS = 100;
+/**
+ * The way to the leader may break for a moment; without one no session is confirmed. Where the
+ * leader has two addresses, and the first is dead, it takes two seconds to come to the other one.
+ */
+const CHECKS_BEFORE_UNREACHABLE = 30;
+
+type Drop = (which: 'read-only' | 'opening' | 'all') => void;
+
+export interface AvailabilityOptions {
+  readonly ensemble: EnsembleConfig;
+  readonly tickTimeMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly replica: Replica;
+  readonly disk: DiskPolicy;
+  /** False while the leader is heard here, and hears nothing from here. */
+  readonly reachesLeader: () => boolean;
+}
+
+/** Which clients the server accepts at the moment. */
+export interface Availability {
+  readonly mode: ServerMode;
+  readonly isServing: boolean;
+  readonly isReadOnly: boolean;
+  readonly refusesClients: boolean;
+  /** Starts the health checks; `drop` disconnects clients that should fail over. */
+  start(drop: Drop): void;
+  stop(): void;
+}
+
+/** Derives availability from the leader, the connection to it, and the disk policy. */
+export class EnsembleAvailability implements Availability {
+  private readonly options: AvailabilityOptions;
+  private lostLeaderMs: number | null;
+  private readOnly = false;
+  private refusing = false;
+  /** How often in a row the leader could not be reached. */
+  private unreachableChecks = 0;
+  private stopChecking: () => void = () => {};
+
+  constructor(options: AvailabilityOptions) {
+    this.options = options;
+    this.lostLeaderMs = options.clock.monotonicMs();
+  }
+
+  get mode(): ServerMode {
+    const { replica, ensemble } = this.options;
+    if (this.readOnly) return 'read-only';
+    if (replica.paxos.role === 'leader') return 'leader';
+    return isVoter(replica.paxos.configuration, ensemble.serverId) ? 'follower' : 'observer';
+  }
+
+  /** It serves reads without a leader, to clients that ask for that. */
+  get isReadOnly(): boolean {
+    return this.readOnly;
+  }
+
+  /** It leads and is told to leave clients to the others, or can't follow them any more. */
+  get refusesClients(): boolean {
+    const { ensemble, replica } = this.options;
+    if (this.options.disk.refusesClients) return true;
+    if (this.unreachableChecks >= CHECKS_BEFORE_UNREACHABLE) return true;
+    return !ensemble.leaderServes && replica.paxos.role === 'leader';
+  }
+
+  get isServing(): boolean {
+    if (this.readOnly) return true;
+    return this.options.replica.hasLeader && !this.refusesClients;
+  }
+
+  start(drop: Drop): void {
+    const { clock } = this.options;
+    this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => {
+      this.checkLeader(drop);
+      this.options.disk.check();
+      this.checkLeaderReachable();
+      const { refusesClients } = this;
+      if (refusesClients && !this.refusing) drop('all');
+      this.refusing = refusesClients;
+    });
+  }
+
+  stop(): void {
+    this.stopChecking();
+  }
+
+  /** Where connections pass one way only, this server hears everything and can answer nobody. */
+  private checkLeaderReachable(): void {
+    const { logger, replica, reachesLeader } = this.options;
+    this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
+    if (this.unreachableChecks !== CHECKS_BEFORE_UNREACHABLE) return;
+    const message =
+      'the leader can not be reached from here: clients are sent to the other servers';
+    logger.warn({ leader: replica.paxos.leaderId }, message);
+  }
+
+  private checkLeader(drop: Drop): void {
+    const { clock, ensemble, tickTimeMs, logger, replica } = this.options;
+    if (replica.paxos.leaderId !== null) {
+      this.lostLeaderMs = null;
+      if (!this.readOnly) return;
+      this.readOnly = false;
+      logger.info(
+        { leader: replica.paxos.leaderId },
+        'there is a leader again: serves writes, too',
+      );
+      drop('read-only');
+      return;
+    }
+    const nowMs = clock.monotonicMs();
+    this.lostLeaderMs ??= nowMs;
+    if (!ensemble.readOnlyMode || this.readOnly) return;
+    if (nowMs - this.lostLeaderMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
+    this.readOnly = true;
+    logger.warn({}, 'no leader: serves reads to clients that ask for a read-only server');
+    // They wait for a leader to give them a session: they may come again for reads or go elsewhere.
+    drop('opening');
+  }
+}

@@ -1,0 +1,62 @@
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { encodeHardState, stateIn } from '../../paxos/hard-state.ts';
+import type { Storage } from '../../storage/storage.ts';
+
+/** What a server with an empty log learns from its peers. */
+export interface BootstrapResult {
+  readonly clusterId: Uint8Array;
+  /** Slot 1; null if the peers have trimmed it, so that the server starts from a snapshot. */
+  readonly genesis: Entry | null;
+  /** The voters; null for a dynamic observer that learns them from a snapshot. */
+  readonly configuration: Configuration | null;
+}
+
+/** Discovery can be aborted at any time, because the server has promised nothing yet. */
+export function abortable<T>(signal: AbortSignal | undefined, task: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal?.reason);
+    if (signal?.aborted === true) abort();
+    signal?.addEventListener('abort', abort, { once: true });
+    task.then(resolve, reject);
+  });
+}
+
+/**
+ * Makes the configuration and then slot 1 durable before the replica sends anything. The order
+ * matters: after a crash with only the entry saved, the next start would use the server lines,
+ * which may name this server before the ensemble does.
+ */
+export async function persistBootstrap(
+  storage: Storage,
+  recovered: Recovered,
+  { genesis, configuration }: BootstrapResult,
+): Promise<Recovered> {
+  if (configuration === null) return recovered;
+  // What it has saved stays. One that lost its log and its snapshots, and had accepted slot 448
+  // in configuration 3, would else begin in 1, learn of 3 anew, believe that it has accepted
+  // nothing there, and be elected without the entry that its acceptance had made chosen.
+  const hardState = stateIn(configuration, recovered.hardState);
+  if (recovered.undecided.length > 0) return { ...recovered, hardState };
+  await completed((done) => storage.saveState(encodeHardState(hardState), done));
+  if (genesis === null) return { ...recovered, hardState };
+  await completed((done) => storage.log.append([genesis], 0, done));
+  return { ...recovered, hardState, undecided: [genesis] };
+}
+
+/**
+ * Slot 1, for replicas that are to enter; null once the log no longer reaches back to it, and where
+ * it was a server's alone in the beginning.
+ */
+export async function genesisOf(storage: Storage): Promise<Entry | null> {
+  const [first] = (await storage.readLog(1, 1)) ?? [];
+  if (first === undefined || first.kind !== EntryKind.configuration) return null;
+  return { ...first, body: first.body.slice() };
+}
+
+function completed(task: (done: (error: Error | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    task((error) => (error === null ? resolve() : reject(error)));
+  });
+}

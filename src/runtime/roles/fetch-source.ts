@@ -1,0 +1,19 @@
+import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { GENESIS_HASH } from '../../storage/record.ts';
+import type { PeeringOptions } from './peering.ts';
+
+/** What others may fetch from this replica. */
+export function fetchSource(replica: Replica, options: PeeringOptions): FetchSource {
+  const { storage, writeSnapshot, io } = options;
+  return {
+    clock: io.clock,
+    beginning: { slot: 0, hash: GENESIS_HASH },
+    get decidedSlot() {
+      return replica.paxos.deliveredSlot;
+    },
+    readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
+    openNewestSnapshot: () => storage.openNewestSnapshot(),
+    writeSnapshot,
+  };
+}

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { load } from '../../config/load.test-helper.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { SimDisk } from '../../io/memory/disk.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import type { Io } from '../io.ts';
+import { QuorumPortError } from '../system-errors.ts';
+import { MemberRole } from './member.ts';
+
+it('a member that can not have its port for the others says so, and names its own line', async () => {
+  const lines = ['dataDir=/d', 'server.2=192.0.2.1:2888:3888', 'server.3=b:2888:3888'];
+  const { config } = load({ file: lines.join('\n'), files: { '/d/myid': '2' } });
+  const disk = new SimDisk();
+  await disk.makeDirectory('/d');
+  const refusal = Object.assign(new Error('listen EADDRNOTAVAIL'), { code: 'EADDRNOTAVAIL' });
+  const io = {
+    ...{ disk, clock: new SimClock(), logger: silentLogger },
+    ...{ checksums: new NodeChecksums(), secrets: new NodeSecrets() },
+    network: { listen: () => Promise.reject(refusal) },
+  } as unknown as Io;
+  const ensemble = config?.ensemble;
+  if (ensemble === null || ensemble === undefined) throw new Error('no ensemble');
+  const failure = await MemberRole.open(io, ensemble, '/d').catch((error: unknown) => error);
+  expect(failure).toBeInstanceOf(QuorumPortError);
+  expect(String(failure)).toContain('correct the line server.2');
+});

@@ -1,0 +1,161 @@
+import {
+  EnsembleBootstrap,
+  type KnownMember,
+  serveBootstrap,
+} from '../../cluster/bootstrap/ensemble-bootstrap.ts';
+import {
+  foundingOf,
+  genesisBody,
+  genesisEntry,
+  membershipIn,
+} from '../../cluster/bootstrap/genesis.ts';
+import { serveJoining } from '../../cluster/bootstrap/joining.ts';
+import { NonMembers } from '../../cluster/transport/non-members.ts';
+import {
+  configurationIn,
+  configurationOf,
+  foundingText,
+  lineOf,
+  peerAddresses,
+} from '../../cluster/voters.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Entry } from '../../paxos/entry.ts';
+import { printEnsemble } from '../../protocol/ensemble-text.ts';
+import { type Member, type Membership, membershipText } from '../../state/membership.ts';
+import { loadOrCreateIdentity } from '../../storage/identity.ts';
+import { chainHash } from '../../storage/record.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
+import type { Io } from '../io.ts';
+import { QuorumPortError } from '../system-errors.ts';
+import type { BootstrapResult } from './bootstrap.ts';
+import { MemberPeering } from './member-peering.ts';
+import type { Peering, PeeringOptions } from './peering.ts';
+import { ReplicatedRole } from './replicated.ts';
+import type { ServerRole } from './role.ts';
+import {
+  checkMemberData,
+  hasUnlistedVoters,
+  isEmpty,
+  isIncomplete,
+  logVoterMismatch,
+} from './startup-checks.ts';
+
+/** A server that a server line names, whether it votes or observes. */
+export class MemberRole extends ReplicatedRole implements ServerRole {
+  readonly isDynamic = false;
+  readonly line: string;
+  readonly nonMembers: NonMembers = new NonMembers();
+  private readonly text: string;
+  private bootstrapper: EnsembleBootstrap | null = null;
+
+  constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
+    super(io, config, identity, dataDir);
+    this.line = lineOf(config.servers, config.serverId);
+    this.text = foundingText(config);
+  }
+
+  get hasPeers(): boolean {
+    return this.config.servers.length > 1;
+  }
+
+  /** Finds out who this replica is, and opens the port for the others. */
+  static async open(io: Io, config: EnsembleConfig, dataDir: string): Promise<MemberRole> {
+    const { disk, checksums, secrets } = io;
+    const fresh = secrets.randomBytes(16);
+    const identity = await loadOrCreateIdentity(disk, checksums, dataDir, fresh);
+    const role = new MemberRole(io, config, identity, dataDir);
+    const own = config.servers.find(({ id }) => id === config.serverId)?.addresses[0];
+    if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
+    const host = config.quorumListenOnAllIPs ? undefined : own.host;
+    try {
+      await role.listener.open(host, own.quorumPort);
+    } catch (error) {
+      throw new QuorumPortError(error, config.serverId);
+    }
+    return role;
+  }
+
+  withConfiguration(recovered: Recovered): Recovered {
+    return recovered;
+  }
+
+  async bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
+    checkMemberData(this, recovered, this.dataDir);
+    const isNew = isEmpty(recovered) && !hasUnlistedVoters(this, recovered);
+    const result = isNew ? await this.bootstrapFromPeers(storage, recovered) : recovered;
+    logVoterMismatch(this.io.logger, this, result);
+    return result;
+  }
+
+  needsCatchUp(recovered: Recovered): boolean {
+    return isIncomplete(recovered);
+  }
+
+  conversionCommand(clusterId: Uint8Array): Uint8Array | null {
+    return this.hasPeers ? null : foundingOf(this, clusterId);
+  }
+
+  protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
+    const { config, identity, listener, peerIo, line, text, io } = this;
+    const { servers, serverId } = config;
+    io.logger.info({ server: serverId }, 'blank: waits for the other servers');
+    const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
+    const voters = servers.filter(({ role }) => role === 'participant').map(({ id }) => id);
+    const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
+    this.bootstrapper = new EnsembleBootstrap({ ...options, voters, others });
+    const entrance = await this.bootstrapper.enter();
+    const chain = chainHash(io.checksums);
+    if (entrance.kind === 'found') {
+      const id = clusterId ?? io.secrets.randomBytes(16);
+      const body = genesisBody(config, id, entrance.identities);
+      const configuration = configurationOf(config);
+      return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
+    }
+    const { clusterId: id, genesis, founder, configuration } = entrance.ensemble;
+    const first = genesis === null ? null : genesisEntry(chain, founder, genesis);
+    return { clusterId: id, genesis: first, configuration };
+  }
+
+  serveBootstrap(
+    clusterId: Uint8Array,
+    genesis: Entry | null,
+    membership: () => Membership | null,
+  ): void {
+    const { identity, text, listener } = this;
+    const slotOne = { founder: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
+    const known = () => membership() ?? (genesis === null ? null : membershipIn(genesis));
+    const note = () => {
+      const present = known();
+      // A log that began when its server was alone does not say yet whose it is.
+      if (present === null) return null;
+      const configuration = configurationIn(present);
+      const members = present.members.map(knownMember);
+      return { identity, text, ensemble: { clusterId, members, configuration, ...slotOne } };
+    };
+    serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
+    serveJoining(listener, () => {
+      const present = known();
+      const text = present === null ? printEnsemble(this.config, 0) : membershipText(present);
+      return { clusterId, membershipText: text, ...slotOne };
+    });
+  }
+
+  gossipEndpoint(): Promise<GossipEndpoint> {
+    return Promise.resolve(memberEndpoint(this.config));
+  }
+
+  createPeering(options: PeeringOptions): Peering {
+    return new MemberPeering({ ...options, role: this });
+  }
+
+  async close(): Promise<void> {
+    this.bootstrapper?.stop();
+    await this.listener.close();
+  }
+}
+
+function knownMember({ id, identity, role }: Member): KnownMember {
+  return { serverId: id, identity, isVoter: role === 'participant' };
+}

@@ -1,0 +1,108 @@
+import { expect, it } from 'vitest';
+import { MemoryNetwork } from '../../cluster/transport/memory-network.test-helper.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import type { Anchor } from '../../paxos/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { Turn } from '../../replica/turn.ts';
+import type { Membership } from '../../state/membership.ts';
+import type { GossipAgent } from '../gossip/agent.ts';
+import { ObserverPeering } from './observer-peering.ts';
+
+/** An observer that reaches nobody but by gossip, and what its replica is handed. */
+function observer(
+  found: Promise<unknown> = new Promise(() => {}),
+  membership: Membership | null = null,
+) {
+  const clock = new SimClock();
+  const network = new MemoryNetwork(clock);
+  const id = new Uint8Array(16);
+  const nowMs = () => clock.monotonicMs();
+  const role = {
+    ...{
+      identity: id,
+      config: { serverId: 300, servers: [] },
+      listener: { serve: () => {}, sweep: () => {} },
+    },
+    peerIo: { network, turn: new Turn(clock), logger: silentLogger, nowMs },
+    ask: () => found,
+  };
+  const errors: string[] = [];
+  const logger = {
+    ...silentLogger,
+    error: (_: object, message: string) => {
+      errors.push(message);
+    },
+  };
+  const peering = new ObserverPeering({
+    io: { clock, secrets: new NodeSecrets(), checksums: new NodeChecksums(), logger },
+    storage: { identity: { clusterId: id } },
+    membership: () => membership,
+    role,
+  } as never);
+  const replica = {
+    isBehindDisk: false,
+    tick: () => {},
+    reportTouches: () => {},
+    paxos: { learnFrom: { slot: 0 } },
+    learn: ({ slot }: Anchor, entries: readonly unknown[]) => {
+      if (slot === replica.paxos.learnFrom.slot) replica.paxos.learnFrom.slot += entries.length;
+    },
+  };
+  const core = { size: 2, anchor: { slot: 0 } };
+  const gossip = { driver: { gossip: core } } as unknown as GossipAgent;
+  peering.start(replica as unknown as Replica, {} as never, gossip);
+  const deliver = (): void => {
+    const after = { slot: core.anchor.slot++, hash: id };
+    const entry = { slot: core.anchor.slot, round: 1, replica: 1, kind: 0, body: id, hash: id };
+    gossip.onDeliveries([entry], after);
+  };
+  return { peering, replica, deliver, clock, network, errors };
+}
+
+it('an observer whose disk is behind takes nothing by gossip until its voter has filled the gap', () => {
+  const { peering, replica, deliver } = observer();
+  deliver();
+  expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, true]);
+  replica.isBehindDisk = true;
+  deliver();
+  replica.isBehindDisk = false;
+  deliver();
+  expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, false]);
+  replica.paxos.learnFrom.slot = 3;
+  expect(peering.hasTree).toBe(true);
+});
+
+it('an observer that finds another ensemble at its join addresses says so once, not every second', async () => {
+  const clusterId = new Uint8Array(16).fill(1);
+  const { clock, errors } = observer(Promise.resolve({ servers: [], clusterId }));
+  for (let seconds = 0; seconds < 60; seconds++) {
+    clock.advance(1_000);
+    await Promise.resolve();
+  }
+  expect(errors).toEqual([expect.stringContaining('is another ensemble')]);
+});
+
+it('an observer goes on to look where its log has the voters, whoever is at its join addresses', async () => {
+  const serverAt = (id: number, host: string) => ({
+    ...{ id, role: 'participant', weight: 1, group: 0, client: null },
+    addresses: [{ host, quorumPort: 2888, electionPort: 3888 }],
+  });
+  // One that was removed long ago, and that reaches nobody.
+  const found = { servers: [serverAt(1, 'old')], clusterId: new Uint8Array(16) };
+  const membership = { members: [serverAt(1, 'new'), serverAt(2, 'newer')] };
+  const { clock, network } = observer(Promise.resolve(found), membership as never);
+  const dialled: string[] = [];
+  const connect = network.connect.bind(network);
+  network.connect = (peer, open, failed) => {
+    dialled.push(peer.host);
+    return connect(peer, open, failed);
+  };
+  for (let seconds = 0; seconds < 60; seconds++) {
+    clock.advance(1_000);
+    await Promise.resolve();
+  }
+  expect(new Set(dialled.slice(-10))).toEqual(new Set(['old', 'new', 'newer']));
+});

@@ -1,0 +1,228 @@
+import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
+import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
+import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
+import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
+import { originOf } from '../../cluster/observers/origin.ts';
+import { Upstream } from '../../cluster/observers/upstream.ts';
+import { type Hello, sameId } from '../../cluster/transport/hello.ts';
+import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import { peerAddresses } from '../../cluster/voters.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { isRoot } from '../../gossip/member.ts';
+import type { Peer } from '../../io/network.ts';
+import { isVoter } from '../../protocol/ensemble-text.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { randomFraction } from '../context.ts';
+import type { GossipAgent } from '../gossip/agent.ts';
+import { fetchSource } from './fetch-source.ts';
+import { ReplicaTarget } from './fetch-target.ts';
+import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
+import type { ReplicatedRole } from './replicated.ts';
+
+/** How long an observer that lacks something waits for gossip to find others. */
+const FIND_MS_MAX = 1_000;
+/** Observers that are asked for log and snapshot, before members are. */
+const NEIGHBOURS_MAX = 3;
+/** To begin with the first that there is. */
+const ANY = 0;
+const SWEEP_MS = 500;
+
+export interface ObserverPeeringOptions extends PeeringOptions {
+  readonly role: ReplicatedRole & { ask(): Promise<FoundEnsemble> };
+}
+
+/** What an observer that nobody has configured has to do with the members: one link, and bulk. */
+export class ObserverPeering implements Peering {
+  readonly peers: Upstream;
+  private readonly options: ObserverPeeringOptions;
+  private readonly target: ReplicaTarget;
+  private readonly fetcher: Fetcher;
+  private gossip: GossipAgent | null = null;
+  private stops: (() => void)[] = [];
+  private startedMs = 0;
+  private isDiscovering = false;
+  /** It was said that they are another ensemble's: they are asked again every second. */
+  private hasLoggedMismatch = false;
+  /** What the join addresses said last; nothing as long as the log leads to somebody. */
+  private discovered: readonly PeerAddress[] = [];
+
+  constructor(options: ObserverPeeringOptions) {
+    this.options = options;
+    const { io, storage, role } = options;
+    const { peerIo, identity, config } = role;
+    const { clock, secrets } = io;
+    const peering = this;
+    const { clusterId } = storage.identity;
+    const hello = { clusterId, serverId: config.serverId, identity, line: '' };
+    this.target = new ReplicaTarget(options);
+    this.fetcher = new Fetcher({
+      io: peerIo,
+      clock,
+      hello,
+      peers: () => [...this.neighbours(), ...this.members(false)],
+      target: this.target,
+      onRefused: (from, after) => this.peers.refused(from, after),
+      onEnd: (helped) => {
+        if (helped) this.peers.catchUp();
+      },
+    });
+    this.peers = new Upstream({
+      io: peerIo,
+      clock,
+      hello,
+      voters: () => this.members(true),
+      random: (below) => Math.floor(randomFraction(secrets) * below),
+      fetch: (from) => this.fetch(from),
+      isFetching: () => this.fetcher.isBusy,
+      tree: {
+        get isThere() {
+          return peering.hasTree;
+        },
+      },
+      onLost: () => this.rediscover(),
+    });
+  }
+
+  /** There are others from whom the log may come, and nothing that did is missing here. */
+  get hasTree(): boolean {
+    const gossip = this.gossip?.driver?.gossip ?? null;
+    return gossip !== null && gossip.size > 1 && gossip.anchor.slot <= this.target.learnFrom.slot;
+  }
+
+  isConnected(serverId: number): boolean {
+    return this.peers.isConnected(serverId);
+  }
+
+  /** Its voter sees to that, or lets it go. */
+  get reachesLeader(): boolean {
+    return true;
+  }
+
+  /** Nobody tells one that joined: with a full disk it refuses writes. */
+  get leaderHasRoom(): boolean {
+    return false;
+  }
+
+  start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
+    const { clock } = this.options.io;
+    this.target.replica = replica;
+    this.startedMs = clock.monotonicMs();
+    if (gossip !== null) this.use(gossip);
+    const { role, storage, io } = this.options;
+    const { listener } = role;
+    const refuse = ({ clusterId }: Hello): string | null =>
+      clusterId !== null && sameId(clusterId, storage.identity.clusterId)
+        ? null
+        : 'it belongs to another ensemble';
+    serveFetches(listener, fetchSource(replica, this.options), refuse, io.logger);
+    this.peers.start(replica);
+    const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
+    this.stops = [
+      clock.every(TICK_MS, () => replica.tick(TICK_MS)),
+      clock.every(heartbeatMs, () => replica.reportTouches()),
+      clock.every(SWEEP_MS, () => listener.sweep()),
+    ];
+  }
+
+  transferLeadership(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  disconnect(): void {
+    this.peers.stop();
+  }
+
+  stop(): void {
+    for (const stop of this.stops) stop();
+    this.fetcher.stop();
+    this.disconnect();
+    this.target.replica = null;
+  }
+
+  membersChanged(): void {
+    this.discovered = [];
+  }
+
+  /** Nobody hangs on an observer. */
+  decided(): void {}
+
+  identityOf(): undefined {
+    return undefined;
+  }
+
+  /**
+   * `from` has what is missing here. Other observers are asked first, so that a thousand that join
+   * at once don't all take a snapshot from a few voters. Who they are gossip says, which needs a
+   * moment at the start: this is called again as long as something is missing.
+   */
+  private fetch(from: number): void {
+    const { clock } = this.options.io;
+    const isEarly = clock.monotonicMs() - this.startedMs < FIND_MS_MAX;
+    if (this.gossip !== null && isEarly && !this.hasTree) return;
+    this.fetcher.start(this.neighbours().length > 0 ? ANY : from);
+  }
+
+  /** Some observers that serve transfers and have applied more than this one. */
+  private neighbours(): readonly PeerAddress[] {
+    const { target, options } = this;
+    const { secrets } = options.io;
+    const rows = this.gossip?.driver?.members() ?? [];
+    const able = rows.flatMap(({ id, status, meta }): PeerAddress[] => {
+      const address = parseAddress(meta?.bulkAddress ?? '');
+      if (status !== 'alive' || meta === null || isRoot(meta) || address === null) return [];
+      if (meta.appliedSlot <= target.learnFrom.slot) return [];
+      return [{ serverId: originOf(id), addresses: [address], identity: null }];
+    });
+    const first = Math.floor(randomFraction(secrets) * able.length);
+    return [...able.slice(first), ...able.slice(0, first)].slice(0, NEIGHBOURS_MAX);
+  }
+
+  private use(gossip: GossipAgent): void {
+    this.gossip = gossip;
+    gossip.onDeliveries = (entries, after) => {
+      const hash = entries[entries.length - 1]?.hash;
+      // The tree can't be told to wait. The voter can, and feeds this one until nothing is missing.
+      if (hash !== undefined && !this.target.isBehindDisk) this.target.learn(after, entries, hash);
+    };
+    gossip.onFetchFrom = ({ meta }) => this.fetch(meta.serverId);
+  }
+
+  private members(votersOnly: boolean): readonly PeerAddress[] {
+    const membership = this.options.membership();
+    const servers = membership?.members ?? this.options.role.config.servers;
+    const chosen = votersOnly ? servers.filter(isVoter) : servers;
+    // Who answered there may have been removed long ago, and know nobody that still is.
+    return byId([...this.discovered, ...peerAddresses(chosen, null)]);
+  }
+
+  /** All members may have moved while this observer was away. */
+  private rediscover(): void {
+    if (this.isDiscovering) return;
+    this.isDiscovering = true;
+    const { role, storage, io } = this.options;
+    void role.ask().then(({ servers, clusterId }) => {
+      this.isDiscovering = false;
+      if (!sameId(clusterId, storage.identity.clusterId)) {
+        const message = 'at the join addresses is another ensemble than this observer’s';
+        if (!this.hasLoggedMismatch) io.logger.error({}, message);
+        this.hasLoggedMismatch = true;
+        return;
+      }
+      this.hasLoggedMismatch = false;
+      this.discovered = peerAddresses(servers.filter(isVoter), null);
+    });
+  }
+}
+
+/** Each server once, with all its addresses. */
+function byId(servers: readonly PeerAddress[]): PeerAddress[] {
+  const addresses = new Map<number, Map<string, Peer>>();
+  for (const { serverId, addresses: theirs } of servers) {
+    const known = addresses.get(serverId) ?? new Map<string, Peer>();
+    for (const address of theirs) known.set(addressText(address), address);
+    addresses.set(serverId, known);
+  }
+  return [...addresses].map(([serverId, known]) => {
+    return { serverId, addresses: [...known.values()], identity: null };
+  });
+}

@@ -1,0 +1,162 @@
+import { hexOf } from '../../base/bytes.ts';
+import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
+import { type FoundEnsemble, Joining } from '../../cluster/bootstrap/joining.ts';
+import { originOf } from '../../cluster/observers/origin.ts';
+import { configurationIn as configurationOfMembers } from '../../cluster/voters.ts';
+import type { GossipConfig, JoinConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import { configurationIn } from '../../paxos/configuration.ts';
+import {
+  type JoinAddress,
+  parseJoinAddress,
+  printJoinAddress,
+} from '../../protocol/join-address.ts';
+import { StorageError } from '../../storage/errors.ts';
+import { loadOrCreateIdentity } from '../../storage/identity.ts';
+import { readJoined, writeJoined } from '../../storage/joined.ts';
+import { chainHash } from '../../storage/record.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { isFormatted } from '../../storage/superblock.ts';
+import { type GossipEndpoint, observerEndpoint } from '../gossip/meta.ts';
+import type { Io } from '../io.ts';
+import type { BootstrapResult } from './bootstrap.ts';
+import { ObserverPeering } from './observer-peering.ts';
+import type { Peering, PeeringOptions } from './peering.ts';
+import { ReplicatedRole } from './replicated.ts';
+import type { ServerRole } from './role.ts';
+import { isEmpty } from './startup-checks.ts';
+
+/**
+ * A dynamic observer: no configuration names it, and members know only its upstream connection.
+ * Its server id only labels its chunk markers. A collision is harmless, because markers also carry
+ * numbers that no two replica instances share.
+ */
+export class ObserverRole extends ReplicatedRole implements ServerRole {
+  readonly isDynamic = true;
+  readonly hasPeers = true;
+  private readonly addresses: readonly JoinAddress[];
+  private joining: Joining | null = null;
+  private fetchPort: Promise<number> | null = null;
+
+  private constructor(options: {
+    readonly io: Io;
+    readonly config: JoinConfig;
+    readonly addresses: readonly JoinAddress[];
+    readonly identity: Uint8Array;
+    readonly dataDir: string;
+  }) {
+    const { io, config, addresses, identity, dataDir } = options;
+    const { addresses: _, ...settings } = config;
+    const ensemble = {
+      ...settings,
+      serverId: originOf(hexOf(identity)),
+      servers: [],
+      hierarchical: false,
+      electionQuorumSize: 0,
+      writeQuorumSize: 0,
+    };
+    super(io, ensemble, identity, dataDir);
+    this.addresses = addresses;
+  }
+
+  /** Null if the configuration asks for none and the directory is none's. */
+  static async open(io: Io, config: JoinConfig, dataDir: string): Promise<ObserverRole | null> {
+    const { disk, checksums, secrets } = io;
+    const remembered = await readJoined(disk, dataDir);
+    if (remembered === null && config.addresses.length === 0) return null;
+    if (remembered === null && (await isFormatted(disk, `${dataDir}/quoll`))) {
+      throw new StorageError('foreign', dataDir, -1, -1, TAKEN, TAKEN_ADVICE);
+    }
+    const known = (remembered ?? []).map(parseJoinAddress).filter((one) => typeof one !== 'string');
+    const addresses = config.addresses.length > 0 ? config.addresses : known;
+    const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
+    const role = new ObserverRole({ io, config, addresses, identity, dataDir });
+    const lines = addresses.map(printJoinAddress);
+    // Nothing is written that is there: a full disk is no reason not to serve what is on it.
+    if (lines.join() !== remembered?.join()) await writeJoined(disk, dataDir, lines);
+    return role;
+  }
+
+  /** Without server lines, the voters come from the state, or else from the join addresses. */
+  withConfiguration(recovered: Recovered): Recovered {
+    const { hardState, state } = recovered;
+    if (hardState.configuration.quorums.voters.length > 0) return recovered;
+    const { membership } = state;
+    const configuration =
+      membership === null ? this.initialConfiguration : configurationOfMembers(membership);
+    return { ...recovered, hardState: { ...hardState, configuration } };
+  }
+
+  async bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
+    // The applied state is its only record of the members' addresses.
+    if (!isEmpty(recovered) && recovered.state.membership !== null) return recovered;
+    return this.withConfiguration(await this.bootstrapFromPeers(storage, recovered));
+  }
+
+  needsCatchUp(recovered: Recovered): boolean {
+    return isEmpty(recovered);
+  }
+
+  conversionCommand(): null {
+    return null;
+  }
+
+  gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint> {
+    return observerEndpoint(gossip, findHost, (host) => this.openFetchPort(host));
+  }
+
+  protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
+    const { io, addresses, dataDir } = this;
+    io.logger.info({ join: addresses.map(printJoinAddress) }, 'blank: looks for an ensemble');
+    const found = await this.ask();
+    if (clusterId !== null && !clusterId.every((byte, i) => byte === found.clusterId[i])) {
+      throw new StorageError('foreign', dataDir, -1, -1, OTHER, 'Join that one, or empty it');
+    }
+    const { genesis, founder } = found;
+    const chain = chainHash(io.checksums);
+    return {
+      clusterId: found.clusterId,
+      genesis: genesis === null ? null : genesisEntry(chain, founder, genesis),
+      configuration: genesis === null ? null : configurationIn(genesis),
+    };
+  }
+
+  /** Who the members are, from whoever of the addresses says so first. */
+  async ask(): Promise<FoundEnsemble> {
+    const { peerIo, io, addresses, identity, config } = this;
+    const hello = { serverId: config.serverId, identity, line: '' };
+    this.joining?.stop();
+    const joining = new Joining({ io: peerIo, clock: io.clock, addresses, hello });
+    this.joining = joining;
+    const found = await joining.find();
+    this.config = { ...this.config, servers: found.servers };
+    return found;
+  }
+
+  /** Nobody dials an observer. */
+  serveBootstrap(): void {}
+
+  /** Where other observers fetch the log and snapshots. Opened once per process. */
+  private async openFetchPort(host: string | undefined): Promise<number> {
+    this.fetchPort ??= this.listener.open(host, 0).then(() => this.listener.port);
+    try {
+      return await this.fetchPort;
+    } catch (error) {
+      this.fetchPort = null;
+      throw error;
+    }
+  }
+
+  createPeering(options: PeeringOptions): Peering {
+    return new ObserverPeering({ ...options, role: this });
+  }
+
+  async close(): Promise<void> {
+    this.joining?.stop();
+    await this.listener.close();
+  }
+}
+
+const TAKEN = 'it holds the data of a server that did not join anybody';
+const TAKEN_ADVICE = 'An observer begins with an empty directory: give --join another --data-dir';
+const OTHER = 'it holds the data of another ensemble than the one that was found';

@@ -1,0 +1,24 @@
+import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
+import type { PeerIo } from '../../cluster/transport/listener.ts';
+import type { Network } from '../../io/network.ts';
+import { Turn } from '../../replica/turn.ts';
+import type { Io } from '../io.ts';
+
+/** What connections to other replicas are made of: sealed, where servers share a key. */
+export function createPeerIo(io: Io): PeerIo {
+  const { checksums, logger, clock, levelSupported } = io;
+  const nowMs = (): number => clock.monotonicMs();
+  const network = peerNetwork(io, nowMs);
+  return { network, checksums, turn: new Turn(clock), logger, nowMs, level: levelSupported };
+}
+
+function peerNetwork(io: Io, nowMs: () => number): Network {
+  const { keyFile, ciphers, network, checksums, secrets, logger } = io;
+  if (keyFile === undefined) return network;
+  if (ciphers === undefined) throw new Error('gossip.keyFile: this process can not encrypt');
+  const { keys } = keyFile;
+  const options = { network, ciphers, checksums, secrets, logger, nowMs, keys };
+  const wrapped = new EncryptedNetwork(options);
+  keyFile.onKeys((changed) => wrapped.setKeys(changed));
+  return wrapped;
+}

@@ -1,0 +1,86 @@
+import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
+import { configurationOf } from '../../cluster/voters.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import type { Turn } from '../../replica/turn.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import { type Availability, EnsembleAvailability } from './availability.ts';
+import { abortable, type BootstrapResult, persistBootstrap } from './bootstrap.ts';
+import { createPeerIo } from './peer-io.ts';
+import type { InstanceParts, ServerRole } from './role.ts';
+
+/** What configured members and dynamic observers have in common. */
+export abstract class ReplicatedRole {
+  readonly isReplicated = true;
+  config: EnsembleConfig;
+  readonly identity: Uint8Array;
+  readonly peerIo: PeerIo;
+  readonly listener: PeerListener;
+  protected readonly io: Io;
+  protected readonly dataDir: string;
+  private discovery: Promise<BootstrapResult> | null = null;
+
+  constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
+    this.io = io;
+    this.config = config;
+    this.identity = identity;
+    this.dataDir = dataDir;
+    this.peerIo = createPeerIo(io);
+    this.listener = new PeerListener(this.peerIo, config.serverId);
+  }
+
+  get serverId(): number {
+    return this.config.serverId;
+  }
+
+  get servers(): EnsembleConfig['servers'] {
+    return this.config.servers;
+  }
+
+  get timing(): ServerRole['timing'] {
+    return this.config;
+  }
+
+  get initialConfiguration(): Configuration {
+    return configurationOf(this.config);
+  }
+
+  replicaId(): Uint8Array {
+    return this.identity;
+  }
+
+  turn(): Turn {
+    return this.peerIo.turn;
+  }
+
+  canGossip(): boolean {
+    return true;
+  }
+
+  async discoverClusterId(): Promise<Uint8Array> {
+    return (await this.discoverOnce(null)).clusterId;
+  }
+
+  createAvailability({ peering, onLeader, ...parts }: InstanceParts): Availability {
+    const { clock, logger } = this.io;
+    const ensemble = this.config;
+    parts.replica.stats.onLeader = onLeader;
+    const reachesLeader = (): boolean => peering.reachesLeader;
+    return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader });
+  }
+
+  /** Creates or finds the ensemble. `clusterId` is set if the directory is already formatted. */
+  protected abstract discover(clusterId: Uint8Array | null): Promise<BootstrapResult>;
+
+  protected async bootstrapFromPeers(storage: Storage, recovered: Recovered): Promise<Recovered> {
+    const result = await this.discoverOnce(storage.identity.clusterId);
+    return persistBootstrap(storage, recovered, result);
+  }
+
+  private discoverOnce(clusterId: Uint8Array | null): Promise<BootstrapResult> {
+    this.discovery ??= abortable(this.io.stopped, this.discover(clusterId));
+    return this.discovery;
+  }
+}

@@ -1,0 +1,57 @@
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import type { Entry } from '../../paxos/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Membership } from '../../state/membership.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { DiskPolicy } from '../disk/policy.ts';
+import type { GossipRole } from '../gossip/meta.ts';
+import type { Availability } from './availability.ts';
+import type { Peering, PeeringOptions } from './peering.ts';
+
+/** What a replica instance offers to its role's health checks. */
+export interface InstanceParts {
+  readonly replica: Replica;
+  readonly peering: Peering;
+  readonly disk: DiskPolicy;
+  readonly tickTimeMs: number;
+  readonly onLeader: (leader: number | null) => void;
+}
+
+/**
+ * Everything that differs between a standalone server, a configured member and a dynamic observer.
+ * A role lasts as long as the process.
+ */
+export interface ServerRole extends GossipRole {
+  /** The effective ensemble settings; null for a standalone server. */
+  readonly config: EnsembleConfig | null;
+  /** The server exchanges its log with peers. */
+  readonly isReplicated: boolean;
+  /** No configuration names the server, and it cannot become a member. */
+  readonly isDynamic: boolean;
+  readonly timing: Pick<EnsembleConfig, 'heartbeatIntervalMs' | 'electionTimeoutMs'>;
+  /** Applies until the log contains a configuration. */
+  readonly initialConfiguration: Configuration;
+  /** The replica id for formatting an empty data directory. */
+  replicaId(): Uint8Array;
+  /** The cluster id for formatting an empty data directory; null: a new one. May wait for peers. */
+  discoverClusterId(): Promise<Uint8Array | null>;
+  /** Runs after every recovery, and supplies the voters if the disk names none. */
+  withConfiguration(recovered: Recovered): Recovered;
+  /** Runs after the first recovery: rejects another role's data, and bootstraps an empty log. */
+  bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered>;
+  /** True if the replica must receive the log from a leader before it may vote. */
+  needsCatchUp(recovered: Recovered): boolean;
+  /** The command that turns a standalone log into an ensemble of one; null if not applicable. */
+  conversionCommand(clusterId: Uint8Array): Uint8Array | null;
+  /** Starts answering servers that bootstrap or join. */
+  serveBootstrap(
+    clusterId: Uint8Array,
+    genesis: Entry | null,
+    membership: () => Membership | null,
+  ): void;
+  createPeering(options: PeeringOptions): Peering;
+  createAvailability(parts: InstanceParts): Availability;
+  close(): Promise<void>;
+}

@@ -1,0 +1,108 @@
+import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../../cluster/voters.ts';
+import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import { NO_PEERS } from '../../replica/peer-port.ts';
+import { Turn } from '../../replica/turn.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { configuredEndpoint, type GossipEndpoint } from '../gossip/meta.ts';
+import type { Io } from '../io.ts';
+import type { Availability } from './availability.ts';
+import type { Peering } from './peering.ts';
+import type { InstanceParts, ServerRole } from './role.ts';
+import { checkStandaloneData } from './startup-checks.ts';
+
+const NO_PEERING: Peering = {
+  peers: NO_PEERS,
+  reachesLeader: true,
+  leaderHasRoom: false,
+  isConnected: () => false,
+  identityOf: () => undefined,
+  transferLeadership: () => Promise.resolve(),
+  start: () => {},
+  disconnect: () => {},
+  stop: () => {},
+  membersChanged: () => {},
+  decided: () => {},
+};
+
+/** A server without peers: its own disk is the quorum. */
+export class StandaloneRole implements ServerRole {
+  readonly config: null = null;
+  readonly serverId: number = LONE_SERVER_ID;
+  readonly servers: EnsembleConfig['servers'] = [];
+  readonly isReplicated = false;
+  readonly isDynamic = false;
+  readonly hasPeers = false;
+  readonly timing: ServerRole['timing'] = { heartbeatIntervalMs: 100, electionTimeoutMs: 800 };
+  readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
+  private readonly io: Io;
+  private readonly dataDir: string;
+
+  constructor(io: Io, dataDir: string) {
+    this.io = io;
+    this.dataDir = dataDir;
+  }
+
+  replicaId(): Uint8Array {
+    return this.io.secrets.randomBytes(16);
+  }
+
+  turn(): Turn {
+    return new Turn(this.io.clock);
+  }
+
+  discoverClusterId(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  withConfiguration(recovered: Recovered): Recovered {
+    return recovered;
+  }
+
+  bootstrap(_storage: Storage, recovered: Recovered): Promise<Recovered> {
+    checkStandaloneData(recovered, this.dataDir);
+    return Promise.resolve(recovered);
+  }
+
+  needsCatchUp(): boolean {
+    return false;
+  }
+
+  conversionCommand(): null {
+    return null;
+  }
+
+  serveBootstrap(): void {}
+
+  /** No server line gives it an address, so gossip needs an explicit one. */
+  canGossip({ port, address }: GossipConfig): boolean {
+    return port > 0 && address !== null;
+  }
+
+  gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint> {
+    return configuredEndpoint(gossip, findHost);
+  }
+
+  createPeering(): Peering {
+    return NO_PEERING;
+  }
+
+  /** Clients have no other server to fail over to, so it never rejects them. */
+  createAvailability({ replica }: InstanceParts): Availability {
+    return {
+      mode: 'standalone',
+      isReadOnly: false,
+      refusesClients: false,
+      get isServing() {
+        return replica.hasLeader;
+      },
+      start: () => {},
+      stop: () => {},
+    };
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+}
