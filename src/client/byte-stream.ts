@@ -1,8 +1,9 @@
 import { utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
+import { tooLong } from './call-errors.ts';
 import type { As, Encodable } from './data.ts';
-import { type CallOptions, type Engine, tooLong } from './engine.ts';
+import type { CallOptions, Engine } from './engine.ts';
 import { errorOf } from './errors.ts';
 import { unlessAborted, within } from './within.ts';
 
@@ -25,7 +26,7 @@ const taken = new WeakSet<ByteStream>();
 export function isByteStream(data: unknown, as: As | undefined): data is ByteStream {
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array) return false;
   if (typeof as === 'object' || !(Symbol.asyncIterator in data)) return false;
-  if (as === 'json') throw new TypeError('a stream goes as it is: leave out `as`');
+  if (as === 'json') throw new TypeError('a stream cannot be encoded as JSON: leave out `as`');
   return true;
 }
 
@@ -45,7 +46,7 @@ export async function readStream(
   taken.add(stream);
   const bytesMax = engine.session.options.requestBytesMax;
   const late = (): Error => {
-    const note = 'the stream of its data has not ended in time';
+    const note = 'the data stream did not end before the timeout';
     return errorOf({ ...call, code: Err.operationTimeout, note });
   };
   const overflow = (): Error => {
@@ -69,7 +70,8 @@ async function collect(
   for await (const piece of stream) {
     signal.throwIfAborted();
     const bytes = typeof piece === 'string' ? utf8Encode(piece) : piece;
-    if (!(bytes instanceof Uint8Array)) throw new TypeError('a stream of data has bytes or text');
+    if (!(bytes instanceof Uint8Array))
+      throw new TypeError('a data stream must yield bytes or text');
     if (writer.at + bytes.length > bytesMax) throw overflow();
     // Copied at once, for many a source fills the same buffer again.
     writer.raw(bytes);

@@ -96,7 +96,7 @@ describe('a client', () => {
     async (path) => {
       const error = await errorOf(zk.setData(path, 'x'));
       expect(error).toBeInstanceOf(BadArgumentsError);
-      expect(error.message).toContain('that is no valid path');
+      expect(error.message).toContain('invalid path');
       await zk.exists('/');
     },
   );

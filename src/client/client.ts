@@ -1,7 +1,10 @@
 import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
 import { Err, Op } from '../protocol/constants.ts';
+import { onAbort } from './abort.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
+import { CREATE_RECURSIVE_RULES, DATA_RULES, FOLLOW_RULES } from './call-rules.ts';
+import { formatAddress } from './connect-string.ts';
 import { Call } from './core/call.ts';
 import type { SessionState, StateChange } from './core/deliveries.ts';
 import { ERR_CLOSING } from './core/session.ts';
@@ -11,9 +14,11 @@ import { errorOf, type ZooKeeperError } from './errors.ts';
 import { Escape } from './escape.ts';
 import { Listeners } from './listeners.ts';
 import { Following, type FollowOptions } from './members.ts';
+import { OPEN_ACL } from './node-options.ts';
 import { Operations } from './operations.ts';
+import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
-import { type NodeData, nothing } from './reply.ts';
+import { type AclEntry, type NodeData, nothing } from './reply.ts';
 import { StateStream } from './state-stream.ts';
 import {
   type CreateRecursiveOptions,
@@ -22,12 +27,15 @@ import {
   readTree,
   walk,
 } from './tree.ts';
+import { unlessAborted, within, withOneDeadline } from './within.ts';
 
 /**
  * A client with its session, which it keeps over any number of connections and servers. Made by
  * `connect`.
  */
 export class Client extends Operations {
+  /** The clock that recipes use for their timeouts and delays. */
+  readonly clock: Clock;
   private readonly states = new StateStream();
   private readonly prng: Prng;
   private readonly closeListeners: Listeners<void> = new Listeners();
@@ -35,8 +43,15 @@ export class Client extends Operations {
   private closing: Promise<void> | null = null;
   private readonly escape: Escape;
 
-  constructor(engine: Engine, chroot: string, prng: Prng) {
-    super(engine, chroot);
+  constructor(
+    engine: Engine,
+    chroot: string,
+    prng: Prng,
+    defaultAcl: readonly AclEntry[] = OPEN_ACL,
+    clock: Clock = engine.clock,
+  ) {
+    super(engine, chroot, defaultAcl);
+    this.clock = clock;
     this.prng = prng;
     this.escape = new Escape(engine);
     engine.onState = (change) => this.changed(change);
@@ -46,11 +61,6 @@ export class Client extends Operations {
   /** What may be assumed right now; see {@link SessionState}. */
   get state(): SessionState {
     return this.engine.session.state;
-  }
-
-  /** The time that this client lives by. */
-  get clock(): Clock {
-    return this.engine.clock;
   }
 
   /** 0 while there is none. */
@@ -66,9 +76,7 @@ export class Client extends Operations {
   /** The server that the client is connected to, or tries to reach; null: it waits. */
   get server(): string | null {
     const { server } = this.engine.session;
-    if (server === null) return null;
-    const host = server.host.includes(':') ? `[${server.host}]` : server.host;
-    return `${host}:${server.port}`;
+    return server === null ? null : formatAddress(server);
   }
 
   /** The server has lost its ensemble: it answers reads, which may be old. */
@@ -98,7 +106,8 @@ export class Client extends Operations {
   get sessionSafeMs(): number {
     const { liveness, sessionId } = this.engine.session;
     if (sessionId === 0n || this.closing !== null) return 0;
-    return liveness.provenMs + liveness.timeoutMs - this.clock.monotonicMs();
+    const nowMs = this.engine.checkClock();
+    return liveness.provenMs + liveness.timeoutMs - nowMs;
   }
 
   /** Calls back when `close` is called, before the session ends; returns the way to stop. */
@@ -125,9 +134,10 @@ export class Client extends Operations {
 
   /** Resolves when there is a session on a server. Rejects when the client closes instead. */
   async connected(options: CallOptions = {}): Promise<void> {
+    const limits = checkOptions('connected', options, CALL_RULES);
     if (this.state === 'connected') return;
     if (this.state === 'closed') throw this.reason ?? closedError();
-    await waitForConnection(this, this.engine, options);
+    await waitForConnection(this, this.engine, limits);
   }
 
   /**
@@ -136,9 +146,12 @@ export class Client extends Operations {
    * way to stop.
    */
   async followMembers(options: FollowOptions = {}): Promise<() => void> {
-    const following = new Following(this, this.engine, this.prng.fork(), options);
+    const checked = checkOptions('followMembers', options, FOLLOW_RULES);
+    const following = new Following(this, this.engine, this.prng.fork(), checked);
+    const late = (): Error =>
+      errorOf({ code: Err.operationTimeout, operation: 'followMembers', path: null });
     try {
-      await following.look();
+      await within(this.engine, checked, late, (signal) => unlessAborted(following.look(), signal));
     } catch (error) {
       following.stop();
       throw error;
@@ -156,10 +169,12 @@ export class Client extends Operations {
     options: CreateRecursiveOptions<A> = {},
   ): Promise<string> {
     const call = { operation: 'createRecursive', path };
-    const whole = isByteStream(data, options.as)
-      ? await readStream(this.engine, call, data, options)
+    const checked = checkOptions(call.operation, options, CREATE_RECURSIVE_RULES);
+    const limits = this.deadlineOf(checked);
+    const whole = isByteStream(data, checked.as)
+      ? await readStream(this.engine, call, data, limits)
       : data;
-    return createRecursive(this, path, whole as Sendable<A>, options);
+    return createRecursive(this, path, whole as Sendable<A>, checked, limits);
   }
 
   /** Deletes a znode and all below it; nothing happens if there is none. */
@@ -169,10 +184,11 @@ export class Client extends Operations {
         code: Err.badArguments,
         operation: 'deleteRecursive',
         path,
-        note: 'not the whole tree',
+        note: 'refusing to delete the root',
       });
     }
-    await deleteRecursive(this, path, options);
+    const limits = this.deadlineOf(checkOptions('deleteRecursive', options, CALL_RULES));
+    await deleteRecursive(this, path, limits);
   }
 
   /** The paths of a znode and all below it, each parent before its children. */
@@ -181,11 +197,12 @@ export class Client extends Operations {
   }
 
   /** Data and stat of a znode and all below it, by path. They are not of one moment. */
-  readTree<const A extends As = 'bytes'>(
+  async readTree<const A extends As = 'bytes'>(
     path: string,
     options: CallOptions & { readonly as?: A } = {},
   ): Promise<Map<string, NodeData<Decoded<A>>>> {
-    return readTree(this, path, options);
+    const checked = checkOptions('readTree', options, DATA_RULES);
+    return readTree(this, path, checked, this.deadlineOf(checked));
   }
 
   /** The limits of a subtree and what it uses; null if it has none. */
@@ -223,9 +240,15 @@ export class Client extends Operations {
     return this.close();
   }
 
+  /** One deadline for all requests of a method. */
+  private deadlineOf(options: CallOptions): CallOptions {
+    return withOneDeadline(this.engine, limitsOf(options));
+  }
+
   private changed(change: StateChange): void {
     if (change.state === 'closed' && change.code !== 0) {
-      this.reason = errorOf({ code: change.code, operation: 'connect', path: null });
+      const note = `authentication with ${serversOf(this.engine)} failed; check the auth and sasl options`;
+      this.reason = errorOf({ code: change.code, operation: 'connect', path: null, note });
     }
     this.escape.look();
     this.states.tell(change);
@@ -248,10 +271,9 @@ function waitForConnection(
     };
     const abort = (): void => fail(signal?.reason);
     if (signal?.aborted === true) return abort();
-    signal?.addEventListener('abort', abort);
-    endings.push(() => signal?.removeEventListener('abort', abort));
+    endings.push(onAbort(signal, abort));
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
-      endings.push(engine.clock.after(timeoutMs, () => fail(tooLate(engine.dialError))));
+      endings.push(engine.clock.after(timeoutMs, () => fail(connectTimeout(engine, timeoutMs))));
     }
     const stopListening = client.onState(({ state }) => {
       if (state === 'closed') fail(client.closeReason ?? closedError());
@@ -271,8 +293,13 @@ function closedError(): ZooKeeperError {
   return errorOf({ code: ERR_CLOSING, operation: 'connect', path: null });
 }
 
-function tooLate(dialError: Error | null): ZooKeeperError {
-  const reason = dialError === null ? '' : `; the last attempt: ${dialError.message}`;
-  const note = `no server took the session in time${reason}`;
-  return errorOf({ code: Err.operationTimeout, operation: 'connect', path: null, note });
+function serversOf({ session }: Engine): string {
+  return session.options.hosts.map(formatAddress).join(',') + session.options.chroot;
+}
+
+function connectTimeout(engine: Engine, timeoutMs: number): ZooKeeperError {
+  const problem = `no session with ${serversOf(engine)} after ${Math.round(timeoutMs)} ms`;
+  const note = `${problem}; ${engine.describeConnection()}`;
+  const cause = engine.connectionError;
+  return errorOf({ code: Err.operationTimeout, operation: 'connect', path: null, note, cause });
 }

@@ -1,4 +1,5 @@
 import type { Reader } from '../base/reader.ts';
+import { hasMethod } from './options.ts';
 
 /** Turns values into a znode's data and back. */
 export interface Codec<T> {
@@ -36,7 +37,7 @@ export type Encodable<A> =
 /** A codec for JSON of a type that nobody checks: use it where you alone write the znode. */
 export function json<T>(): Codec<T> {
   return {
-    encode: (value) => JSON.stringify(value),
+    encode: toJson,
     decode: (bytes) => JSON.parse(text.decode(bytes)) as T,
   };
 }
@@ -46,17 +47,33 @@ const NOTHING = new Uint8Array(0);
 
 /** As it travels. Throws what the codec throws. */
 export function encodeData(value: unknown, as: As | undefined): Uint8Array | string | null {
+  if (typeof value === 'object') refusePromise(value);
   if (typeof as === 'object') return encoded(as.encode(value));
-  if (as === 'json') return encoded(JSON.stringify(value));
+  if (as === 'json') return encoded(toJson(value));
   if (value === null || typeof value === 'string' || value instanceof Uint8Array) return value;
   if (value === undefined) return NOTHING;
-  throw new TypeError('data is bytes, text or null; for anything else say `as`');
+  throw new TypeError(
+    "data must be a Uint8Array, a string or null; for other values set `as`, such as 'json'",
+  );
+}
+
+function refusePromise(value: unknown): void {
+  if (hasMethod(value, 'then')) throw new TypeError('data is a promise; await it first');
+}
+
+/** Rejects the values that JSON.stringify would silently store as `{}`. */
+function toJson(value: unknown): string {
+  refusePromise(value);
+  if ((value instanceof Map || value instanceof Set) && !hasMethod(value, 'toJSON')) {
+    throw new TypeError('JSON cannot encode a Map or a Set; convert it to an object or an array');
+  }
+  return JSON.stringify(value);
 }
 
 /** JSON has nothing for `undefined` and for functions, whatever the types say. */
 function encoded(data: Uint8Array | string | undefined): Uint8Array | string {
   if (typeof data === 'string' || data instanceof Uint8Array) return data;
-  throw new TypeError(`\`as\` makes ${String(data)} of the value, which is neither bytes nor text`);
+  throw new TypeError(`the value was encoded as ${String(data)}, which is neither bytes nor text`);
 }
 
 /** A jute buffer, out of the reader's bytes, which are overwritten later. */

@@ -4,21 +4,18 @@ import type { Clock } from '../io/clock.ts';
 import type { Diagnostics } from '../io/diagnostics.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Err, Op } from '../protocol/constants.ts';
-import { operations } from '../protocol/operations.ts';
+import { onAbort } from './abort.ts';
+import { detailsOf, failureOf, unreadable } from './call-errors.ts';
+import { withOptions } from './call-rules.ts';
+import { formatAddress } from './connect-string.ts';
 import type { Call } from './core/call.ts';
 import type { StateChange } from './core/deliveries.ts';
 import type { Session } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
-import { errorOf, type ZooKeeperError } from './errors.ts';
-import { misuseOf } from './misuse.ts';
+import { CALL_RULES, type CallOptions } from './options.ts';
+import { SuspendDetector } from './suspend.ts';
 
-/** What limits one call. */
-export interface CallOptions {
-  /** Ends the wait: the call rejects with the signal's reason. What was sent may still happen. */
-  readonly signal?: AbortSignal;
-  /** How long to wait for the answer, in milliseconds; `Infinity` for as long as it takes. */
-  readonly timeoutMs?: number;
-}
+export type { CallOptions };
 
 export interface EngineDeps {
   readonly session: Session;
@@ -30,6 +27,9 @@ export interface EngineDeps {
 }
 
 const SPARE_BYTES_MAX = 262_144;
+const HANDSHAKE_CLOSED =
+  'connection closed during the handshake; check that this is the client port, that the TLS ' +
+  'settings match, and that the server has a quorum and is below maxClientCnxns';
 
 /**
  * Carries out what a session asks for: the only place of the client that has a socket, a timer and
@@ -45,8 +45,11 @@ export class Engine {
   onState: (change: StateChange) => void = () => {};
   private readonly network: Pick<Network, 'connect'>;
   private readonly diagnostics: Diagnostics | null;
-  /** Why the last server that could not be reached could not. */
-  dialError: Error | null = null;
+  private readonly suspend: SuspendDetector;
+  /** The address and cause of the last connection failure. */
+  private lastFailure: { readonly address: string; readonly cause: Error } | null = null;
+  /** The address of the current connection or attempt, until it fails. */
+  private address: string | null = null;
   /** Counts dials, so that what a stream says that was left is not taken for the present one. */
   private connection = 0;
   private stream: Stream | null = null;
@@ -75,12 +78,37 @@ export class Engine {
     this.session = deps.session;
     this.network = deps.network;
     this.clock = deps.clock;
+    this.suspend = new SuspendDetector(deps.clock);
     this.diagnostics = deps.diagnostics;
     this.timeoutMs = deps.timeoutMs;
   }
 
+  /** Why the last connection or attempt failed. */
+  get connectionError(): Error | undefined {
+    return this.lastFailure?.cause;
+  }
+
+  /** For error messages: the server in use, or why there is none. */
+  describeConnection(): string {
+    const { lastFailure, address } = this;
+    if (this.session.state === 'connected') return `connected to ${address}`;
+    if (lastFailure === null) return `no response from ${address}`;
+    return `last attempt: ${lastFailure.address}: ${lastFailure.cause.message}`;
+  }
+
+  /** Reads the monotonic clock, and tells the session of any machine suspend since last time. */
+  checkClock(): number {
+    const nowMs = this.clock.monotonicMs();
+    const missedMs = this.suspend.missedMs(nowMs);
+    if (missedMs > 0 && !this.session.isClosed) {
+      this.session.machineResumed(missedMs, nowMs);
+      this.setTimer();
+    }
+    return nowMs;
+  }
+
   start(): void {
-    this.session.start(this.clock.monotonicMs());
+    this.session.start(this.checkClock());
     this.perform();
   }
 
@@ -91,6 +119,12 @@ export class Engine {
 
   /** Runs a call; its promise ends with the answer, or says why there is none. */
   submit<T>(call: Call, options: CallOptions | undefined): Promise<T> {
+    const { operation } = detailsOf(call);
+    return withOptions(operation, options, CALL_RULES, (limits) => this.enqueue(call, limits));
+  }
+
+  /** As `submit`, for options that have been checked. */
+  enqueue<T>(call: Call, options: CallOptions): Promise<T> {
     const promise = this.prepare<T>(call, options);
     if (call.isSettled) return promise;
     try {
@@ -145,8 +179,6 @@ export class Engine {
     const timeoutMs = options?.timeoutMs ?? this.timeoutMs;
     if (timeoutMs !== Number.POSITIVE_INFINITY) call.deadlineMs = this.turnMs + timeoutMs;
     if (options?.signal !== undefined) this.heed(options.signal, call);
-    const misuse = misuseOf(options);
-    if (misuse !== null) this.end(call, misuse);
     return promise;
   }
 
@@ -161,8 +193,7 @@ export class Engine {
       call.reject(signal.reason);
       this.perform();
     };
-    signal.addEventListener('abort', abort);
-    call.detach = () => signal.removeEventListener('abort', abort);
+    call.detach = onAbort(signal, abort);
   }
 
   private end(call: Call, error: unknown): void {
@@ -195,7 +226,8 @@ export class Engine {
     if (call.failure !== null || call.err !== 0) {
       if (call.op === Op.exists && call.err === Err.noNode) call.resolve(null as never);
       else this.fail(call).then(call.resolve, call.reject);
-    } else if (call.isCut) call.reject(unreadable(call, 'the reply is longer than is allowed'));
+    } else if (call.isCut)
+      call.reject(unreadable(call, 'reply exceeds maxFrameBytes; raise that option'));
     else this.decode(call);
   }
 
@@ -204,8 +236,10 @@ export class Engine {
    * they wait for already. Made at once, it would show the socket and nothing of the caller.
    */
   private async fail(call: Call): Promise<never> {
+    const connection = this.describeConnection();
     await null;
-    throw failureOf(call, this.session.options.requestBytesMax);
+    const { chroot, requestBytesMax } = this.session.options;
+    throw failureOf(call, { chroot, requestBytesMax, connection });
   }
 
   private decode(call: Call): void {
@@ -236,33 +270,40 @@ export class Engine {
   private dial(peer: Peer): void {
     const connection = ++this.connection;
     const isCurrent = (): boolean => connection === this.connection;
-    const lost = (): void => {
+    this.address = formatAddress(peer);
+    const lost = (cause: Error): void => {
       if (!isCurrent()) return;
+      this.recordFailure(cause);
       this.session.lostConnection(this.clock.monotonicMs());
       this.perform();
     };
     const handler: StreamHandler = {
       onData: (bytes) => isCurrent() && this.receive(bytes),
       onDrain: () => isCurrent() && this.drained(),
-      onClose: lost,
+      onClose: () =>
+        lost(
+          new Error(this.session.state === 'connected' ? 'connection closed' : HANDSHAKE_CLOSED),
+        ),
     };
     this.giveUpDial = this.network.connect(
       peer,
       (stream) => {
         this.stream = stream;
-        this.dialError = null;
         this.session.opened(this.clock.monotonicMs());
         this.flush();
         return handler;
       },
-      (error) => {
-        this.dialError = error;
-        lost();
-      },
+      lost,
     );
   }
 
+  private recordFailure(cause: Error): void {
+    if (this.address !== null) this.lastFailure = { address: this.address, cause };
+    this.address = null;
+  }
+
   private hangUp(): void {
+    this.recordFailure(new Error('no usable response from the server'));
     this.connection += 1;
     this.giveUpDial();
     this.giveUpDial = () => {};
@@ -273,12 +314,13 @@ export class Engine {
 
   private receive(bytes: Uint8Array): void {
     const { session } = this;
-    const nowMs = this.clock.monotonicMs();
+    const nowMs = this.checkClock();
     session.arrived(bytes, nowMs);
     try {
       while (session.step(nowMs)) if (session.deliveries.length > 0) this.deliver();
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
+      this.recordFailure(new Error(`invalid ZooKeeper response: ${error.message}`));
       session.lostConnection(nowMs);
     }
     this.perform();
@@ -317,7 +359,7 @@ export class Engine {
     const delayMs = Math.max(Math.ceil(this.timerAtMs - this.clock.monotonicMs()), 0);
     const stop = this.clock.after(delayMs, () => {
       this.timerAtMs = Number.POSITIVE_INFINITY;
-      this.session.tick(this.clock.monotonicMs());
+      this.session.tick(this.checkClock());
       this.perform();
     });
     this.stopTimer = () => {
@@ -343,34 +385,4 @@ function tell(target: WatchTarget, event: WatchEvent | null): void {
       throw error;
     });
   }
-}
-
-export function detailsOf(call: Call): {
-  readonly operation: string;
-  readonly path: string | null;
-} {
-  const operation = operations.get(call.op)?.name ?? 'call';
-  return { operation, path: call.path === '' ? null : call.path };
-}
-
-/** The server has done it, but what it says of it can't be told. */
-function unreadable(call: Call, note: string): ZooKeeperError {
-  const code = Err.marshallingError;
-  return errorOf({ ...detailsOf(call), code, note, isOutcomeUnknown: !call.isRepeatable });
-}
-
-function failureOf(call: Call, bytesMax: number): ZooKeeperError {
-  const isOutcomeUnknown = call.failure === 'unknown' && !call.isRepeatable;
-  const details = { ...detailsOf(call), code: call.err, isOutcomeUnknown };
-  if (call.excessiveBytes > 0) {
-    return errorOf({ ...details, note: tooLong(`${call.excessiveBytes}`, bytesMax) });
-  }
-  const isPathBad = call.err === Err.badArguments && call.failure === 'notSent';
-  return errorOf(isPathBad ? { ...details, note: 'that is no valid path' } : details);
-}
-
-/** What to do about a request that no server takes. */
-export function tooLong(length: string, bytesMax: number): string {
-  const remedy = 'store less, or raise jute.maxbuffer on all servers and maxRequestBytes here';
-  return `a request of ${length} bytes, where ${bytesMax} are allowed: ${remedy}`;
 }

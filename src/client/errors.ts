@@ -15,6 +15,8 @@ export interface ErrorDetails {
   readonly path: string | null;
   readonly isOutcomeUnknown?: boolean;
   readonly note?: string;
+  readonly chroot?: string;
+  readonly cause?: Error | undefined;
   readonly failedPart?: FailedPart;
 }
 
@@ -32,7 +34,7 @@ export class ZooKeeperError extends Error {
   readonly failedPart: FailedPart | null;
 
   constructor(details: ErrorDetails) {
-    super(messageOf(details));
+    super(messageOf(details), details.cause === undefined ? {} : { cause: details.cause });
     this.name = `${nameOf(details.code)}Error`;
     this.code = details.code;
     this.operation = details.operation;
@@ -42,10 +44,12 @@ export class ZooKeeperError extends Error {
   }
 }
 
-function messageOf({ code, operation, path, isOutcomeUnknown, note }: ErrorDetails): string {
+function messageOf(details: ErrorDetails): string {
+  const { code, operation, path, isOutcomeUnknown, note, chroot = '' } = details;
+  const where = chroot === '' ? '' : ` (chroot ${chroot})`;
   const what = path === null ? operation : `${operation} ${path}`;
-  const doubt = isOutcomeUnknown === true ? '; it may have been carried out' : '';
-  return `${nameOf(code)}: ${what}${doubt}${note === undefined ? '' : `; ${note}`}`;
+  const doubt = isOutcomeUnknown === true ? '; the server may have applied it' : '';
+  return `${nameOf(code)}: ${what}${where}${doubt}${note === undefined ? '' : `; ${note}`}`;
 }
 
 /** The znode is not there. */

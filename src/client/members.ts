@@ -3,11 +3,11 @@ import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
 import { choose, type ServerChoice } from './choice.ts';
 import { isAmong } from './core/hosts.ts';
-import type { Engine } from './engine.ts';
+import type { CallOptions, Engine } from './engine.ts';
 import { joinedIn, type MemberServer, membersIn } from './member-list.ts';
 import type { Operations } from './operations.ts';
 
-export interface FollowOptions {
+export interface FollowOptions extends CallOptions {
   /** Those that the client is to be connected to if it can, such as the observers. */
   readonly prefer?: (member: MemberServer) => boolean;
   /**

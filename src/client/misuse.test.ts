@@ -31,7 +31,7 @@ describe('a client that is called from JavaScript', () => {
     expect(() => zk.multi().check('/a', version)).toThrow('options are an object');
     expect((await zk.getData('/a', { as: 'string' })).data).toBe('kept');
     const mode = 'EPHEMERAL' as 'ephemeral';
-    await expect(zk.create('/a/stays', '', { mode })).rejects.toThrow('the mode is');
+    await expect(zk.create('/a/stays', '', { mode })).rejects.toThrow('mode must be');
     expect(await zk.getChildren('/a')).toEqual([]);
   });
 

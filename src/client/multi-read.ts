@@ -1,11 +1,13 @@
 import type { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Op } from '../protocol/constants.ts';
+import { DATA_RULES } from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { As, Decoded } from './data.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { appendPart, bodyOf, nameOf, readHeader } from './multi.ts';
+import { checkOptions } from './options.ts';
 import { type NodeData, readNames, readNodeData } from './reply.ts';
 
 /** The result of one read: its value, or why there is none. */
@@ -33,7 +35,7 @@ export class MultiRead<R extends readonly unknown[] = []> {
     options?: { readonly as?: A },
   ): MultiRead<[...R, ReadResult<NodeData<Decoded<A>>>]> {
     const part = new Call(Op.getData, path, readNodeData);
-    part.context = options?.as;
+    part.context = checkOptions('multiRead getData', options, DATA_RULES).as;
     this.add(part);
     return this as unknown as MultiRead<[...R, ReadResult<NodeData<Decoded<A>>>]>;
   }

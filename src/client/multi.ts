@@ -4,14 +4,15 @@ import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { operations } from '../protocol/operations.ts';
 import type { Stat } from '../protocol/records.ts';
+import { CREATE_RULES, SET_DATA_RULES, VERSION_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { encodeBody } from './core/request.ts';
 import { type As, type Encodable, encodeData } from './data.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { errorOf } from './errors.ts';
-import { misuseOf } from './misuse.ts';
 import { type NodeOptions, newCreate } from './node-options.ts';
-import { nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
+import { checkOptions } from './options.ts';
+import { type AclEntry, nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
 
 export interface MultiVersion {
   /** Only if the znode has this version; left out, whatever version it has. */
@@ -35,10 +36,12 @@ const ANY_VERSION = -1;
 export class Multi<R extends readonly unknown[] = []> {
   private readonly engine: Engine;
   private readonly chroot: string;
+  private readonly defaultAcl: readonly AclEntry[];
   private readonly writer: Writer = new Writer();
   private readonly parts: Call[] = [];
 
-  constructor(engine: Engine, chroot: string) {
+  constructor(engine: Engine, chroot: string, defaultAcl: readonly AclEntry[]) {
+    this.defaultAcl = defaultAcl;
     this.engine = engine;
     this.chroot = chroot;
   }
@@ -75,8 +78,9 @@ export class Multi<R extends readonly unknown[] = []> {
     options?: MultiVersion & { readonly as?: A },
   ): Multi<[...R, Stat]> {
     const part = new Call(Op.setData, path, readStat);
-    part.argument = versionOf(options);
-    part.data = encodeData(data, options?.as);
+    const { version = ANY_VERSION, as } = checkOptions('multi setData', options, SET_DATA_RULES);
+    part.argument = version;
+    part.data = encodeData(data, as);
     this.add(part);
     return this as unknown as Multi<[...R, Stat]>;
   }
@@ -114,28 +118,21 @@ export class Multi<R extends readonly unknown[] = []> {
     options: (NodeOptions & { readonly as?: As }) | undefined,
     withStat: boolean,
   ): void {
-    refuseMisuse(options);
-    const part = newCreate(path, options, withStat);
-    if (part === null) throw invalid('create', path);
-    part.data = encodeData(data, options?.as);
-    part.context = this.chroot;
+    const checked = checkOptions('multi create', options, CREATE_RULES);
+    const part = newCreate(path, checked, withStat, this.defaultAcl);
+    part.data = encodeData(data, checked.as);
     this.add(part);
   }
 
   private add(part: Call): void {
+    part.context = this.chroot;
     appendPart(this.writer, part, this.chroot);
     this.parts.push(part);
   }
 }
 
 function versionOf(options: MultiVersion | undefined): number {
-  refuseMisuse(options);
-  return options?.version ?? ANY_VERSION;
-}
-
-function refuseMisuse(options: unknown): void {
-  const misuse = misuseOf(options);
-  if (misuse !== null) throw misuse;
+  return checkOptions('multi', options, VERSION_RULES).version ?? ANY_VERSION;
 }
 
 /** Adds one operation; throws BadArgumentsError and adds nothing where the path is not valid. */
@@ -162,7 +159,7 @@ export function bodyOf(writer: Writer): Uint8Array {
 }
 
 function invalid(operation: string, path: string): Error {
-  return errorOf({ code: Err.badArguments, operation, path });
+  return errorOf({ code: Err.badArguments, operation, path, note: 'invalid path' });
 }
 
 export function nameOf(part: Call): string {
@@ -185,6 +182,7 @@ function readResults(reader: Reader, call: Call): unknown[] {
     code: codes[index] as number,
     operation: `multi ${nameOf(failed)}`,
     path: failed.path,
+    chroot: failed.context as string,
     failedPart: { index, codes },
   });
 }

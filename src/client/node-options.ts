@@ -1,6 +1,7 @@
-import { CreateMode, Op, Perm } from '../protocol/constants.ts';
+import { CreateMode, Err, Op, Perm } from '../protocol/constants.ts';
 import type { ACL } from '../protocol/records.ts';
 import { Call, type Decode } from './core/call.ts';
+import { errorOf } from './errors.ts';
 import { type AclEntry, readCreated, readPath, readPathOfCreated } from './reply.ts';
 
 export interface NodeOptions {
@@ -10,11 +11,13 @@ export interface NodeOptions {
    * - `container`: until its last child is gone, and somewhat longer
    */
   readonly mode?: 'persistent' | 'ephemeral' | 'container';
+  /** Short for `mode: 'ephemeral'`. */
+  readonly ephemeral?: boolean;
   /** A number is put behind the path, greater than all before it under the same parent. */
   readonly sequential?: boolean;
   /** The server deletes it when it has had no children and no change for so long. */
   readonly ttlMs?: number;
-  /** Default: everybody may do everything. */
+  /** Default: the client's `acl` option. */
   readonly acl?: readonly AclEntry[];
 }
 
@@ -23,20 +26,18 @@ export const OPEN_ACL: readonly AclEntry[] = [{ scheme: 'world', id: 'anyone', p
 const MODES: readonly unknown[] = ['persistent', 'ephemeral', 'container'];
 const LARGEST_TTL_MS = 1_099_511_627_775;
 
-/** Null: the options do not go together. The result is the path, or the path and the stat. */
+/** Throws BadArgumentsError if the options conflict. */
 export function newCreate(
   path: string,
-  options: NodeOptions | undefined,
+  options: NodeOptions,
   withStat: boolean,
-): Call | null {
-  const { mode = 'persistent', sequential = false, ttlMs, acl = OPEN_ACL } = options ?? {};
-  // From JavaScript it may be anything: a znode that was to be ephemeral must not stay for good.
-  if (!MODES.includes(mode)) return null;
+  defaultAcl: readonly AclEntry[],
+): Call {
+  const { ephemeral, sequential = false, ttlMs, acl = defaultAcl } = options;
+  const { mode = ephemeral === true ? 'ephemeral' : 'persistent' } = options;
+  const note = conflictIn(mode, options);
+  if (note !== null) throw errorOf({ code: Err.badArguments, operation: 'create', path, note });
   const isContainer = mode === 'container';
-  if (isContainer && sequential) return null;
-  if (ttlMs !== undefined && (mode !== 'persistent' || !(ttlMs > 0 && ttlMs <= LARGEST_TTL_MS))) {
-    return null;
-  }
   const plain = withStat ? Op.create2 : Op.create;
   const op = isContainer ? Op.createContainer : ttlMs !== undefined ? Op.createTTL : plain;
   const call = new Call(op, path, decodeOf(op, withStat));
@@ -44,6 +45,17 @@ export function newCreate(
   call.ttlMs = ttlMs ?? -1;
   call.argument = modeNumber(mode, sequential, ttlMs !== undefined);
   return call;
+}
+
+function conflictIn(mode: string, { ephemeral, sequential, ttlMs }: NodeOptions): string | null {
+  if (!MODES.includes(mode)) return "mode must be 'persistent', 'ephemeral' or 'container'";
+  if (ephemeral !== undefined && ephemeral !== (mode === 'ephemeral')) {
+    return `ephemeral: ${ephemeral} conflicts with mode: '${mode}'`;
+  }
+  if (mode === 'container' && sequential === true) return 'a container cannot be sequential';
+  if (ttlMs === undefined) return null;
+  if (mode !== 'persistent') return 'ttlMs is only valid for persistent znodes';
+  return ttlMs > 0 && ttlMs <= LARGEST_TTL_MS ? null : `ttlMs must be from 1 to ${LARGEST_TTL_MS}`;
 }
 
 /** Only the oldest of the requests is answered without a stat. */

@@ -9,6 +9,8 @@ import { Session } from './core/session.ts';
 import type { SaslMechanism } from './core/sign-in.ts';
 import { Engine } from './engine.ts';
 import { credentialCall } from './operations.ts';
+import { checkOptions, Option, type Rules, satisfying } from './options.ts';
+import type { AclEntry } from './reply.ts';
 
 export interface Credential {
   readonly scheme: string;
@@ -29,6 +31,8 @@ export interface ClientOptions {
   readonly auth?: readonly Credential[];
   /** Signs in by SASL on every connection, before anything else; see `digestMd5`. */
   readonly sasl?: SaslMechanism;
+  /** The ACL of znodes created without one, by recipes too. Default: `OPEN_ACL`. */
+  readonly acl?: readonly AclEntry[];
   /** Takes a server that has lost its ensemble, too. Default: false. */
   readonly readOnly?: boolean;
   /** The longest reply that is taken, in bytes. Default: 4,194,304. */
@@ -48,6 +52,8 @@ export interface ClientOptions {
 export interface World {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
+  /** For pings, reconnection and request timeouts. Default: `clock`. */
+  readonly sessionClock?: Clock;
   readonly diagnostics: Diagnostics | null;
   /** For the order of servers, the length of waits and the names of znodes. */
   readonly seed: number;
@@ -59,19 +65,45 @@ const REQUEST_TIMEOUT_MS = 30_000;
 const CLOSE_TIMEOUT_MS = 5_000;
 const BACK_OFF = { minMs: 20, maxMs: 1_000 };
 
+const RULES: Rules = {
+  sessionTimeoutMs: Option.duration,
+  connectTimeoutMs: Option.timeout,
+  requestTimeoutMs: Option.timeout,
+  closeTimeoutMs: Option.timeout,
+  signal: Option.signal,
+  auth: satisfying('an array of { scheme, auth }', Array.isArray),
+  sasl: satisfying(
+    'a mechanism such as digestMd5({ user, password })',
+    (value) => typeof value === 'function',
+  ),
+  acl: Option.acl,
+  readOnly: Option.boolean,
+  maxFrameBytes: Option.number(1),
+  maxRequestBytes: Option.number(1),
+  backOff: Option.object,
+  // The transport checks it.
+  tls: Option.any,
+};
+const BACK_OFF_RULES: Rules = { minMs: Option.duration, maxMs: Option.duration };
+/** The protocol carries the session timeout as a signed 32-bit integer. */
+const SESSION_TIMEOUT_MAX_MS = 2 ** 31 - 1;
+
 /** A client that begins to connect; its calls wait until it has. */
-export function openClient(servers: string, options: ClientOptions, world: World): Client {
+export function openClient(servers: string, given: ClientOptions, world: World): Client {
+  const options = checkOptions('connect', given, RULES);
   const { hosts, chroot } = parseConnectString(servers);
+  const backOff = checkOptions('connect backOff', options.backOff, BACK_OFF_RULES);
+  const { minMs = BACK_OFF.minMs, maxMs = BACK_OFF.maxMs } = backOff;
   const prng = new Prng(world.seed);
   const session = new Session({
     hosts,
     chroot,
     prng: prng.fork(),
-    timeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS,
+    timeoutMs: Math.min(options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MAX_MS),
     canBeReadOnly: options.readOnly ?? false,
     frameBytesMax: options.maxFrameBytes ?? CLIENT_FRAME_BYTES_MAX,
     requestBytesMax: options.maxRequestBytes ?? JUTE_MAXBUFFER_DEFAULT,
-    backOff: options.backOff ?? BACK_OFF,
+    backOff: { minMs, maxMs },
     closeWithinMs: options.closeTimeoutMs ?? CLOSE_TIMEOUT_MS,
     sasl: options.sasl ?? null,
   });
@@ -79,9 +111,9 @@ export function openClient(servers: string, options: ClientOptions, world: World
     session.credentials.preset(credentialCall(scheme, auth));
   }
   const timeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-  const { network, clock, diagnostics } = world;
+  const { network, sessionClock: clock = world.clock, diagnostics } = world;
   const engine = new Engine({ session, network, clock, diagnostics, timeoutMs });
-  return new Client(engine, chroot, prng);
+  return new Client(engine, chroot, prng, options.acl, world.clock);
 }
 
 /** A client that has a session. Closed again if it does not get one in time. */
@@ -91,8 +123,11 @@ export async function connectClient(
   world: World,
 ): Promise<Client> {
   const client = openClient(servers, options, world);
-  const timeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS;
-  const { signal } = options;
+  const { signal, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = checkOptions(
+    'connect',
+    options,
+    RULES,
+  );
   try {
     await client.connected({ timeoutMs, ...(signal === undefined ? {} : { signal }) });
     return client;

@@ -3,14 +3,33 @@ import { encodeRecord } from '../protocol/codec.ts';
 import { AddWatchMode, Err, Op, WatcherType } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import { type ByteStream, isByteStream, readStream, type Sendable } from './byte-stream.ts';
+import { detailsOf } from './call-errors.ts';
+import {
+  CREATE_RULES,
+  GET_DATA_RULES,
+  READ_RULES,
+  RECONFIG_RULES,
+  SET_DATA_RULES,
+  VERSION_RULES,
+  WATCH_RULES,
+  withOptions,
+} from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { WatchEvent, WatchKind, WatchTarget } from './core/watch-table.ts';
 import { type As, type Decoded, encodeData } from './data.ts';
-import { type CallOptions, detailsOf, type Engine } from './engine.ts';
+import type { Engine } from './engine.ts';
 import { errorOf, MarshallingError, NoWatcherError } from './errors.ts';
 import { Multi } from './multi.ts';
 import { MultiRead } from './multi-read.ts';
 import { asRecord, type NodeOptions, newCreate } from './node-options.ts';
+import {
+  CALL_RULES,
+  type CallOptions,
+  checkOptions,
+  checkValue,
+  Option,
+  satisfying,
+} from './options.ts';
 import {
   type AclEntry,
   type CreatedNode,
@@ -29,6 +48,7 @@ import {
   readStat,
 } from './reply.ts';
 import { Watch, type Watcher, WatchQueue } from './watch.ts';
+import { restoreWidestWatch } from './watch-overlap.ts';
 
 export interface ReadOptions extends CallOptions {
   /** Told once, of the first change after the state that this read shows. */
@@ -85,14 +105,23 @@ const SELECTIONS: Readonly<
   any: { type: WatcherType.any, kinds: ['data', 'exist', 'child', 'persistent', 'recursive'] },
 };
 
+const SELECTION = Option.oneOf(...Object.keys(SELECTIONS));
+const SECRET = satisfying(
+  'a string or bytes',
+  (value) => typeof value === 'string' || ArrayBuffer.isView(value),
+);
+
 /** Every operation of the protocol, as methods that return promises. */
 export class Operations {
   /** What all paths are below; empty: nothing. */
   readonly chroot: string;
+  /** The ACL of znodes that are created without one. */
+  readonly defaultAcl: readonly AclEntry[];
   protected readonly engine: Engine;
   private readonly watchers = new WeakMap<object, WatchTarget>();
 
-  constructor(engine: Engine, chroot: string) {
+  constructor(engine: Engine, chroot: string, defaultAcl: readonly AclEntry[]) {
+    this.defaultAcl = defaultAcl;
     this.engine = engine;
     this.chroot = chroot;
   }
@@ -120,14 +149,16 @@ export class Operations {
 
   /** Deletes a znode without children. Throws NoNodeError, BadVersionError, NotEmptyError. */
   delete(path: string, options?: VersionOptions): Promise<void> {
-    const call = new Call(Op.delete, path, nothing);
-    call.argument = options?.version ?? ANY_VERSION;
-    return this.engine.submit(call, options);
+    return withOptions('delete', options, VERSION_RULES, (checked) => {
+      const call = new Call(Op.delete, path, nothing);
+      call.argument = checked.version ?? ANY_VERSION;
+      return this.engine.enqueue(call, checked);
+    });
   }
 
   /** The znode's stat; null if there is none. A watch is told when it comes, goes or changes. */
   exists(path: string, options?: ReadOptions): Promise<Stat | null> {
-    return this.read(new Call(Op.exists, path, readStat), options);
+    return this.read('exists', new Call(Op.exists, path, readStat), options);
   }
 
   /** The znode's data and stat. Throws NoNodeError; a watch is set only if it does not. */
@@ -135,9 +166,11 @@ export class Operations {
     path: string,
     options?: GetDataOptions<A>,
   ): Promise<NodeData<Decoded<A>>> {
-    const call = new Call(Op.getData, path, readNodeData);
-    call.context = options?.as;
-    return this.read(call, options);
+    return withOptions('getData', options, GET_DATA_RULES, (checked) => {
+      const call = new Call(Op.getData, path, readNodeData);
+      call.context = checked.as;
+      return this.submitRead(call, checked);
+    });
   }
 
   /** Replaces the znode's data; it may be a stream. Throws NoNodeError, BadVersionError. */
@@ -146,19 +179,21 @@ export class Operations {
     data: Sendable<A>,
     options?: SetDataOptions<A>,
   ): Promise<Stat> {
-    const call = new Call(Op.setData, path, readStat);
-    call.argument = options?.version ?? ANY_VERSION;
-    return this.submitData(call, data, options);
+    return withOptions('setData', options, SET_DATA_RULES, (checked) => {
+      const call = new Call(Op.setData, path, readStat);
+      call.argument = checked.version ?? ANY_VERSION;
+      return this.submitData(call, data, checked);
+    });
   }
 
   /** The names of the children, in no promised order. Throws NoNodeError. */
   getChildren(path: string, options?: ReadOptions): Promise<string[]> {
-    return this.read(new Call(Op.getChildren, path, readNames), options);
+    return this.read('getChildren', new Call(Op.getChildren, path, readNames), options);
   }
 
   /** As {@link getChildren}, with the stat of the parent. */
   getChildrenWithStat(path: string, options?: ReadOptions): Promise<NodeChildren> {
-    return this.read(new Call(Op.getChildren2, path, readChildren), options);
+    return this.read('getChildren', new Call(Op.getChildren2, path, readChildren), options);
   }
 
   /** How many znodes there are below. */
@@ -179,10 +214,12 @@ export class Operations {
 
   /** The version is the ACL's own, `aversion`. */
   setACL(path: string, acl: readonly AclEntry[], options?: VersionOptions): Promise<Stat> {
-    const call = new Call(Op.setACL, path, readStat);
-    call.acl = acl.map(asRecord);
-    call.argument = options?.version ?? ANY_VERSION;
-    return this.engine.submit(call, options);
+    return withOptions('setACL', options, VERSION_RULES, (checked) => {
+      const call = new Call(Op.setACL, path, readStat);
+      call.acl = checkValue('setACL', 'acl', acl, Option.acl).map(asRecord);
+      call.argument = checked.version ?? ANY_VERSION;
+      return this.engine.enqueue(call, checked);
+    });
   }
 
   /** After it, this client reads at least what the leader had when it was asked. */
@@ -200,12 +237,14 @@ export class Operations {
    * AuthFailedError.
    */
   addAuth(scheme: string, auth: Uint8Array | string, options?: CallOptions): Promise<void> {
-    return this.engine.submitCredential(credentialCall(scheme, auth), options);
+    return withOptions('addAuth', options, CALL_RULES, (limits) =>
+      this.engine.submitCredential(credentialCall(scheme, auth), limits),
+    );
   }
 
   /** Operations that are carried out together, or not at all; see {@link Multi}. */
   multi(): Multi {
-    return new Multi(this.engine, this.chroot);
+    return new Multi(this.engine, this.chroot, this.defaultAcl);
   }
 
   /** Reads of one moment; see {@link MultiRead}. */
@@ -218,12 +257,13 @@ export class Operations {
    * changes. After each reconnection comes `resync`: what happened meanwhile is not told.
    */
   async watch(path: string, options: WatchOptions = {}): Promise<Watch> {
-    const { recursive = false, onEvent = null } = options;
+    const checked = checkOptions('watch', options, WATCH_RULES);
+    const { recursive = false, onEvent = null } = checked;
     const watch = new Watch(path, onEvent, (closed) => this.removeWatch(closed, recursive));
     const call = new Call(Op.addWatch, path, nothing);
     call.argument = recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
     call.watcher = watch;
-    await this.engine.submit<void>(call, options);
+    await this.submitWatching(call, checked);
     return watch;
   }
 
@@ -236,7 +276,8 @@ export class Operations {
     selection: WatchSelection,
     options?: CallOptions,
   ): Promise<void> {
-    const { type, kinds } = SELECTIONS[selection];
+    const { type, kinds } =
+      SELECTIONS[checkValue('removeWatches', 'selection', selection, SELECTION)];
     const { session } = this.engine;
     const hasAny = kinds.some((kind) => session.watching.table.tables[kind].has(path));
     if (!hasAny) throw errorOf({ code: Err.noWatcher, operation: 'removeWatches', path });
@@ -265,7 +306,7 @@ export class Operations {
     options?: CallOptions,
   ): Promise<boolean> {
     const call = new Call(Op.checkWatches, path, nothing);
-    call.argument = SELECTIONS[selection].type;
+    call.argument = SELECTIONS[checkValue('checkWatches', 'selection', selection, SELECTION)].type;
     try {
       await this.engine.submit<void>(call, options);
       return true;
@@ -284,8 +325,12 @@ export class Operations {
   }
 
   /** Changes the ensemble, and returns its new configuration. */
-  reconfig(options: ReconfigOptions): Promise<NodeData<string>> {
-    const { joining, leaving, members, fromVersion } = options;
+  async reconfig(options: ReconfigOptions): Promise<NodeData<string>> {
+    const { joining, leaving, members, fromVersion, ...limits } = checkOptions(
+      'reconfig',
+      options,
+      RECONFIG_RULES,
+    );
     const call = new Call(Op.reconfig, '', readNodeData);
     const writer = new Writer();
     encodeRecord(writer, 'ReconfigRequest', {
@@ -296,7 +341,7 @@ export class Operations {
     });
     call.body = writer.written();
     call.context = 'string';
-    return this.engine.submit(call, options);
+    return this.engine.submit(call, limits);
   }
 
   private createCall<T, A extends As>(
@@ -305,30 +350,21 @@ export class Operations {
     options: CreateOptions<A> | undefined,
     withStat: boolean,
   ): Promise<T> {
-    const call = newCreate(path, options, withStat);
-    if (call === null) {
-      const note =
-        'the mode is persistent, ephemeral or container; ' +
-        'a container has no number, and a TTL is for persistent znodes';
-      const details = { code: Err.badArguments, operation: 'create', path, note };
-      return Promise.reject(errorOf(details));
-    }
-    call.context = this.chroot;
-    return this.submitData(call, data, options);
+    return withOptions('create', options, CREATE_RULES, (checked) => {
+      const call = newCreate(path, checked, withStat, this.defaultAcl);
+      call.context = this.chroot;
+      return this.submitData(call, data, checked);
+    });
   }
 
   private submitData<T>(
     call: Call,
     data: unknown,
-    options: (CallOptions & { readonly as?: As }) | undefined,
+    options: CallOptions & { readonly as?: As },
   ): Promise<T> {
-    try {
-      if (isByteStream(data, options?.as)) return this.submitStream(call, data, options);
-      call.data = encodeData(data, options?.as);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.engine.submit(call, options);
+    if (isByteStream(data, options.as)) return this.submitStream(call, data, options);
+    call.data = encodeData(data, options.as);
+    return this.engine.enqueue(call, options);
   }
 
   /** The time that the stream has taken is the call's. */
@@ -340,16 +376,24 @@ export class Operations {
     const { clock } = this.engine;
     const untilMs = clock.monotonicMs() + (options.timeoutMs ?? this.engine.timeoutMs);
     call.data = await readStream(this.engine, detailsOf(call), stream, options);
-    return this.engine.submit(call, { ...options, timeoutMs: untilMs - clock.monotonicMs() });
+    return this.engine.enqueue(call, { ...options, timeoutMs: untilMs - clock.monotonicMs() });
   }
 
-  private read<T>(call: Call, options: ReadOptions | undefined): Promise<T> {
-    const watch = options?.watch;
-    if (watch !== undefined) {
-      call.watcher = this.targetOf(watch);
-      call.argument = 1;
-    }
-    return this.engine.submit(call, options);
+  private read<T>(method: string, call: Call, options: ReadOptions | undefined): Promise<T> {
+    return withOptions(method, options, READ_RULES, (checked) => this.submitRead(call, checked));
+  }
+
+  private submitRead<T>(call: Call, options: ReadOptions): Promise<T> {
+    if (options.watch === undefined) return this.engine.enqueue(call, options);
+    call.watcher = this.targetOf(options.watch);
+    call.argument = 1;
+    return this.submitWatching(call, options);
+  }
+
+  private submitWatching<T>(call: Call, options: CallOptions): Promise<T> {
+    const result = this.engine.enqueue<T>(call, options);
+    restoreWidestWatch(this.engine, call);
+    return result;
   }
 
   /** One function is one target, however often it is given: it is told of an event once. */
@@ -395,6 +439,8 @@ export class Operations {
 
 /** The request that signs in; it is sent again on each connection. */
 export function credentialCall(scheme: string, auth: Uint8Array | string): Call {
+  checkValue('credential', 'auth scheme', scheme, Option.string);
+  checkValue('credential', 'auth', auth ?? '', SECRET);
   const call = new Call(Op.auth, '', nothing);
   const writer = new Writer();
   writer.i32(0);

@@ -1,9 +1,11 @@
 import { Op } from '../protocol/constants.ts';
+import { QUOTA_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { absolutePath } from './core/request.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
-import { newCreate } from './node-options.ts';
+import { newCreate, OPEN_ACL } from './node-options.ts';
+import { checkOptions } from './options.ts';
 import { type NodeData, nothing, readNodeData, readStat } from './reply.ts';
 
 /**
@@ -61,7 +63,7 @@ export async function setQuota(
   options: CallOptions | undefined,
 ): Promise<void> {
   const node = quotaNode(chroot, path);
-  const text = print(limits);
+  const text = print(checkOptions('setQuota', limits, QUOTA_RULES));
   const limitsNode = `${node}/${LIMITS}`;
   const parents = nodesDownTo(node).map((parent) => create(engine, parent, '', options));
   const made = [...parents, create(engine, limitsNode, text, options)];
@@ -118,7 +120,7 @@ async function create(
   data: string,
   options: CallOptions | undefined,
 ): Promise<boolean> {
-  const call = newCreate(path, undefined, false) as Call;
+  const call = newCreate(path, {}, false, OPEN_ACL);
   call.isAbsolute = true;
   call.context = '';
   call.data = data;

@@ -1,6 +1,7 @@
 import { md5 } from '../base/md5.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { SaslExchange, SaslMechanism } from './core/sign-in.ts';
+import { checkOptions, checkValue, Option } from './options.ts';
 
 export interface DigestMd5Options {
   readonly user: string;
@@ -18,7 +19,14 @@ const NONCE_BYTES = 16;
  * signed nor hidden, so use TLS where that matters.
  */
 export function digestMd5(options: DigestMd5Options): SaslMechanism {
-  return () => new DigestMd5(options, randomHex());
+  const rules = { user: Option.any, password: Option.any, digestUri: Option.string };
+  const checked = checkOptions('digestMd5', options, rules);
+  checkValue('digestMd5', 'user', checked.user, Option.string);
+  // YAML and JSON deliver a password of digits as a number.
+  const password =
+    typeof checked.password === 'number' ? String(checked.password) : checked.password;
+  checkValue('digestMd5', 'password', password, Option.string);
+  return () => new DigestMd5({ ...checked, password }, randomHex());
 }
 
 export class DigestMd5 implements SaslExchange {
@@ -69,7 +77,8 @@ export class DigestMd5 implements SaslExchange {
 
   /** `response` of the client and `rspauth` of the server differ in how A2 begins. */
   private proof(realm: string, nonce: string, a2: string): string {
-    const secret = md5(utf8Encode(`${this.user}:${realm}:${this.password}`));
+    const parts = [this.user, ':', realm, ':', this.password];
+    const secret = md5(Uint8Array.from(parts.flatMap(credentialBytes)));
     const rest = utf8Encode(`:${nonce}:${this.cnonce}:${this.user}`);
     const a1 = new Uint8Array(secret.length + rest.length);
     a1.set(secret);
@@ -88,6 +97,15 @@ export function parseDirectives(text: string): Map<string, string> {
     fields.set((match[1] as string).toLowerCase(), value ?? '');
   }
   return fields;
+}
+
+/**
+ * RFC 2831, 2.1.2.1: a user name or password is hashed in ISO 8859-1 if all its characters fit, and
+ * in UTF-8 otherwise. The JDK does the same with the realm.
+ */
+function credentialBytes(text: string): number[] {
+  const codes = Array.from(text, (character) => character.charCodeAt(0));
+  return codes.every((code) => code <= 0xff) ? codes : [...utf8Encode(text)];
 }
 
 function quoted(value: string): string {

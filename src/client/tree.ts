@@ -1,9 +1,9 @@
 import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import type { Sendable } from './byte-stream.ts';
 import type { As, Decoded } from './data.ts';
-import type { CallOptions } from './engine.ts';
 import { NoAuthError, NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
 import type { CreateOptions, Operations } from './operations.ts';
+import type { CallOptions } from './options.ts';
 import type { NodeData } from './reply.ts';
 
 /** Others may change the tree meanwhile; after so many rounds they are faster than we are. */
@@ -23,20 +23,24 @@ export async function createRecursive<A extends As>(
   path: string,
   data: Sendable<A> | undefined,
   options: CreateRecursiveOptions<A>,
+  limits: CallOptions,
 ): Promise<string> {
   const { parents = 'persistent', ...own } = options;
   let refusal: NoAuthError | null = null;
   for (let round = 1; ; round++) {
     try {
-      return await zk.create(path, data, own as CreateOptions<A>);
+      return await zk.create(path, data, { ...own, ...limits } as CreateOptions<A>);
     } catch (error) {
       if (!(error instanceof NoNodeError)) throw error;
       if (refusal !== null || round === ROUNDS_MAX) throw refusal ?? error;
     }
-    const limits = limitsOf(own);
     const node = own.acl === undefined ? { mode: parents } : { mode: parents, acl: own.acl };
     const made = ancestors(path).map((parent) => zk.create(parent, '', { ...node, ...limits }));
-    refusal = refusalOf(await Promise.allSettled(made));
+    const outcomes = await Promise.allSettled(made);
+    const [top] = outcomes;
+    // The parent of a top-level znode is missing only if the chroot is.
+    if (top?.status === 'rejected' && top.reason instanceof NoNodeError) throw top.reason;
+    refusal = refusalOf(outcomes);
   }
 }
 
@@ -53,13 +57,6 @@ function refusalOf(outcomes: readonly PromiseSettledResult<string>[]): NoAuthErr
     else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
   }
   return refusal;
-}
-
-function limitsOf({ signal, timeoutMs }: CallOptions): CallOptions {
-  return {
-    ...(signal === undefined ? {} : { signal }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
-  };
 }
 
 /** Those of `/a/b/c` are `/a` and `/a/b`. */
@@ -144,20 +141,22 @@ async function childrenOf(
 export async function readTree<A extends As>(
   zk: Operations,
   path: string,
-  options: CallOptions & { readonly as?: A },
+  format: { readonly as?: A },
+  limits: CallOptions,
 ): Promise<Map<string, NodeData<Decoded<A>>>> {
   const tree = new Map<string, NodeData<Decoded<A>>>();
   let window: string[] = [];
   const read = async (): Promise<void> => {
     const paths = window;
     window = [];
+    const options = { ...format, ...limits };
     const outcomes = await Promise.allSettled(paths.map((one) => zk.getData(one, options)));
     for (const [i, outcome] of outcomes.entries()) {
       if (outcome.status === 'fulfilled') tree.set(paths[i] as string, outcome.value);
       else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
     }
   };
-  for await (const found of walk(zk, path, limitsOf(options))) {
+  for await (const found of walk(zk, path, limits)) {
     window.push(found);
     if (window.length === CLIENT_TREE_REQUESTS_MAX) await read();
   }

@@ -1,6 +1,6 @@
 import type { Clock } from '../io/clock.ts';
-import type { CallOptions } from './engine.ts';
-import { misuseOf } from './misuse.ts';
+import { onAbort } from './abort.ts';
+import { type CallOptions, limitsOf } from './options.ts';
 
 /**
  * Runs `task` with one signal for all that ends it early: the caller's own signal, and the caller's
@@ -13,13 +13,10 @@ export async function within<T>(
   late: () => Error,
   task: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const misuse = misuseOf(options);
-  if (misuse !== null) throw misuse;
-  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = limitsOf(options);
   signal?.throwIfAborted();
   const controller = new AbortController();
-  const abort = (): void => controller.abort(signal?.reason);
-  signal?.addEventListener('abort', abort);
+  const unsubscribe = onAbort(signal, () => controller.abort(signal?.reason));
   const stopTimer =
     timeoutMs === Number.POSITIVE_INFINITY
       ? () => {}
@@ -28,7 +25,7 @@ export async function within<T>(
     return await task(controller.signal);
   } finally {
     stopTimer();
-    signal?.removeEventListener('abort', abort);
+    unsubscribe();
   }
 }
 
@@ -37,7 +34,7 @@ export function withOneDeadline(
   { clock }: { readonly clock: Clock },
   options: CallOptions = {},
 ): CallOptions {
-  const { timeoutMs } = options;
+  const { timeoutMs } = limitsOf(options);
   if (timeoutMs === undefined) return options;
   const endMs = clock.monotonicMs() + timeoutMs;
   return {
@@ -53,8 +50,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason);
     if (signal.aborted) abort();
-    signal.addEventListener('abort', abort);
-    const stop = (): void => signal.removeEventListener('abort', abort);
+    const stop = onAbort(signal, abort);
     promise.then(resolve, reject).finally(stop);
   });
 }

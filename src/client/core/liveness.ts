@@ -20,6 +20,8 @@ export class Liveness {
   provenMs: number = Number.NEGATIVE_INFINITY;
   private pingSentMs: number | null = null;
   private isSuspect = false;
+  /** When a machine suspend was last detected. Earlier send times prove nothing. */
+  private resumedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(timeoutMs: number) {
     this.timeoutMs = timeoutMs;
@@ -49,7 +51,17 @@ export class Liveness {
   }
 
   answered(sentMs: number): void {
-    if (sentMs > this.provenMs) this.provenMs = sentMs;
+    if (sentMs > this.provenMs && sentMs >= this.resumedMs) this.provenMs = sentMs;
+  }
+
+  /**
+   * Ages the proof and brings the next ping forward. The connection and the session are kept until
+   * a server answers, because the cause may be only a step of the wall clock.
+   */
+  machineResumed(missedMs: number, nowMs: number): void {
+    this.provenMs -= missedMs;
+    this.sentMs -= missedMs;
+    this.resumedMs = nowMs;
   }
 
   pinged(nowMs: number): void {

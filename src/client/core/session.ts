@@ -252,6 +252,12 @@ export class Session {
     this.wakeAtMs = Math.min(this.wakeAtMs, this.closeUntilMs);
   }
 
+  /** The machine was suspended for `missedMs`, which the monotonic clock did not count. */
+  machineResumed(missedMs: number, nowMs: number): void {
+    this.liveness.machineResumed(missedMs, nowMs);
+    this.wakeAtMs = nowMs;
+  }
+
   /** Time has passed. */
   tick(nowMs: number): void {
     if (this.phase === 'closed') return;

@@ -5,13 +5,15 @@ import { AddWatchMode, Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import type { Call } from './call.ts';
 import { type Delivery, Ending, Firing } from './deliveries.ts';
-import { relativePath } from './request.ts';
+import { absolutePath, relativePath } from './request.ts';
 import { isLasting, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
-import { eventTypeOf, type WatchKind, WatchTable } from './watch-table.ts';
+import { eventTypeOf, type WatchEventType, type WatchKind, WatchTable } from './watch-table.ts';
 
 /** Keeps the watches of a session in step with the server that has them. */
 export class Watching {
   readonly table: WatchTable = new WatchTable();
+  /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
+  hasSeparateModes = false;
   private readonly chroot: string;
   private readonly deliveries: Delivery[];
   /** What each unanswered setWatches sets again. */
@@ -63,6 +65,23 @@ export class Watching {
     const type = eventTypeOf(event.type);
     if (type === null || event.path === null) return;
     const path = relativePath(this.chroot, event.path);
+    if (zxid > 0) this.hasSeparateModes = true;
+    this.fire(type, path, zxid);
+    if (this.hasSeparateModes || this.isResuming || path === '/') return;
+    if (type !== 'created' && type !== 'deleted') return;
+    // Before ZooKeeper 3.9, a recursive watch suppresses the child events of its own path.
+    const parent = path.slice(0, Math.max(path.lastIndexOf('/'), 1));
+    if (this.table.tables.recursive.has(parent)) this.fire('childrenChanged', parent, zxid);
+  }
+
+  /** Tells the persistent watches of a path that they may have missed events. */
+  resync(path: string): void {
+    const paths = [absolutePath(this.chroot, path)];
+    this.tellToLookAgain('persistent', paths);
+    this.tellToLookAgain('recursive', paths);
+  }
+
+  private fire(type: WatchEventType, path: string, zxid: number): void {
     const targets = this.table.fire(type, path);
     if (targets.size === 0) return;
     this.deliveries.push(new Firing(targets, { type, path, zxid: zxid > 0 ? zxid : null }));
@@ -75,6 +94,7 @@ export class Watching {
 
   connectionLost(): void {
     this.resets = [];
+    this.hasSeparateModes = false;
   }
 
   /**

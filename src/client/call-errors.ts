@@ -1,0 +1,64 @@
+/** Builds the error for a failed call, with its likely cause. */
+import { Err, Op } from '../protocol/constants.ts';
+import { operations } from '../protocol/operations.ts';
+import type { Call } from './core/call.ts';
+import { errorOf, type ZooKeeperError } from './errors.ts';
+
+export interface FailureContext {
+  readonly chroot: string;
+  readonly requestBytesMax: number;
+  /** The server in use, or why there is none. */
+  readonly connection: string;
+}
+
+const CREATES: readonly number[] = [Op.create, Op.create2, Op.createContainer, Op.createTTL];
+
+export function detailsOf(call: Call): {
+  readonly operation: string;
+  readonly path: string | null;
+} {
+  const operation = operations.get(call.op)?.name ?? 'call';
+  return { operation, path: call.path === '' ? null : call.path };
+}
+
+/** The server executed the call, but its reply cannot be read. */
+export function unreadable(call: Call, note: string): ZooKeeperError {
+  const code = Err.marshallingError;
+  return errorOf({ ...detailsOf(call), code, note, isOutcomeUnknown: !call.isRepeatable });
+}
+
+export function failureOf(call: Call, context: FailureContext): ZooKeeperError {
+  const isOutcomeUnknown = call.failure === 'unknown' && !call.isRepeatable;
+  const details = { ...detailsOf(call), code: call.err, isOutcomeUnknown };
+  const chroot = call.isAbsolute ? '' : context.chroot;
+  const note = causeOf(call, context);
+  return errorOf(note === null ? { ...details, chroot } : { ...details, chroot, note });
+}
+
+export function tooLong(length: string, bytesMax: number): string {
+  const remedy = 'store less, or raise jute.maxbuffer on all servers and maxRequestBytes here';
+  return `request of ${length} bytes exceeds the limit of ${bytesMax}: ${remedy}`;
+}
+
+function causeOf(call: Call, context: FailureContext): string | null {
+  if (call.excessiveBytes > 0) return tooLong(`${call.excessiveBytes}`, context.requestBytesMax);
+  switch (call.err) {
+    case Err.badArguments:
+      if (call.failure !== 'notSent') return null;
+      return 'invalid path: it must start with "/" and have no empty, "." or ".." segment and no control character';
+    case Err.connectionLoss:
+    case Err.operationTimeout:
+      return context.connection;
+    case Err.unimplemented:
+      return call.op === Op.createTTL
+        ? 'TTL znodes need extendedTypesEnabled=true on the servers'
+        : null;
+    case Err.noNode:
+      if (!CREATES.includes(call.op)) return null;
+      return context.chroot !== '' && call.path.lastIndexOf('/') === 0
+        ? 'the chroot does not exist: create it with a client that has no chroot'
+        : 'the parent znode does not exist';
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,193 @@
+/** Validates options as plain JavaScript, JSON files and environment variables deliver them. */
+import { misuseOf } from './misuse.ts';
+
+/** What limits one call. */
+export interface CallOptions {
+  /** Ends the wait: the call rejects with the signal's reason. What was sent may still happen. */
+  readonly signal?: AbortSignal;
+  /** How long to wait for the reply, in milliseconds; `Infinity` for no limit. */
+  readonly timeoutMs?: number;
+}
+
+export interface Rule {
+  /** Follows the option's name in an error message. */
+  readonly requirement: string;
+  /** Returns the normalised value, undefined for "not set", or INVALID. */
+  readonly read: (value: unknown) => unknown;
+}
+
+export type Rules = Readonly<Record<string, Rule>>;
+
+const INVALID = Symbol('invalid');
+/** Bounds the memory used when a program passes data as options. */
+const WARNINGS_MAX = 1_000;
+const warned = new Set<string>();
+
+const BOOLEANS = new Map<string, boolean | undefined>([
+  ...['true', '1', 'yes', 'on'].map((word) => [word, true] as const),
+  ...['false', '0', 'no', 'off'].map((word) => [word, false] as const),
+  ['', undefined],
+]);
+
+const FORMATS = new Map<string, string>([
+  ...['bytes', 'nullable', 'string', 'json'].map((name) => [name, name] as const),
+  ...['utf8', 'utf-8', 'text'].map((name) => [name, 'string'] as const),
+  ['buffer', 'bytes'],
+]);
+
+/** A rule that accepts the values which pass `test`, unchanged. */
+export function satisfying(expected: string, test: (value: unknown) => boolean): Rule {
+  return { requirement: `must be ${expected}`, read: (value) => (test(value) ? value : INVALID) };
+}
+
+/** An empty string is an environment variable without a value. */
+function numeric(expected: string, test: (value: number) => boolean): Rule {
+  const read = (value: unknown): unknown => {
+    if (typeof value === 'string' && value.trim() === '') return undefined;
+    const number = typeof value === 'string' || typeof value === 'bigint' ? Number(value) : value;
+    return typeof number === 'number' && test(number) ? number : INVALID;
+  };
+  return { requirement: `must be ${expected}`, read };
+}
+
+function lookUp(words: ReadonlyMap<string, unknown>, value: unknown): unknown {
+  if (typeof value === 'object') return INVALID;
+  const word = String(value).trim().toLowerCase();
+  return words.has(word) ? words.get(word) : INVALID;
+}
+
+export function hasMethod(value: unknown, name: string): boolean {
+  return typeof (value as Record<string, unknown> | null | undefined)?.[name] === 'function';
+}
+
+function isAclEntry(entry: Record<string, unknown> | null): boolean {
+  if (typeof entry?.scheme !== 'string' || typeof (entry.id ?? '') !== 'string') return false;
+  return /^\d+$/.test(String(entry.perms));
+}
+
+interface CommonRules {
+  readonly any: Rule;
+  readonly boolean: Rule;
+  readonly string: Rule;
+  readonly function: Rule;
+  readonly object: Rule;
+  readonly signal: Rule;
+  /** Milliseconds until a deadline, which may have passed. */
+  readonly timeout: Rule;
+  /** Milliseconds, 0 or more. */
+  readonly duration: Rule;
+  readonly acl: Rule;
+  readonly as: Rule;
+  integer(min: number, max?: number): Rule;
+  number(min: number): Rule;
+  oneOf(...values: readonly string[]): Rule;
+  /** For a likely mistake that would be harmful to ignore. */
+  refused(advice: string): Rule;
+}
+
+export const Option: CommonRules = {
+  any: satisfying('anything', () => true),
+  boolean: {
+    requirement: 'must be true or false',
+    read: (value) => (typeof value === 'boolean' ? value : lookUp(BOOLEANS, value)),
+  },
+  string: satisfying('a string', (value) => typeof value === 'string'),
+  function: satisfying('a function', (value) => typeof value === 'function'),
+  object: satisfying('an object', (value) => typeof value === 'object' && !Array.isArray(value)),
+  signal: satisfying('an AbortSignal', (value) => hasMethod(value, 'addEventListener')),
+  timeout: numeric('a number of milliseconds', (value) => !Number.isNaN(value)),
+  duration: numeric('a number of milliseconds, 0 or more', (value) => value >= 0),
+  acl: satisfying(
+    'an array of { scheme, id, perms }, with perms a number such as Perm.all',
+    (value) => Array.isArray(value) && value.every(isAclEntry),
+  ),
+  as: {
+    requirement: "must be 'bytes', 'nullable', 'string', 'json' or a codec { encode, decode }",
+    read: (value) => {
+      if (typeof value !== 'object') return FORMATS.get(value as string) ?? lookUp(FORMATS, value);
+      return hasMethod(value, 'encode') || hasMethod(value, 'decode') ? value : INVALID;
+    },
+  },
+  integer: (min, max) =>
+    numeric(
+      max === undefined ? `an integer, ${min} or more` : `an integer from ${min} to ${max}`,
+      (value) => Number.isInteger(value) && value >= min && value <= (max ?? value),
+    ),
+  number: (min) => numeric(`a number, ${min} or more`, (value) => value >= min),
+  oneOf: (...values) =>
+    satisfying(`one of '${values.join("', '")}'`, (value) => values.includes(value as string)),
+  refused: (advice) => ({ requirement: `is not supported: ${advice}`, read: () => INVALID }),
+};
+
+export const CALL_RULES: Rules = { signal: Option.signal, timeoutMs: Option.timeout };
+
+const NO_OPTIONS = Object.freeze({});
+
+/**
+ * Returns the options with their values normalised; the same object if none needs it. Null means
+ * "not set". An invalid value throws a TypeError that names the option. An unknown key only warns,
+ * once, because programs pass larger objects than a method needs.
+ */
+export function checkOptions<T extends object>(
+  subject: string,
+  options: T | undefined,
+  rules: Rules,
+): T {
+  if (options === undefined || options === null) return NO_OPTIONS as T;
+  const misuse = misuseOf(options);
+  if (misuse !== null) throw misuse;
+  let result = options;
+  for (const key in options) {
+    const value = options[key];
+    if (value === undefined) continue;
+    const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
+    if (rule === undefined) warnOfUnknown(subject, key, rules);
+    if (rule === undefined || rule === Option.any) continue;
+    const read = value === null ? undefined : checkValue(subject, key, value, rule);
+    if (read === value) continue;
+    result = { ...result, [key]: read };
+    if (read === undefined) delete result[key];
+  }
+  return result;
+}
+
+/** Normalises one value, or throws a TypeError that names it. */
+export function checkValue<T>(subject: string, name: string, value: T, rule: Rule): T {
+  const read = rule.read(value);
+  if (read !== INVALID) return read as T;
+  throw new TypeError(`${subject}: ${name} ${rule.requirement} (got ${describe(name, value)})`);
+}
+
+/** The validated `signal` and `timeoutMs` of options that may have other keys too. */
+export function limitsOf(options: CallOptions | undefined): CallOptions {
+  const misuse = misuseOf(options);
+  if (misuse !== null) throw misuse;
+  const { signal, timeoutMs } = options ?? {};
+  const limits = {
+    ...(signal === undefined ? {} : { signal }),
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+  };
+  return checkOptions('options', limits, CALL_RULES);
+}
+
+/** Error messages end up in logs, so they never show a value that may be a credential. */
+function describe(name: string, value: unknown): string {
+  if (value === null || value === undefined) return String(value);
+  if (typeof value === 'object') return Array.isArray(value) ? 'an array' : 'an object';
+  const isSecret = /auth|sasl|pass|key|tls|ssl|acl/i.test(name);
+  if (isSecret || typeof value === 'function') return `a ${typeof value}`;
+  return typeof value === 'string' ? JSON.stringify(value.slice(0, 60)) : String(value);
+}
+
+function warnOfUnknown(subject: string, key: string, rules: Rules): void {
+  const problem = `${subject}: unknown option ${JSON.stringify(key)} is ignored`;
+  if (warned.has(problem) || warned.size >= WARNINGS_MAX) return;
+  warned.add(problem);
+  const similar = Object.keys(rules).find((name) =>
+    name.toLowerCase().startsWith(key.toLowerCase()),
+  );
+  const message = similar === undefined ? problem : `${problem}; did you mean "${similar}"?`;
+  if (hasMethod(globalThis.process, 'emitWarning')) {
+    globalThis.process.emitWarning(message, { type: 'QuollWarning', code: 'QUOLL_UNKNOWN_OPTION' });
+  } else console.warn(`quoll: ${message}`);
+}

@@ -1,0 +1,28 @@
+import { AddWatchMode, Op } from '../protocol/constants.ts';
+import { Call } from './core/call.ts';
+import type { Engine } from './engine.ts';
+import { nothing } from './reply.ts';
+
+/**
+ * ZooKeeper 3.6 to 3.8 keep one watch mode per connection and path, so a call that sets a watch
+ * replaces a persistent or recursive watch there. This sets the widest watch again right after such
+ * a call; its events also serve the narrower watches. Newer servers ignore the repetition.
+ */
+export function restoreWidestWatch(engine: Engine, call: Call): void {
+  const { watching } = engine.session;
+  const { recursive, persistent } = watching.table.tables;
+  const { path } = call;
+  if (call.isSettled || !(recursive.has(path) || persistent.has(path))) return;
+  const mode = recursive.has(path) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+  if (call.op === Op.addWatch && call.argument === mode) return;
+  const restore = new Call(Op.addWatch, path, nothing);
+  restore.argument = mode;
+  const reportGap = (): void => {
+    // Equal zxids prove that no write was applied between the two requests.
+    if (restore.zxid === call.zxid || watching.hasSeparateModes) return;
+    watching.resync(path);
+    engine.perform();
+  };
+  // If the connection is lost instead, the next one sets all watches and reports `resync`.
+  engine.enqueue(restore, { timeoutMs: Number.POSITIVE_INFINITY }).then(reportGap, () => {});
+}
