@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
@@ -6,7 +6,9 @@ import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
+import { decodeHardState } from '../../paxos/hard-state.ts';
 import { Err, Op } from '../../protocol/constants.ts';
+import { Storage } from '../../storage/storage.ts';
 import { SimClient } from '../client.ts';
 import { Cluster } from '../cluster.ts';
 import { SUPER_AUTH } from '../config.ts';
@@ -90,3 +92,36 @@ it.each([false, true])(
     expect(cluster.decided.lastSlot).toBeGreaterThan(lastSlot);
   },
 );
+
+// A server that fell back to the first configuration would forget what it accepted in the current
+// one, and could be elected without an entry that its own vote had decided.
+it('a voter that loses its log and snapshots keeps its saved configuration', async () => {
+  const scene = new Scene();
+  const { world, cluster } = scene;
+  await world.run(WHILE_US);
+  expect(await scene.becomes('observer')).toBe(Err.ok);
+  expect(await scene.becomes('participant')).toBe(Err.ok);
+  const third = cluster.servers[2] as SimServer;
+  third.kill();
+  for (const path of third.disk.paths()) {
+    if (/\.(qlog|qsnap)$/.test(path)) third.disk.loseEntry(path);
+  }
+  const saveState = vi.spyOn(Storage.prototype, 'saveState');
+  onTestFinished(() => saveState.mockRestore());
+  cluster.startLater(third);
+  await world.run(WHILE_US);
+  const saved = saveState.mock.calls.map(([bytes]) => decodeHardState(bytes).configuration?.id);
+  expect([...new Set(saved)]).toEqual([cluster.decided.settledConfiguration?.id]);
+  expect(scene.slots).toEqual([1, 2, 3].map(() => cluster.decided.lastSlot));
+});
+
+// The simulator uses this to excuse a server that missed a feature level while it had no vote.
+it('the decided log remembers that a voter was once an observer', async () => {
+  const scene = new Scene();
+  await scene.world.run(WHILE_US);
+  expect(await scene.becomes('observer')).toBe(Err.ok);
+  expect(await scene.becomes('participant')).toBe(Err.ok);
+  const { decided } = scene.cluster;
+  expect(decided.votes(3)).toBe(true);
+  expect([1, 2, 3].map((id) => decided.hasAlwaysVoted(id))).toEqual([true, true, false]);
+});
