@@ -50,7 +50,9 @@ async function measure(ensemble, count) {
 /** Before that their voters feed them. */
 function hasTree(ensemble, count) {
   const observers = ensemble.ids.slice(3, 3 + count);
-  return observers.every((id) => ensemble.member(id).log.includes('has the log by gossip'));
+  return observers.every((id) =>
+    ensemble.member(id).log.includes('observer is receiving the log by gossip'),
+  );
 }
 
 function summary(observers, samples) {

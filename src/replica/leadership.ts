@@ -45,7 +45,7 @@ export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 export const AGES_MARK = 1;
 const QUARTERS = 4;
 const PENDING_BYTES_MAX = 262_144;
-/** More ticks than these between two sweeps say that the process itself stood still (rule 36). */
+/** A gap of more ticks between sweeps means that this process stalled, not its clients. */
 const SWEEP_TICKS_MAX = 1.5;
 
 /** What a replica does for the others, and for all sessions, while it leads. */
@@ -123,7 +123,7 @@ export class Leadership {
   /**
    * Clocks of all sessions start now, at this leader's first commit: nobody is held to account for
    * the time without a leader. But what the log says a session had been silent for still counts,
-   * so that it does not live for ever under leaders that follow each other fast (rule 19).
+   * so that it does not live for ever under leaders that follow each other fast.
    */
   startSessionTimers(): Expiry {
     this.hasBegun = this.startsAt !== null;

@@ -61,7 +61,7 @@ export class Snapshotter {
     logBytesMax: number;
     /** Slot of the newest snapshot; 0 if there is none. */
     snapshotSlot: number;
-    /** The disk can no longer be trusted: the process has to stop and recover (rule 26). */
+    /** The disk can no longer be trusted: the process has to stop and recover. */
     onFatal: (error: Error) => void;
   }) {
     this.state = options.state;
@@ -140,7 +140,10 @@ export class Snapshotter {
       if (isDiskError(error, 'ENOSPC')) {
         this.isWanted ||= isWanted;
         this.retryAtMs = this.clock.monotonicMs() + REST_MS;
-        this.logger.error({ slot }, 'no space for a snapshot: the log is kept, make space');
+        this.logger.error(
+          { slot },
+          'disk full: cannot write a snapshot, so the log is not trimmed; free disk space',
+        );
       } else {
         this.onFatal(errorOf(error));
       }

@@ -159,7 +159,7 @@ export class Watches {
         // First, because the event may end a watcher that does not read, with all its watches.
         const oneShot = table === DATA_TABLE ? WatchMode.data : WatchMode.child;
         if (modes & oneShot) this.store(exact, watcher, modes, modes & ~oneShot);
-        this.tell(watcher, type, acl, bytes, from, to, zxid);
+        this.emit(watcher, type, acl, bytes, from, to, zxid);
       }
     }
     if (this.recursive > 0 && table === DATA_TABLE) {
@@ -185,12 +185,12 @@ export class Watches {
       const entry = this.paths.get(ancestor);
       if (entry === undefined) continue;
       for (const [watcher, modes] of entry.modes) {
-        if (modes & WatchMode.recursive) this.tell(watcher, type, acl, bytes, from, to, zxid);
+        if (modes & WatchMode.recursive) this.emit(watcher, type, acl, bytes, from, to, zxid);
       }
     }
   }
 
-  private tell(
+  private emit(
     watcher: Watcher,
     type: number,
     acl: Acl,

@@ -121,7 +121,7 @@ describe('servers of an ensemble', () => {
     await third.server.reload();
     await ensemble.until(async () => (await first.figure('gossip_dropped_packets_wrong_key')) > 0);
     await third.said.times(1, 'no leader: writes wait');
-    const refused = 'refused a connection: that server has another gossip.keyFile';
+    const refused = 'rejected connection: peer has a different gossip.keyFile';
     await ensemble.until(() => [1, 2].some((id) => ensemble.run(id).said.count(refused) > 0));
     expect(await (await first.client()).create('/a')).toBe(0);
     const [key, otherKey] = [newKey(), newKey()];

@@ -129,7 +129,7 @@ describe('an observer that nobody has configured', () => {
     const stop = new AbortController();
     const lines = [`gossip.join=${ensemble.joinAddress(1)}`];
     const start = TestRun.start(lines, { directory, stopped: stop.signal });
-    const refused = 'refused a connection that is not sealed: that server has no gossip.keyFile';
+    const refused = 'rejected unencrypted connection: peer has no gossip.keyFile';
     await ensemble.run(1).said.times(1, refused);
     stop.abort(new Error('enough'));
     await expect(start).rejects.toThrow('enough');

@@ -243,7 +243,7 @@ export class Ensemble {
 
   /** The voter that an observer hangs on which has joined, as it said last. */
   voterOf(id) {
-    const told = [...this.members.get(id).log.matchAll(/"server":(\d+).*observes through/g)];
+    const told = [...this.members.get(id).log.matchAll(/"server":(\d+).*connected to upstream/g)];
     return Number(told.at(-1)?.[1]);
   }
 

@@ -133,8 +133,11 @@ describe('blank replicas', () => {
     void one.bootstrap([two, three]).enter();
     await expect.poll(() => one.said.length, { timeout: 10_000 }).toBe(2);
     expect(one.said.map(({ message, fields }) => [message, fields.servers])).toEqual([
-      ['waits for servers that are not there', [3]],
-      ['other servers have other server lines, groups, weights or quorum sizes', [2]],
+      ['bootstrap is waiting for unreachable servers', [3]],
+      [
+        'bootstrap blocked: peers have different server lines, groups, weights or quorum sizes',
+        [2],
+      ],
     ]);
     expect(one.said[0]?.fields.listensOn).toBe('127.0.0.1');
   });

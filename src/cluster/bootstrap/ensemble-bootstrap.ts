@@ -87,7 +87,7 @@ export interface EnsembleBootstrapOptions {
  * An ensemble forms only when every configured voter is reachable, blank, and would found the same
  * one; the voter with the lowest id then founds it, and the others enter. A blank replica that
  * meets an ensemble enters it if its id is free, or if the ensemble knows it by its identity. If
- * another replica bears its id it must not: what that one promised is not on this disk (rule 22).
+ * another replica bears its id it must not: what that one promised is not on this disk.
  */
 export class EnsembleBootstrap {
   private readonly options: EnsembleBootstrapOptions;
@@ -214,10 +214,11 @@ export class EnsembleBootstrap {
       const why = this.refusals.size > 0 ? { refused } : {};
       // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.
       const fields = { servers: silent, ...why, listensOn: listener.address };
-      io.logger.warn(fields, 'waits for servers that are not there');
+      io.logger.warn(fields, 'bootstrap is waiting for unreachable servers');
     }
     if (unlike.length > 0) {
-      const message = 'other servers have other server lines, groups, weights or quorum sizes';
+      const message =
+        'bootstrap blocked: peers have different server lines, groups, weights or quorum sizes';
       io.logger.warn({ servers: unlike, here: text }, message);
     }
   }
@@ -285,9 +286,9 @@ function keyOf(serverId: number, { host, port }: Peer): string {
 
 function replacedError(serverId: number): ReplacedError {
   return new ReplacedError(
-    `server ${serverId} is blank, but its ensemble knows it as another replica, whose votes ` +
-      'are not on this disk: it must not vote in its place. If its disk is lost for good, run ' +
-      `"quoll replace ${serverId}" against a server that serves and start this one again`,
+    `server ${serverId} has an empty data directory, but the ensemble knows it under another identity, whose votes ` +
+      'are not on this disk, so it must not vote. If the old data is permanently lost, run ' +
+      `"quoll replace ${serverId}" against a running member and restart this server`,
   );
 }
 

@@ -100,8 +100,8 @@ export class Joining {
     if (lacks === this.loggedReasons) return;
     this.loggedReasons = lacks;
     const message =
-      'found no ensemble to join yet: the port is the first of a member’s server line, and a ' +
-      'server alone has to be started with --joinable';
+      'found no ensemble to join yet: use a quorum port (the first port of a server line); a ' +
+      'standalone server must be started with --joinable';
     this.options.io.logger.warn({ asked }, message);
   }
 

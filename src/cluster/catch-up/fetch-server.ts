@@ -71,7 +71,8 @@ export function serveFetches(
       return new Fetch(frames, source, logger, () => {}, isDoubtful);
     }
     // A thousand of them may come at once; members, without whom nothing is decided, come first.
-    if (forObservers >= OBSERVER_FETCHES_MAX) return 'it serves as many observers as it can';
+    if (forObservers >= OBSERVER_FETCHES_MAX)
+      return 'too many observers are catching up from this server';
     forObservers++;
     return new Fetch(frames, source, logger, () => forObservers--);
   });
@@ -114,7 +115,7 @@ class Fetch implements FrameHandler {
     this.resetTimeout();
     const fromSlot = payload.f64();
     this.serve(fromSlot).catch((error: unknown) => {
-      this.logger.warn({ error }, 'could not send another server what it lacks');
+      this.logger.warn({ error }, 'failed to send catch-up data to peer');
       this.frames.destroy();
     });
   }

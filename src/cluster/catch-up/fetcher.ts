@@ -192,7 +192,7 @@ class Transfer implements FrameHandler {
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
     const { serverId: server } = this.peer;
-    this.options.io.logger.info({ server, slot }, 'a snapshot comes from this server');
+    this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
     this.inOrder(async () => {
       this.sink = await this.options.target.beginInstall(announced);
       if (this.sink === null) this.end();
@@ -201,7 +201,7 @@ class Transfer implements FrameHandler {
 
   private takeChunk(bytes: Uint8Array): void {
     this.bytesLeft -= bytes.length;
-    if (this.bytesLeft < 0) throw new DecodeError('a snapshot longer than announced');
+    if (this.bytesLeft < 0) throw new DecodeError('snapshot exceeds its announced size');
     const isLast = this.bytesLeft === 0;
     this.inOrder(async () => {
       await this.sink?.write(bytes);
@@ -220,7 +220,7 @@ class Transfer implements FrameHandler {
     this.work = done.then(
       () => this.frames?.stream.resume(),
       (error: unknown) => {
-        this.options.io.logger.warn({ error }, 'could not take over a snapshot of another server');
+        this.options.io.logger.warn({ error }, 'failed to install snapshot from peer');
         this.end();
       },
     );

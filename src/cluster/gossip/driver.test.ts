@@ -303,7 +303,7 @@ describe('the log', () => {
     reader.driver.announce({ ...wrong, hash: other.hash });
     await machines.run(100);
     expect(reader.failures.map(String)).toEqual([
-      'Error: the log that gossip has delivered is not the decided one',
+      'Error: log delivered by gossip differs from the decided log',
     ]);
     expect(liar.failures).toEqual([]);
   });

@@ -70,7 +70,7 @@ interface Running {
 
 /**
  * The loop around the gossip core: packets, streams, ticks, and what is to be done. It informs and
- * never decides (rule 46), so nothing here may end the server: what goes wrong ends the driver.
+ * never decides, so nothing here may end the server: what goes wrong ends the driver.
  */
 export class GossipDriver implements Flushable {
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
@@ -267,7 +267,7 @@ export class GossipDriver implements Flushable {
 
   /**
    * Ticks that were missed are told as one pause: a driver that made up for them would let a slow
-   * process accuse the healthy, whose answers wait in its sockets (rule 36).
+   * process accuse the healthy, whose answers wait in its sockets.
    */
   private tick(): void {
     const nowMs = this.options.clock.monotonicMs();

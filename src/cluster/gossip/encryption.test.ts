@@ -139,6 +139,6 @@ describe('a seal', () => {
 
   it('refuses keys where nothing can encrypt', () => {
     const encryption = new Encryption({ ciphers: null, checksums, secrets, incarnation: 1 });
-    expect(() => encryption.setKeys([key(1)])).toThrow(/can not encrypt/);
+    expect(() => encryption.setKeys([key(1)])).toThrow(/encryption is not available/);
   });
 });

@@ -162,7 +162,8 @@ export class Encryption {
 
   private derive(key: Uint8Array, salt: Uint8Array): Uint8Array {
     const { ciphers } = this.options;
-    if (ciphers === null) throw new Error('gossip.keyFile: this process can not encrypt');
+    if (ciphers === null)
+      throw new Error('gossip.keyFile: encryption is not available in this process');
     const purpose = new Uint8Array(PURPOSE.length + SALT_BYTES);
     purpose.set(PURPOSE);
     purpose.set(salt, PURPOSE.length);

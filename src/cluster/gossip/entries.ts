@@ -29,7 +29,7 @@ export function fromCarried({ slot, hash, body }: Carried): Entry | null {
   return { slot, round, replica, kind, body: body.subarray(HEAD_BYTES), hash };
 }
 
-/** Whether an entry's hash covers what it says, and what it follows (rule 38). */
+/** Whether an entry's hash covers what it says, and what it follows. */
 export function isGenuine(chain: ChainHash, carried: Carried): boolean {
   const entry = fromCarried(carried);
   if (entry === null) return false;

@@ -79,7 +79,7 @@ export class LogPublisher {
 
   publish(gossip: Gossip): void {
     this.isWaiting = false;
-    if (this.isWrong) throw new Error('the log that gossip has delivered is not the decided one');
+    if (this.isWrong) throw new Error('log delivered by gossip differs from the decided log');
     const { batch } = this;
     if (this.isBehind) {
       const [first] = batch;

@@ -98,7 +98,7 @@ export class OutStream implements FrameHandler {
 
   onFrame(type: number, payload: Reader): void {
     if (type !== FrameType.gossipChallenge || this.challenge !== null) {
-      throw new DecodeError(`a frame of type ${type} from whoever is to listen`);
+      throw new DecodeError(`unexpected frame type ${type} on an outgoing gossip stream`);
     }
     const { at } = payload;
     payload.skip(CHALLENGE_BYTES);

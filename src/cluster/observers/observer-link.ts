@@ -116,7 +116,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
         this.options.replica.turn.wake();
         return;
       default:
-        throw new DecodeError(`a frame of type ${type} from an observer`);
+        throw new DecodeError(`unexpected frame type ${type} from an observer`);
     }
   }
 
@@ -194,7 +194,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   private takeChunk(relayEpoch: number, number: number, commands: Uint8Array): void {
     const { replica, frames } = this.options;
     if (!replica.inbox.relayChunk(this.origin, relayEpoch, number, commands)) {
-      throw new DecodeError('a chunk that holds no commands');
+      throw new DecodeError('chunk contains invalid commands');
     }
     if (!replica.relay.isOpen(relayEpoch)) return;
     this.pending.push({ number, bytes: commands.length });

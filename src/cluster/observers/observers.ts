@@ -10,9 +10,9 @@ import { ObserverLink } from './observer-link.ts';
 import { Tail } from './tail.ts';
 
 const CHECK_EVERY_MS = 500;
-const DISK_HUNG = 'the disk here does not answer: another server has to feed it';
-const LAGGING = 'this server is behind itself: another one has to feed it';
-const UNREACHED = 'this server does not reach the leader: another one has to feed it';
+const DISK_HUNG = 'disk is hung; the observer must use another server';
+const LAGGING = 'server is catching up; the observer must use another server';
+const UNREACHED = 'leader is unreachable; the observer must use another server';
 /** A connection that broke is back before so many checks, by the second address if need be. */
 const UNREACHED_CHECKS = 6;
 
@@ -102,16 +102,17 @@ export class Observers {
    * it may just as well be a copy of its directory.
    */
   private refuse(hello: Greeting, level: number): string | null {
-    if (hello.level < level) return 'it is of an older version than this ensemble works as';
+    if (hello.level < level)
+      return 'observer runs an older version than the ensemble requires; upgrade it';
     if (this.trouble !== null) return this.trouble;
     const present = this.links.get(hello.serverId);
     if (present === undefined) {
-      return this.links.size < OBSERVERS_MAX ? null : 'it has as many observers as it can take';
+      return this.links.size < OBSERVERS_MAX ? null : 'observer limit reached on this server';
     }
     if (sameId(present.identity, hello.identity)) {
-      return 'an observer of the same identity is connected: if it is another process, its data directory is a copy, which must not be started';
+      return 'an observer with the same identity is already connected; do not start a copy of a data directory';
     }
-    return `another observer has the number ${hello.serverId}`;
+    return `another observer already uses id ${hello.serverId}`;
   }
 
   private check(replica: Replica): void {

@@ -108,7 +108,7 @@ describe('an observer', () => {
     for (const { id } of world.voters) if (id !== former) world.network.cut(`zk${id}`);
     world.clock.advance(5_000);
     expect(observer.voter).toBeUndefined();
-    expect(String(world.warnings.at(-1))).toContain('the disk here does not answer');
+    expect(String(world.warnings.at(-1))).toContain('disk is hung');
     voter.heldUpMs = 0;
     world.clock.advance(5_000);
     expect(observer.voter).toBe(former);
@@ -328,7 +328,7 @@ describe('a voter', () => {
     world.clock.advance(2_000);
     expect([first.voter, copy.voter]).toEqual([1, undefined]);
     expect(first.told.length).toBe(before);
-    expect(String(world.warnings.at(-1))).toContain('is a copy, which must not be started');
+    expect(String(world.warnings.at(-1))).toContain('do not start a copy of a data directory');
   });
 
   it('refuses another one with the same number', () => {
@@ -340,7 +340,7 @@ describe('a voter', () => {
     const other = world.observer(300, 301);
     world.clock.advance(1_000);
     expect(other.voter).toBeUndefined();
-    expect(world.warnings).toContain('another observer has the number 300');
+    expect(world.warnings).toContain('another observer already uses id 300');
   });
 
   it('lets one go that gives no sign of life', () => {

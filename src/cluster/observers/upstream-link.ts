@@ -177,7 +177,7 @@ export class UpstreamLink implements FrameHandler {
     const { refusal } = this;
     if (refusal !== null) {
       const fields = { server: serverId, reason: refusal };
-      logRefusal(this.io.logger, fields, 'another server refuses this one');
+      logRefusal(this.io.logger, fields, 'connection rejected by peer');
     }
     this.listener.onGone(this);
   }

@@ -167,7 +167,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.gone = null;
     former?.close();
     const { serverId } = link.member;
-    this.options.io.logger.info({ server: serverId }, 'observes through this server');
+    this.options.io.logger.info({ server: serverId }, 'observer connected to upstream server');
     if (this.broadcast.isUsed) link.rest();
     else this.catchUp();
   }
@@ -338,10 +338,13 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (!broadcast.changes(replica.paxos.decidedSlot, link.isFed)) return;
     const { logger } = this.options.io;
     if (broadcast.isUsed) {
-      logger.info({}, 'has the log by gossip');
+      logger.info({}, 'observer is receiving the log by gossip');
       link.rest();
     } else {
-      logger.info({ server: link.member.serverId }, 'has the log from this server: gossip is late');
+      logger.info(
+        { server: link.member.serverId },
+        'gossip is lagging; observer is receiving the log from its upstream server',
+      );
       this.catchUp();
     }
   }
@@ -367,7 +370,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   private leaveDoubted({ member: { serverId } }: UpstreamLink): void {
     const isDoubted = this.digestCheck.differs(serverId) || this.histories.differs(serverId);
     if (this.candidate !== null || !isDoubted) return;
-    const message = 'the state here is not the one that this server has: another one is asked';
+    const message = 'observer state differs from its upstream server; checking with another server';
     if (serverId !== this.doubted) this.options.io.logger.warn({ server: serverId }, message);
     this.doubted = serverId;
     this.seek();

@@ -63,5 +63,5 @@ it('tells of strangers once in a while, however many come', async () => {
     const stranger = await dial(sealedBy([OLD], new NodeNetwork()));
     await stranger.until(() => stranger.closed > 0);
   }
-  expect(logged).toEqual(['refused a connection: that server has another gossip.keyFile']);
+  expect(logged).toEqual(['rejected connection: peer has a different gossip.keyFile']);
 });

@@ -19,13 +19,13 @@ import { refusalFrame } from './frames.ts';
 
 /** Whoever dials again and again, or lets dial, does not fill the log. */
 const SILENCE_MS = 60_000;
-const REFUSAL = 'a key is needed here: give this server the gossip.keyFile that the others have';
+const REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
 
 const FAILURE_MESSAGES: Readonly<Record<EncryptionFailure, string>> = {
-  plain: 'refused a connection that is not sealed: that server has no gossip.keyFile',
-  wrongKey: 'refused a connection: that server has another gossip.keyFile',
-  refused: 'another server refuses the key of this one: they need the same gossip.keyFile',
-  silent: 'another server took a sealed connection for noise: it may have no gossip.keyFile',
+  plain: 'rejected unencrypted connection: peer has no gossip.keyFile',
+  wrongKey: 'rejected connection: peer has a different gossip.keyFile',
+  refused: 'encryption key rejected by peer; use the same gossip.keyFile on all servers',
+  silent: 'peer did not answer the encryption handshake; it may have no gossip.keyFile',
 };
 
 export interface EncryptedNetworkOptions {
@@ -94,7 +94,7 @@ export class EncryptedNetwork implements Network {
     const begin = (stream: Stream): StreamHandler => {
       // Not the first of when it was dialled: that one may be gone, and `setKeys` did not see it.
       const [key] = this.keys;
-      if (key === undefined) throw new Error('there is no key to seal with');
+      if (key === undefined) throw new Error('no encryption key is configured');
       const encrypted = new EncryptedStream(stream, this.context, key);
       encrypted.handler = open(encrypted);
       this.streams.add(encrypted);

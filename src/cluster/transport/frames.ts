@@ -157,7 +157,7 @@ export class FrameStream implements StreamHandler, Flushable {
 
   end(): void {
     complete(this.writer, this.frameAt, this.checksums);
-    // A peer that does not read is cut off rather than queued for without bound (rule 55).
+    // A peer that does not read is cut off rather than queued for without bound.
     if (this.bufferedBytes > PEER_OUTPUT_BYTES_MAX) this.destroy();
     else this.markDirty();
   }

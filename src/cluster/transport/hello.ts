@@ -31,7 +31,7 @@ export interface Hello {
   /** Null from a replica that belongs to no ensemble yet. */
   readonly clusterId: Uint8Array | null;
   readonly serverId: number;
-  /** Which replica bears that id: a wiped one comes back as another (rule 22). */
+  /** Which replica bears that id: a wiped one comes back as another. */
   readonly identity: Uint8Array;
   /** Whom the sender believes to talk to. */
   readonly toServerId: number;
@@ -62,9 +62,9 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
 }
 
 export function decodeHello(reader: Reader): Greeting {
-  if (reader.i32() !== MAGIC) throw new DecodeError('no replica of Quoll');
+  if (reader.i32() !== MAGIC) throw new DecodeError('peer is not a Quoll server');
   const version = reader.i32();
-  if (version !== VERSION) throw new DecodeError(`a replica that speaks version ${version}`);
+  if (version !== VERSION) throw new DecodeError(`unsupported peer protocol version ${version}`);
   const purpose = reader.u8();
   const clusterId = takeId(reader);
   const isNone = clusterId.every((byte) => byte === 0);

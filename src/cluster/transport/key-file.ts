@@ -80,14 +80,14 @@ export class KeyFile {
     if (text === this.text) return;
     this.text = text;
     this.keys = keys;
-    logger.info({ keys: keys.length }, 'new keys between servers');
+    logger.info({ keys: keys.length }, 'peer encryption keys reloaded');
     this.warn(keys);
     for (const listener of [...this.listeners]) listener(keys);
   }
 
   private warn(keys: readonly Uint8Array[]): void {
     if (keys.every(({ length }) => length > 0)) return;
-    const message = 'the key file has "plain": whoever has no key may take part, too';
+    const message = 'key file contains "plain": peers without a key are accepted';
     this.options.logger.warn({ path: this.options.path }, message);
   }
 
@@ -95,7 +95,7 @@ export class KeyFile {
     if (trouble === this.trouble) return;
     this.trouble = trouble;
     const { logger, path } = this.options;
-    logger.error({ path, trouble }, 'the key file is bad, the keys from before stay');
+    logger.error({ path, trouble }, 'invalid key file; keeping the previous keys');
   }
 
   private async read(): Promise<string> {

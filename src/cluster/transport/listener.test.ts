@@ -106,7 +106,7 @@ describe('the port for other servers', () => {
       ask();
       clock.advance(500);
     }
-    expect(said).toEqual(['refused a connection of another server']);
+    expect(said).toEqual(['rejected connection from peer']);
     clock.advance(60_000);
     ask();
     expect(said.length).toBe(2);

@@ -20,7 +20,7 @@ export interface PeerIo {
   readonly level?: number | undefined;
 }
 
-/** To those that come before there is anybody to take their connection. */
+/** Refusal during startup. Peers compare this text, so it is part of the wire protocol. */
 export const NOT_READY = 'this server is not ready yet';
 
 /** A server that starts or ends is not ready for a moment, and nothing is wrong. */
@@ -147,7 +147,7 @@ export class PeerListener {
     const what = `${server} ${reason}`;
     if (quietUntilMs.has(what) || quietUntilMs.size >= LOGGED_REASONS_MAX) return;
     quietUntilMs.set(what, nowMs + LOG_EVERY_MS);
-    logRefusal(this.io.logger, { from, server, reason }, 'refused a connection of another server');
+    logRefusal(this.io.logger, { from, server, reason }, 'rejected connection from peer');
   }
 
   private decide(hello: Greeting, frames: FrameStream): FrameHandler | string | null {

@@ -111,7 +111,7 @@ describe('the way to another server', () => {
     clock.advance(100);
     network.welcome(new Uint8Array(16).fill(9));
     expect([said, link.frames]).toEqual([[], null]);
-    expect(link.refusal).toContain('another replica');
+    expect(link.refusal).toContain('identity does not match');
   });
 
   it('says each reason once, though another one is given at each address', () => {

@@ -114,7 +114,7 @@ export class OutLink implements FrameHandler {
     const { identity } = this.options;
     const welcomedBy = takeId(payload);
     if (identity !== null && !sameId(welcomedBy, identity)) {
-      this.refuse('it is another replica than the one that the configuration names');
+      this.refuse('peer identity does not match the ensemble configuration');
       return;
     }
     this.welcomedBy = welcomedBy;
@@ -140,7 +140,7 @@ export class OutLink implements FrameHandler {
     const { io } = this.options;
     if (!this.loggedReasons.has(reason) && this.loggedReasons.size < REASONS_MAX) {
       this.loggedReasons.add(reason);
-      logRefusal(io.logger, { server: this.serverId, reason }, 'another server refuses this one');
+      logRefusal(io.logger, { server: this.serverId, reason }, 'connection rejected by peer');
     }
     this.refusal = reason;
     this.retryMs = RETRY_MS_MAX;

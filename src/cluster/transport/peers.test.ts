@@ -121,7 +121,7 @@ it('a member that runs twice, on copies of one directory, is noticed', async () 
     peers.setMembers([{ serverId: 1, addresses, identity: one.identity }]);
   }
   await expect.poll(() => said, { timeout: 10_000 }).toHaveLength(1);
-  expect(said[0]).toContain('run twice');
+  expect(said[0]).toContain('duplicate server id');
   for (const { peers, listener } of [one, ...duplicateIds]) {
     peers.stop();
     await listener.close();

@@ -30,7 +30,8 @@ import { OutLink, SILENCE_MS_MAX } from './out-link.ts';
 const CHECK_EVERY_MS = 500;
 /** Who lives has sent something within this time. */
 const ALIVE_MS = 2 * CHECK_EVERY_MS;
-const DUPLICATE_ID = 'a server seems to run twice, on copies of one data directory: stop the copy';
+const DUPLICATE_ID =
+  'duplicate server id: two processes appear to run on copies of one data directory; stop the copy';
 /** Of a report that goes on in the next frame: its confirmation means nothing. */
 const NO_REPORT = -1;
 
@@ -306,7 +307,7 @@ export class Peers implements PeerPort {
         replica.inbox.onDigestMismatch(from, takeBallot(payload), takeDigest(payload));
         return;
       default:
-        throw new DecodeError(`a frame of type ${type} between members`);
+        throw new DecodeError(`unexpected frame type ${type} from a member`);
     }
   }
 
@@ -332,5 +333,5 @@ function receiveChunk(replica: Replica, origin: number, payload: Reader): void {
   const ballot = takeBallot(payload);
   const number = payload.f64();
   if (replica.inbox.onForward(origin, ballot, number, takeRest(payload))) return;
-  throw new DecodeError('a chunk that holds no commands');
+  throw new DecodeError('chunk contains invalid commands');
 }

@@ -10,9 +10,9 @@ import {
   sameDigest,
 } from './digest-votes.ts';
 
-const FAULTY = 'its memory or disk is faulty, or Quoll is';
+const FAULTY = 'the cause is faulty memory, disk corruption or a bug in Quoll';
 const ROLLED_BACK =
-  'the others were set back to an old copy, or their disks have lost what they had called durable';
+  'its peers were restored from an old backup, or their disks lost data after fsync';
 
 /** The state here is not the one that the majority has: it can't be trusted, nor go on. */
 export class DivergedError extends Error {
@@ -21,14 +21,12 @@ export class DivergedError extends Error {
 
   constructor(serverId: number, slot: number, reason: string = FAULTY) {
     const isMember = serverId <= SERVER_ID_MAX;
-    const replace = isMember
-      ? `run "quoll replace ${serverId}" against a server that serves, `
-      : '';
+    const replace = isMember ? `run "quoll replace ${serverId}" against a running member, ` : '';
     super(
-      `the state of ${isMember ? `server ${serverId}` : 'this observer'} behind slot ${slot} is ` +
-        `not the one that the majority has: ${reason}. It must ` +
-        'not serve: keep a copy of its data directory for whoever looks into it, check the ' +
-        `machine, remove <dataDir>/quoll, ${replace}and start this one again`,
+      `the state of ${isMember ? `server ${serverId}` : 'this observer'} after slot ${slot} has ` +
+        `diverged from the majority: ${reason}. It must ` +
+        'not serve clients. Keep a copy of its data directory for diagnosis, check the ' +
+        `machine, remove <dataDir>/quoll, ${replace}and restart this server`,
     );
     this.slot = slot;
   }

@@ -26,7 +26,7 @@ export interface Comparison {
 }
 
 /**
- * The leader's comparison of state digests (rule 32). Whoever differs from a majority of the voters
+ * The leader's comparison of state digests. Whoever differs from a majority of the voters
  * is wrong. Two of three that differ while the third is silent are a dispute: it may still come and
  * decide it, so it gets some slots of time.
  *

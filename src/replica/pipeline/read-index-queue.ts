@@ -13,7 +13,7 @@ interface Group {
 const ANSWER_MS_MAX = 1_000;
 
 /**
- * Read index (rule 17): a client that asks for a barrier reads only after everything that was
+ * Read index: a client that asks for a barrier reads only after everything that was
  * decided when it asked. The leader names the last slot that anybody may know to be decided, and
  * only after a quorum has confirmed, since the question came, that it still leads. An answer serves
  * the group that asked and no other: after a change of leaders the question is asked anew, and an

@@ -44,7 +44,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'phase 1 adopts slot by slot',
     layer,
-    breaks: 'rule 2; "Zab vs. Paxos"',
+    breaks: 'phase 1 adopts one whole log suffix; "Zab vs. Paxos"',
     edits: [
       edit(
         'paxos/election.ts',
@@ -64,7 +64,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a promise counts with its first chunk',
     layer,
-    breaks: 'rule 2',
+    breaks: 'phase 1 adopts one whole log suffix',
     edits: [
       edit('paxos/election.ts', 'promised.isWhole = message.isLast;', 'promised.isWhole = true;'),
     ],
@@ -73,7 +73,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a log is entered with its first chunk',
     layer,
-    breaks: 'rule 2',
+    breaks: 'phase 1 adopts one whole log suffix',
     edits: [edit('paxos/acceptor.ts', 'if (!message.isLast) {', 'if (this.staging === null) {')],
     faultEdits: DEEP_PIPELINE,
     focus: { ...TAKING_TURNS, ...LITTLE_MEMORY },
@@ -81,7 +81,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a promise is not persisted',
     layer,
-    breaks: 'rule 7; Paxos Made Simple, 2.5',
+    breaks: 'fsync before acknowledging; Paxos Made Simple, 2.5',
     edits: [edit('paxos/core.ts', 'this.promisedWrite = this.saveState();', '')],
     focus: { ...TAKING_TURNS, faults: ['takingTurns', 'pause', 'kill'] },
   },
@@ -101,7 +101,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'catching up accepts a gap',
     layer,
-    breaks: 'rules 1 and 4',
+    breaks: 'a log has no gaps',
     edits: [
       edit('paxos/paxos.ts', 'if (!core.slots.agreesWith(after)) return false;', ''),
       edit('cluster/catch-up/fetcher.ts', 'f64(slot + 1);', 'f64(slot + 2);'),
@@ -111,7 +111,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'an acknowledgement counts, whatever ballot and history it names',
     layer,
-    breaks: 'rule 12; ZOOKEEPER-4646',
+    breaks: 'an acknowledgement covers one durable history; ZOOKEEPER-4646',
     edits: [
       edit(
         'paxos/leader.ts',
@@ -135,7 +135,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'truncation does not lower the durable index',
     layer,
-    breaks: 'rule 11; ClickHouse #102629',
+    breaks: 'truncation lowers the durable index; ClickHouse #102629',
     edits: [edit('paxos/core.ts', 'this.durable = Math.min(this.durable, fromSlot - 1);', '')],
     faultEdits: DEEP_PIPELINE,
     focus: TAKING_TURNS,
@@ -143,7 +143,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a leader counts its own vote before its sync',
     layer,
-    breaks: 'rule 7',
+    breaks: 'fsync before acknowledging',
     edits: [
       edit(
         'paxos/leader.ts',
@@ -177,7 +177,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a read index is used again without asking a quorum',
     layer,
-    breaks: 'rule 17; etcd #20418',
+    breaks: 'each read needs a fresh read index; etcd #20418',
     edits: [
       edit('paxos/leader.ts', 'return this.probeWanted;', 'return this.confirmed;'),
       // What a deposed leader has accepted alone hides the first slots that others have decided.
@@ -198,7 +198,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'what is known to be decided is noted too high',
     layer,
-    breaks: 'design: hints in the records are a lower bound',
+    breaks: 'hints in the records are a lower bound',
     edits: [
       edit(
         'paxos/core.ts',
@@ -211,7 +211,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'a leader reconfigures before its own first entry is decided',
     layer,
-    breaks: 'rule 3; Ongaro 2015, single-server changes',
+    breaks: 'a new leader first commits an entry of its own; Ongaro 2015, single-server changes',
     edits: [
       edit(
         'paxos/leader.ts',

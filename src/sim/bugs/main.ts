@@ -6,19 +6,19 @@ import type { PlantedBug } from './bug.ts';
 import { type Finding, Hunt, type Load } from './hunt.ts';
 import { PLANTED_BUGS } from './list.ts';
 
-const USAGE = `npm run sim:bugs -- [options]: does the simulator find what is planted?
+const USAGE = `npm run sim:bugs -- [options]: check that the simulator finds planted bugs
 
   --bug TEXT     only bugs whose name contains this; may be given several times
-  --seeds N      how many seeds each bug has (100)
+  --seeds N      seeds to try per bug (100)
   --first S      the first seed (1)
   --layer NAME   only bugs of this layer
-  --jobs N       so many are hunted at the same time (1)
-  --fast         a few that are found fast, for CI
-  --healthy      plant nothing: is anything wrong with the same seeds and options?
-  --trace        print every event that people can make sense of
-  --list         print the names and end
+  --jobs N       bugs to test in parallel (1)
+  --fast         only bugs that are found quickly, for CI
+  --healthy      run the same seeds and options without the bug
+  --trace        print a readable event trace
+  --list         print the names and exit
 
-Ends with 0 if every bug was found, 1 if one was not.`;
+Exits with 0 if every bug was found, 1 if one was not.`;
 
 const SEEDS_MAX = 100;
 
@@ -98,7 +98,7 @@ function say(line: string): void {
 export async function hunt(task: Task, load: Load): Promise<Outcome> {
   const { name, firstSeed, seedsMax, isHealthy, traces } = task;
   const bug = PLANTED_BUGS.find((other) => other.name === name);
-  if (bug === undefined) throw new Error(`there is no bug ${name}`);
+  if (bug === undefined) throw new Error(`unknown planted bug: ${name}`);
   const platform = {
     checksums: new SimChecksums(new NodeChecksums()),
     hashes: new NodeSecrets(),
@@ -175,7 +175,7 @@ function tell(bug: PlantedBug, { found, unhealthy }: Outcome, said: Arguments): 
   const by = found?.by ?? nobody;
   say(`| ${layer} | ${name} | ${breaks} | ${by} | ${found?.seeds ?? all + said.seedsMax} |`);
   if (found !== null && said.bugs.length > 0) say(`    ${found.reason}`);
-  for (const seed of unhealthy) say(`    wrong without the bug, too: seed ${seed}`);
+  for (const seed of unhealthy) say(`    also fails without the bug: seed ${seed}`);
 }
 
 /** The consensus alone, in the harness of its own: how many were not found. */

@@ -8,14 +8,14 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'commands are not sent again to a new leader',
     layer,
-    breaks: 'rule 6',
+    breaks: 'writes of a session apply once, in order',
     edits: [edit('replica/leader-tracker.ts', 'outbox.rewind();', '')],
     focus: PIPELINES,
   },
   {
     name: 'what an observer sent is relayed to a leader that it was not meant for',
     layer,
-    breaks: 'rule 6; FIFO client order (ATC 2010, 2.3)',
+    breaks: 'writes of a session apply once, in order; FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
         'replica/pipeline/relay.ts',
@@ -89,7 +89,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'sync is answered without asking anybody',
     layer,
-    breaks: 'rule 17',
+    breaks: 'each read needs a fresh read index',
     edits: [edit('server/dispatch.ts', "const waits = kind === 'sync' || (", 'const waits = (')],
     focus: {
       safetyMs: 4_000,
@@ -101,7 +101,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'a read index serves whoever asked later, too',
     layer,
-    breaks: 'rule 17; etcd #20418',
+    breaks: 'each read needs a fresh read index; etcd #20418',
     edits: [
       edit(
         'replica/pipeline/read-index-queue.ts',
@@ -123,7 +123,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'a watch event comes behind the reply that shows the change',
     layer,
-    breaks: 'rule 41; ATC 2010, 2.3',
+    breaks: 'watch events precede the changed data; ATC 2010, 2.3',
     edits: [
       edit(
         'replica/pipeline/delivery.ts',

@@ -9,7 +9,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'somebody who does not lead expires sessions',
     layer,
-    breaks: 'rule 19',
+    breaks: 'only the leader expires sessions, through the log',
     edits: [
       edit(
         'replica/replica.ts',
@@ -22,7 +22,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a new leader starts all clocks anew, whatever the log says of silence',
     layer,
-    breaks: 'rule 19: under fast changes of leaders no session ever ends',
+    breaks: 'under fast changes of leaders no session ever ends',
     edits: [
       edit(
         'replica/leadership.ts',
@@ -84,7 +84,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'expiry does not compare the generation',
     layer,
-    breaks: 'rule 19; design: expiry names a generation',
+    breaks: 'expiry names a generation',
     edits: [
       edit(
         'state/apply.ts',
@@ -107,7 +107,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a retry is applied twice: the sequence is not compared',
     layer,
-    breaks: 'rule 6',
+    breaks: 'writes of a session apply once, in order',
     edits: [
       edit('state/apply.ts', 'header.sequence !== session.sequence + 1', 'header.sequence < 0'),
     ],
@@ -116,7 +116,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a write is taken for one of whatever generation the session has',
     layer,
-    breaks: 'rule 6; ZooKeeper SESSION_MOVED',
+    breaks: 'writes of a session apply once, in order; ZooKeeper SESSION_MOVED',
     edits: [
       edit(
         'state/apply.ts',
@@ -141,7 +141,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     name: 'a connection is served after its session has moved',
     isFast: true,
     layer,
-    breaks: 'rule 6; ZooKeeper SESSION_MOVED',
+    breaks: 'writes of a session apply once, in order; ZooKeeper SESSION_MOVED',
     edits: [
       edit(
         'replica/sessions/local-sessions.ts',
@@ -160,7 +160,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'pings are answered behind a partition',
     layer,
-    breaks: 'rule 19; "No zombie sessions" of the design',
+    breaks: 'no client trusts an expired session',
     edits: [
       edit(
         'replica/sessions/freshness.ts',

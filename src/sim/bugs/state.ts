@@ -27,7 +27,7 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     name: 'a new epoch begins at a zxid that was there before',
     isFast: true,
     layer,
-    breaks: 'rule 41; zxids are monotone',
+    breaks: 'reads never go backwards; zxids are monotone',
     edits: [
       edit(
         'state/context.ts',
@@ -40,7 +40,7 @@ export const STATE_BUGS: readonly PlantedBug[] = [
   {
     name: "apply goes by this replica's configuration, not by the command's",
     layer,
-    breaks: 'rule 5: apply knows nothing but the log',
+    breaks: 'apply knows nothing but the log',
     edits: [
       edit(
         'state/context.ts',

@@ -60,7 +60,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'acknowledges before the sync',
     layer,
-    breaks: 'rule 7; etcd #14370',
+    breaks: 'fsync before acknowledging; etcd #14370',
     edits: [edit('storage/supply.ts', "forceSync ? 'writeDurable' : 'write'", "'write'")],
     focus: PROCESSES_DIE,
   },
@@ -89,7 +89,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'the log is adopted in two steps: the ballot, then the entries',
     layer,
-    breaks: 'rule 2',
+    breaks: 'phase 1 adopts one whole log suffix',
     edits: [
       edit(
         'storage/adoption.ts',
@@ -103,7 +103,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a wiped voter comes back under its old identity',
     layer,
-    breaks: "rule 22; Michael et al., DISC'17",
+    breaks: "a wiped server is a new member; Michael et al., DISC'17",
     edits: [
       edit(
         'runtime/roles/member.ts',
@@ -117,7 +117,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a damaged voter votes',
     layer,
-    breaks: "rule 24; Protocol-Aware Recovery, FAST'18",
+    breaks: "a corrupt slot is not an empty slot; Protocol-Aware Recovery, FAST'18",
     edits: [
       edit(
         'runtime/instance/create-replica.ts',
@@ -131,7 +131,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a snapshot is inexact: commands behind its slot are in it',
     layer,
-    breaks: 'design: an image is exact at its slot',
+    breaks: 'an image is exact at its slot',
     edits: [
       edit(
         'replica/snapshotter.ts',
@@ -146,14 +146,14 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     name: 'a snapshot forgets how far each session had come',
     isFast: true,
     layer,
-    breaks: 'rule 6',
+    breaks: 'writes of a session apply once, in order',
     edits: [edit('state/sessions.ts', 'session.sequence = sequence;', 'session.sequence = 0;')],
     focus: { ...PROCESSES_DIE, lines: SMALL_SNAPSHOTS },
   },
   {
     name: 'connections outlive the installation of a snapshot',
     layer,
-    breaks: 'design: sessions',
+    breaks: 'a connected client misses no watch event',
     edits: CONNECTIONS_STAY,
     focus: {
       ...TAKING_TURNS,

@@ -179,7 +179,7 @@ describe('observers that join where others have', () => {
     await crowd.until(() => others.every((other) => crowd.isCurrent(other)));
     const from = crowd.said
       .slice(before)
-      .filter((line) => line.includes('a snapshot comes from this server'))
+      .filter((line) => line.includes('receiving snapshot from peer'))
       .map((line) => Number(/server=(\d+)/.exec(line)?.[1]));
     expect(from.length).toBeGreaterThanOrEqual(others.length);
     expect(from.filter((server) => !(server >= 256))).toEqual([]);

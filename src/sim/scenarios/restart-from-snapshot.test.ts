@@ -201,7 +201,7 @@ describe('a server that gives way to the snapshot of another one', () => {
     });
     const { world, victim } = scene;
     const { process } = victim;
-    await scene.until(() => scene.hasSaid('logs info: a snapshot comes'));
+    await scene.until(() => scene.hasSaid('logs info: receiving snapshot'));
     victim.shutDown();
     const toldUs = world.nowUs;
     await scene.until(() => victim.process !== process);

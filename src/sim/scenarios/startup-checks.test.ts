@@ -224,7 +224,7 @@ it('a server that was replaced, and runs on, hears that it is no member any more
   scene.start(one, [...linesOf(leader, other), elsewhere], 4);
   expect(await scene.endOf(4)).toContain(`run "quoll replace ${one}"`);
   expect(await scene.reconfig(other, `replace.${one}`, null)).toBe(Err.ok);
-  const isTold = (line: string) => line.includes(`s${one} logs warn: another server refuses this`);
+  const isTold = (line: string) => line.includes(`s${one} logs warn: connection rejected by peer`);
   await scene.until(() => scene.said.some(isTold));
 });
 

@@ -180,7 +180,7 @@ async function rotate(scenario) {
       if (count !== 0) problems.push(`server ${id} has dropped ${count}: ${reason}`);
     }
     const log = ensemble.member(id).log;
-    if (!log.includes('the key file is bad')) problems.push(`server ${id} did not complain`);
+    if (!log.includes('invalid key file')) problems.push(`server ${id} did not complain`);
     if (log.includes(key)) problems.push(`server ${id} has logged a key`);
   }
   report.check('keys rotate and nobody drops a packet', problems);
