@@ -143,7 +143,7 @@ export function factsBytes(facts: readonly Fact[]): number {
 
 export function takeFacts(reader: Reader): Fact[] {
   const count = takeCount(reader);
-  // No count is believed that the bytes could not hold (rule 54).
+  // No count is believed that the bytes could not hold.
   if (count * FACT_BYTES_MIN > reader.remaining) throw new DecodeError(`${count} facts`);
   return Array.from({ length: count }, () => takeFact(reader));
 }

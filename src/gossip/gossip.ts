@@ -15,7 +15,7 @@ export type { GossipOptions, Tuning } from './options.ts';
  * Gossip for one member: who is there, and the committed log for those that only read. It takes
  * events (`receive`, `tick`, `announce`…) and returns obligations (`drain`); it knows no clock,
  * socket or chance but what it is given. `README.md` has the messages and the invariants. What it
- * says informs and never decides (rule 46).
+ * says informs and never decides.
  */
 export class Gossip {
   private readonly core: Core;
@@ -189,7 +189,7 @@ export class Gossip {
 
   /**
    * This member itself stood still for so many ticks, which are not made up for: what it did not
-   * hear meanwhile says nothing of the others (rule 36). After a pause longer than the dead are
+   * hear meanwhile says nothing of the others. After a pause longer than the dead are
    * remembered it knows nobody: it might raise those that all others have forgotten.
    */
   stalled(ticks: number): void {

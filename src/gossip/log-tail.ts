@@ -34,8 +34,8 @@ interface Held {
 
 /**
  * The end of the log as far as it is here: the last entries, kept for others, and behind the end
- * those that came too early. Nothing enters it but the next slot, with the hash of the last one
- * (rule 38), so it is always a prefix of what was committed.
+ * those that came too early. Nothing enters it but the next slot, with the hash of the last one,
+ * so it is always a prefix of what was committed.
  */
 export class LogTail {
   private readonly isGenuine: (entry: Entry) => boolean;

@@ -10,7 +10,7 @@ export const ROLES = ['voter', 'observer'] as const;
 
 export type Role = (typeof ROLES)[number];
 
-/** What a member says of itself. Hearsay: nothing that is agreed on may depend on it (rule 46). */
+/** What a member says of itself. Hearsay: nothing that is agreed on may depend on it. */
 export interface Meta {
   readonly role: Role;
   /** The id in zoo.cfg; 0 for those that have none. */

@@ -1,6 +1,6 @@
 /**
  * Names one attempt to lead. Rounds order attempts; the replica id makes ballots of different
- * replicas differ, so that no two of them ever propose under the same one (rule 8).
+ * replicas differ, so that no two of them ever propose under the same one.
  */
 export interface Ballot {
   readonly round: number;

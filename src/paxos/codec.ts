@@ -200,7 +200,7 @@ function takeLog(
 
 export function takeEntries(reader: Reader): Unchained[] {
   const count = reader.i32();
-  // Each takes 28 bytes at least: no count is believed that the bytes could not hold (rule 54).
+  // Each takes 28 bytes at least: no count is believed that the bytes could not hold.
   if (count < 0 || count * 28 > reader.remaining) throw new DecodeError(`${count} entries`);
   const entries: Unchained[] = [];
   for (let i = 0; i < count; i++) {

@@ -47,7 +47,7 @@ export function segmentsOf(entries: readonly Entry[], inForce = 0): Entry[][] {
   return segments;
 }
 
-/** A wrong configuration must never be proposed: whoever made it has to have checked (rule 9). */
+/** A wrong configuration must never be proposed: whoever made it has to have checked. */
 export function quorumsOf(configuration: Configuration): Quorums {
   const quorums = new Quorums(configuration.quorums);
   const problem = quorums.check();

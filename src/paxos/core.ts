@@ -189,9 +189,9 @@ export class Core {
     this.roundSeen = Math.max(this.roundSeen, ballot.round);
   }
 
-  /** A promise, durable before anything is said of it (rule 7). */
+  /** A promise, durable before anything is said of it. */
   promise(ballot: Ballot): void {
-    assert(compareBallots(ballot, this.promised) > 0, 'a promise that goes back (rule 8)');
+    assert(compareBallots(ballot, this.promised) > 0, 'a promise that goes back');
     this.promised = ballot;
     this.noteRound(ballot);
     this.promisedWrite = this.saveState();
@@ -213,7 +213,7 @@ export class Core {
   /**
    * Enters `ballot` with a log whose tail from `fromSlot` on is `entries`. One write, whole or not
    * at all: with slots 1 to 10 chosen under ballot 1 on A and B, a B that had taken slot 5 of
-   * ballot 2 and dropped 6 to 10 when the leader of 2 died would have lost them (rule 2).
+   * ballot 2 and dropped 6 to 10 when the leader of 2 died would have lost them.
    */
   adopt(ballot: Ballot, fromSlot: number, entries: readonly Entry[], chosen: number): void {
     assert(compareBallots(ballot, this.promised) >= 0, 'a ballot below the promise was adopted');
@@ -404,7 +404,7 @@ export class Core {
     }
   }
 
-  /** What is known to be durable goes back with the log (rule 11). */
+  /** What is known to be durable goes back with the log. */
   private truncate(fromSlot: number): void {
     this.slots.truncate(fromSlot);
     this.durable = Math.min(this.durable, fromSlot - 1);

@@ -25,7 +25,7 @@ export interface Victory {
 /**
  * Phase 1, which is the election. A pre-vote goes ahead: it changes nothing anywhere, so a replica
  * that can't win, because others hear a leader or a minority hears it, never raises the ballot of
- * those that work (rule 16).
+ * those that work.
  */
 export class Election {
   phase: 'idle' | 'preVoting' | 'preparing' = 'idle';
@@ -155,7 +155,7 @@ export class Election {
     return { ballot, configurationId, accepted, last: core.slots.lastSlot, decided };
   }
 
-  /** Its own promise takes the same way: durable first, then counted (rule 7). */
+  /** Its own promise takes the same way: durable first, then counted. */
   private sendPrepare(): void {
     const { core } = this;
     for (const { id } of core.configuration.quorums.voters) {
@@ -221,7 +221,7 @@ export class Election {
     if (this.core.quorums.isElectionQuorum(new Set(whole.map(([id]) => id)))) this.win();
   }
 
-  /** A suffix counts when all of it is here: half of it could lack what was chosen (rule 2). */
+  /** A suffix counts when all of it is here: half of it could lack what was chosen. */
   private collect(from: number, message: Promise1b): boolean {
     const { core } = this;
     const anchor = { slot: this.decidedBefore, hash: core.slots.hashAt(this.decidedBefore) };
@@ -253,7 +253,7 @@ export class Election {
   /**
    * Adopts ONE log, that of the promise with the highest (accepted ballot, length), never the best
    * value slot by slot: a log mixed from two leaders' would run an entry before what its proposer
-   * had seen (rule 2).
+   * had seen.
    *
    * What is known to be decided comes from the same promise. Another one may be younger: its sender
    * has fetched what was decided meanwhile under a higher ballot that it has not promised yet, and

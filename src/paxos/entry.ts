@@ -5,7 +5,7 @@ export const EntryKind = {
   batch: 0,
   /** A stop-sign: the last entry of one configuration; its body begins with the next one. */
   configuration: 1,
-  /** A leader's first entry: once it is decided, so is everything before it (rule 3). */
+  /** A leader's first entry: once it is decided, so is everything before it. */
   opening: 2,
 } as const;
 

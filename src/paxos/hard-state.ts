@@ -3,7 +3,7 @@ import { Writer } from '../base/writer.ts';
 import { type Ballot, NO_BALLOT } from './ballot.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 
-/** What an acceptor must never forget beside its log (rules 7 and 25). */
+/** What an acceptor must never forget beside its log. */
 export interface HardState {
   /** The highest ballot promised: nothing below it is accepted any more. */
   readonly promised: Ballot;

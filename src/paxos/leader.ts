@@ -39,7 +39,7 @@ export class Leader {
     }
   }
 
-  /** True once its own first entry is decided: only then may it propose anything else (rule 3). */
+  /** True once its own first entry is decided: only then may it propose anything else. */
   get isOpen(): boolean {
     return this.openingSlot > 0 && this.core.decided >= this.openingSlot;
   }

@@ -4,7 +4,7 @@ import type { Anchor, Entry } from './entry.ts';
 
 /**
  * The end of the log as far as it is in memory: everything that is not decided, and of what is as
- * much as others may still ask for. No gap can occur (rules 1 and 4): an entry goes behind the
+ * much as others may still ask for. No gap can occur: an entry goes behind the
  * last one or nowhere.
  */
 export class Slots {

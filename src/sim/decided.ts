@@ -17,9 +17,9 @@ interface Digest {
  * The log that all replicas agree on, gathered from what each calls decided. It is checked as it
  * grows, so that a run ends where the disagreement begins:
  * - one value per slot (agreement, "Paxos Made Simple", 2.1: only a single value is chosen);
- * - log prefix: replicas pass slots in order, without a gap (rule 1), and each hash covers all
+ * - log prefix: replicas pass slots in order, without a gap, and each hash covers all
  *   before it, so that equal hashes mean equal logs;
- * - equal digests of the state at equal slots (rule 32).
+ * - equal digests of the state at equal slots.
  */
 export class DecidedLog {
   readonly entries: DecidedEntry[] = [];

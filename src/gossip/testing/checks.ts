@@ -14,7 +14,7 @@ export function check(condition: boolean, invariant: string, detail: string): as
   if (!condition) throw new Violation(`${invariant}: ${detail}`);
 }
 
-/** Rules 43 and 57: only a member itself raises its incarnation; `truth` is the member's own. */
+/** Only a member itself raises its incarnation; `truth` is the member's own. */
 export function checkIncarnations(
   message: Message,
   truth: (id: MemberId) => number | undefined,
@@ -27,7 +27,7 @@ export function checkIncarnations(
   }
 }
 
-/** Rule 42 and the format: a packet is never cut on its way. */
+/** A packet is never cut on its way. */
 export function checkSize(bytes: number, stream: boolean): void {
   const isShort = bytes <= GOSSIP_PACKET_BYTES_MAX - GOSSIP_SEAL_BYTES;
   check(stream || isShort, 'packets fit', `${bytes} bytes`);
@@ -52,7 +52,7 @@ export class Graves {
   }
 }
 
-/** Rules 38 and 39: what is delivered is a prefix of what was committed. */
+/** What is delivered is a prefix of what was committed. */
 export function checkDelivery(entry: Entry, last: number, log: readonly Entry[]): void {
   check(entry.slot === last + 1, 'no slot is left out', `${entry.slot} after ${last}`);
   const committed = log[entry.slot - 1];

@@ -100,7 +100,7 @@ export class Ghost {
   }
 
   /**
-   * Primary order (Junqueira et al., Zab, DSN'11; rule 2): an entry stands behind what its
+   * Primary order (Junqueira et al., Zab, DSN'11): an entry follows what its
    * proposer had before it, whoever proposes it again.
    */
   private checkHistory({ slot, round, replica, hash }: Entry): void {
@@ -129,7 +129,7 @@ export class Ghost {
   }
 }
 
-/** Rule 8, and P1 of Paxos Made Simple: what was promised or accepted stays so over any crash. */
+/** P1 of Paxos Made Simple: what was promised or accepted stays so over any crash. */
 export function checkNothingGoesBack(
   id: number,
   before: {
@@ -157,7 +157,7 @@ export function checkNothingGoesBack(
   );
 }
 
-/** Rules 1 and 4, "the log is one history": no gap, and each hash covers its predecessor. */
+/** The log is one history: no gap, and each hash covers its predecessor. */
 export function checkChain(id: number, storage: StableStorage, fromSlot: number): void {
   for (const entry of storage.behind(fromSlot - 1)) {
     const previous = storage.at(entry.slot - 1);
@@ -168,15 +168,15 @@ export function checkChain(id: number, storage: StableStorage, fromSlot: number)
   }
 }
 
-/** Rule 21, Sequence Paxos' stop-sign: nothing follows one that may still be replaced. */
+/** Sequence Paxos' stop-sign: nothing follows one that may still be replaced. */
 export function checkStopSigns(id: number, storage: StableStorage, ghost: Ghost): void {
   for (const entry of storage.entries) {
     if (entry.kind !== EntryKind.configuration || entry.slot === storage.last.slot) continue;
-    check(ghost.isChosen(entry), 'behind a stop-sign', `${id} went on behind slot ${entry.slot}`);
+    check(ghost.isChosen(entry), 'after a stop-sign', `${id} continued after slot ${entry.slot}`);
   }
 }
 
-/** Whoever says "accepted" has it on disk (rules 7, 11 and 12; etcd #14370). */
+/** Whoever says "accepted" has it on disk (etcd #14370). */
 export function checkAcknowledgement(
   id: number,
   { ballot, slot, hash }: { ballot: Ballot; slot: number; hash: Uint8Array },
@@ -193,7 +193,7 @@ export function checkAcknowledgement(
   );
 }
 
-/** Whoever promises has it on disk (rule 7; Paxos Made Simple, section 2.5, stable storage). */
+/** Whoever promises has it on disk (Paxos Made Simple, section 2.5, stable storage). */
 export function checkPromise(id: number, ballot: Ballot, storage: StableStorage): void {
   check(
     compareBallots(storage.state.promised, ballot) >= 0,

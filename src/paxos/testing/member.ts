@@ -306,7 +306,7 @@ export class Member {
     });
   }
 
-  /** Rule 17; the Raft dissertation, section 6.4: a read sees what was decided before it began. */
+  /** The Raft dissertation, section 6.4: a read sees what was decided before it began. */
   private checkReads(paxos: Paxos): void {
     if (this.reads.length === 0) return;
     if (paxos.role !== 'leader') this.reads = [];

@@ -128,10 +128,10 @@ const CUT_OFF: Partial<Weights> = {
 
 /** Each mistake in its own core, disk or network; the production code knows nothing of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
-  bug('acknowledges before the sync', 'rule 7; etcd #14370', 20, {
+  bug('acknowledges before the sync', 'persist before replying; etcd #14370', 20, {
     writtenEarly: (write) => write.kind === 'append',
   }),
-  bug('a leader counts its own vote before its sync', 'rule 7', 200, {
+  bug('a leader counts its own vote before its sync', 'persist before replying', 200, {
     ...broken(({ core }, paxos) => {
       replaceMethod(paxos, 'propose', (propose) => (...args) => {
         const slot = propose(...args);
@@ -140,7 +140,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       });
     }),
   }),
-  bug('a promise is not persisted', 'rule 7; Paxos Made Simple, 2.5', 20, {
+  bug('a promise is not persisted', 'persist before replying; Paxos Made Simple, 2.5', 20, {
     persist: (write, { state }) =>
       write.kind === 'state'
         ? { ...write, state: { ...write.state, promised: state.promised } }
@@ -148,45 +148,61 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   }),
   bug(
     'adopt is torn in two: the state without the log',
-    'rule 2',
+    'a log is adopted whole',
     2000,
     { tear: (write) => (write.kind === 'adopt' ? { kind: 'state', state: write.state } : null) },
     { crash: 10, start: 10 },
   ),
-  bug('a promise counts with its first chunk', 'rule 2', 2000, {
+  bug('a promise counts with its first chunk', 'a log is adopted whole', 2000, {
     ...onDelivery((m) => (m.type === 'promise' ? { ...m, isLast: true } : m)),
   }),
-  bug('a log is entered chunk by chunk', 'rule 2', 2000, {
+  bug('a log is entered chunk by chunk', 'a log is adopted whole', 2000, {
     ...onDelivery((m) => (m.type === 'acceptSync' ? { ...m, isLast: true } : m)),
   }),
-  bug('phase 1 adopts slot by slot', 'rule 2; "Zab vs. Paxos"', 2000, broken(mixLogs), CUT_OFF),
+  bug(
+    'phase 1 adopts slot by slot',
+    'a log is adopted whole; "Zab vs. Paxos"',
+    2000,
+    broken(mixLogs),
+    CUT_OFF,
+  ),
   bug('phase 1 adopts the longest log, whatever its ballot', 'P2c', 2000, {
     deliver: (m, { paxos }) =>
       m.type === 'promise' && paxos !== null ? { ...m, accepted: paxos.accepted } : m,
   }),
-  bug('truncation does not lower the durable index', 'rule 11; ClickHouse #102629', 2000, {
-    ...broken(({ core }) => {
-      replaceMethod(core, 'truncate', (truncate) => (...args) => {
-        const { durable } = core;
-        truncate(...args);
-        core.durable = Math.min(durable, core.slots.lastSlot + 1);
-      });
-    }),
-  }),
-  bug('what a heartbeat says to be there counts as acknowledged', 'rule 12; ZOOKEEPER-4646', 500, {
-    deliver: (m, { paxos }) => {
-      if (m.type !== 'heartbeatReply' || !m.synced || paxos?.role !== 'leader') return m;
-      const { ballot, configurationId, last: slot } = m;
-      const hash = paxos.hashAt(slot);
-      return hash === null ? m : { type: 'accepted', ballot, configurationId, slot, hash };
+  bug(
+    'truncation does not lower the durable index',
+    'truncation lowers the durable index; ClickHouse #102629',
+    2000,
+    {
+      ...broken(({ core }) => {
+        replaceMethod(core, 'truncate', (truncate) => (...args) => {
+          const { durable } = core;
+          truncate(...args);
+          core.durable = Math.min(durable, core.slots.lastSlot + 1);
+        });
+      }),
     },
-  }),
+  ),
+  bug(
+    'what a heartbeat says to be there counts as acknowledged',
+    'acknowledge only what is durable; ZOOKEEPER-4646',
+    500,
+    {
+      deliver: (m, { paxos }) => {
+        if (m.type !== 'heartbeatReply' || !m.synced || paxos?.role !== 'leader') return m;
+        const { ballot, configurationId, last: slot } = m;
+        const hash = paxos.hashAt(slot);
+        return hash === null ? m : { type: 'accepted', ballot, configurationId, slot, hash };
+      },
+    },
+  ),
   bug('an acceptor forgets that it promised', 'P1a', 500, {
     ...broken(({ acceptor }) => replaceMethod(acceptor, 'refuses', () => () => false)),
   }),
   bug(
     'an old configuration is listened to',
-    'rule 21',
+    'one reconfiguration at a time',
     3000,
     {
       ...broken(({ acceptor }) =>
@@ -198,15 +214,15 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     },
     { reconfigure: 15, propose: 20 },
   ),
-  bug('an accept does not name its predecessor', 'rules 1 and 13', 2000, {
+  bug('an accept does not name its predecessor', 'logs have no gaps; ZOOKEEPER-4925', 2000, {
     ...broken(({ core }) => {
       core.slots.agreesWith = () => true;
     }),
   }),
-  bug('entries follow a stop-sign that is not chosen', 'rule 21', 2000, {
+  bug('entries follow a stop-sign that is not chosen', 'one reconfiguration at a time', 2000, {
     ...broken(({ core }) => replaceGetter(core, 'openStopSign', () => null)),
   }),
-  bug('a leader goes on behind a stop-sign', 'found by seed 47611', 5000, {
+  bug('a leader continues after a stop-sign', 'a stop-sign ends its configuration', 5000, {
     ...broken((insides, paxos) => {
       replaceMethod(paxos, 'configurationChanged', () => () => {
         const { leading, core } = insides;
@@ -218,35 +234,40 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       });
     }),
   }),
+  bug('a ballot of an earlier configuration counts in the next', 'inherited stop-sign', 5000, {
+    ...broken(({ core }) => {
+      replaceMethod(core, 'takeForce', (takeForce) => (...args) => {
+        const { accepted } = core;
+        takeForce(...args);
+        core.accepted = accepted;
+      });
+    }),
+  }),
   bug(
-    'a ballot of an earlier configuration counts in the next',
-    'design: inherited stop-sign',
-    5000,
+    'a wiped voter rejoins under its old identity',
+    "an empty disk needs a new identity; Michael et al., DISC'17",
+    200,
     {
-      ...broken(({ core }) => {
-        replaceMethod(core, 'takeForce', (takeForce) => (...args) => {
-          const { accepted } = core;
-          takeForce(...args);
-          core.accepted = accepted;
-        });
-      }),
+      recover: (storage) => {
+        storage.entries = [];
+        storage.base = { slot: 0, hash: new Uint8Array(32) };
+        storage.decidedHint = 0;
+        storage.state = {
+          promised: NO_BALLOT,
+          accepted: NO_BALLOT,
+          configuration: storage.state.configuration,
+        };
+      },
     },
   ),
-  bug('a wiped voter rejoins under its old identity', "rule 22; Michael et al., DISC'17", 200, {
-    recover: (storage) => {
-      storage.entries = [];
-      storage.base = { slot: 0, hash: new Uint8Array(32) };
-      storage.decidedHint = 0;
-      storage.state = {
-        promised: NO_BALLOT,
-        accepted: NO_BALLOT,
-        configuration: storage.state.configuration,
-      };
+  bug(
+    'a damaged replica votes',
+    "a corrupt log must not vote; Protocol-Aware Recovery, FAST'18",
+    5000,
+    {
+      create: (options) => new Paxos({ ...options, damaged: false }),
     },
-  }),
-  bug('a damaged replica votes', "rule 24; Protocol-Aware Recovery, FAST'18", 5000, {
-    create: (options) => new Paxos({ ...options, damaged: false }),
-  }),
+  ),
   bug(
     'damage is repaired under the ballot that it happened under',
     'VRR 4.3',
@@ -273,8 +294,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     },
   ),
   bug(
-    'a snapshot drops what was accepted behind it',
-    'found by seed 10774',
+    'a snapshot drops what was accepted after it',
+    'accepted entries are never lost',
     1500,
     {
       ...broken(({ core }, paxos) => {
@@ -307,7 +328,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     'a read index is used again',
-    'rule 17; etcd #20418',
+    'reads need a fresh read index; etcd #20418',
     2000,
     {
       ...broken((_insides, paxos) => {
@@ -319,14 +340,14 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     'a read index leaves out what a follower may know first',
-    'rule 17; Raft diss., 6.4',
+    'reads need a fresh read index; Raft diss., 6.4',
     800,
     {
       ...broken((_insides, paxos) => replaceGetter(paxos, 'readIndex', () => paxos.decidedSlot)),
     },
     READS,
   ),
-  bug('a follower counts its own vote before its sync', 'rule 7', 200, {
+  bug('a follower counts its own vote before its sync', 'persist before replying', 200, {
     ...broken(({ acceptor, core }) => {
       replaceMethod(acceptor, 'count', (count) => () => {
         const { durable } = core;
@@ -336,16 +357,21 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       });
     }),
   }),
-  bug('what is chosen is applied before it is durable', 'rule 12; ZOOKEEPER-3911', 500, {
-    ...broken(({ core }) => {
-      replaceMethod(core, 'deliver', (deliver) => () => {
-        const { durable } = core;
-        core.durable = core.slots.lastSlot;
-        deliver();
-        core.durable = durable;
-      });
-    }),
-  }),
+  bug(
+    'what is chosen is applied before it is durable',
+    'acknowledge only what is durable; ZOOKEEPER-3911',
+    500,
+    {
+      ...broken(({ core }) => {
+        replaceMethod(core, 'deliver', (deliver) => () => {
+          const { durable } = core;
+          core.durable = core.slots.lastSlot;
+          deliver();
+          core.durable = durable;
+        });
+      }),
+    },
+  ),
 ];
 
 /** The first seed that shows the bug, and by which invariant; null if none up to `seedsMax` does. */

@@ -8,7 +8,7 @@ const LIMIT_US = 4_000_000;
  * Every call is answered, or its connection breaks: once nothing has been wrong
  * for `quietUs`, nobody who goes on pinging waits for ever behind a command that was lost on its way.
  *
- * Source: rule 6: what a leader takes with it is sent again to the next.
+ * Requests lost with a leader are resent to the next one.
  */
 export function checkAnswers(history: History, endUs: number, quietUs: number): string[] {
   if (quietUs < LIMIT_US) return [];

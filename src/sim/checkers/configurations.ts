@@ -5,7 +5,7 @@ import type { Evidence } from '../evidence.ts';
  * slot: a stop-sign brings what its own command makes of the membership, and the membership changes
  * by stop-signs only. Where they part, somebody votes whom no client can see or remove.
  *
- * Source: rule 21, reconfiguration is a command of the log like any other.
+ * Reconfiguration is a command of the log like any other.
  */
 export function checkConfigurations({ log }: Evidence): string[] {
   const breaches: string[] = [];

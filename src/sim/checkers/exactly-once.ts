@@ -6,7 +6,7 @@ import { callKey, type Evidence } from '../evidence.ts';
 
 /**
  * A write takes effect once if it was answered, and at most once if it was not, whoever sent it
- * again (rule 6): no request is applied in two places of the log, or lacks the one before it there;
+ * again: no request is applied in two places of the log, or lacks the one before it there;
  * no value, each written by one request, is seen with two zxids; no version of a znode is given to
  * two writers.
  */

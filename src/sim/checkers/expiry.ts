@@ -8,7 +8,7 @@ const DRIFT = 0.1;
 /**
  * No session is expired while its client keeps it alive: a server that answers a request has heard
  * of the client after it was sent, and must wait for the time-out from then on (programmer's
- * guide, "ZooKeeper Sessions"; that it hears again after a leader change is rule 19).
+ * guide, "ZooKeeper Sessions"; sessions also get a grace period after a leader change).
  *
  * What counts is that there was such a silence, not that it lasted to the end: a closing that was
  * proposed rightly is under way while the disk is slow, and requests that come then are answered.

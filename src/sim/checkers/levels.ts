@@ -4,7 +4,7 @@ import type { Evidence } from '../evidence.ts';
  * Once all servers run a version that can do more, the log says so: an upgrade ends by itself. That
  * it is not said too early is seen where it matters: a server that can't follow ends with an error.
  *
- * Source: the compatibility of versions, state/README.md; design.md, "what apply does is versioned".
+ * Source: the compatibility of versions, state/README.md.
  */
 export function checkLevels({ log }: Evidence, runningLevels: readonly number[]): string[] {
   if (runningLevels.length === 0) return [];

@@ -10,7 +10,7 @@ const ANSWERED_SHARE = 1 / 4;
  * its pings, or its client would trust it for ever. A server that is cut off may, for a quarter of
  * the time-out (see `replica/sessions/freshness.ts`), and one that lags for `lagUs`.
  *
- * Source: rule 19, and "No zombie sessions" of the design.
+ * Otherwise a client could trust a session that has expired elsewhere.
  */
 export function checkPings(evidence: Evidence, lagUs: number): string[] {
   const closedUs = new Map<bigint, number>();
@@ -27,7 +27,7 @@ export function checkPings(evidence: Evidence, lagUs: number): string[] {
 
 /**
  * A session is on one connection: what it left is closed, on whatever server it was, when the move
- * is applied there (ZooKeeper's SESSION_MOVED; rule 6). A server that has no space for the log
+ * is applied there (ZooKeeper's SESSION_MOVED). A server that has no space for the log
  * stays behind for as long as that takes, so what counts is what it had applied by then.
  */
 export function checkGhosts(evidence: Evidence, lagUs: number): string[] {

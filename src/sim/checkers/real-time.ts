@@ -35,7 +35,7 @@ export function checkRealTime({ history }: Evidence): string[] {
 /**
  * Behind a sync a client sees every write that had been answered, to anybody, before it was called.
  *
- * Source: rule 17; ZooKeeper's guarantee that sync and read see what happened before (Hunt et al.,
+ * Source: ZooKeeper's guarantee that sync and read see what happened before (Hunt et al.,
  * ATC 2010, section 2.3).
  */
 export function checkSync({ history }: Evidence): string[] {

@@ -44,7 +44,7 @@ export function checkSessionOrder({ history, log }: Evidence): string[] {
 
 /**
  * What a session is told never goes back: replies, pings and events in the order in which they
- * came, over all its connections and servers (single system image; rule 41). An event comes before
+ * came, over all its connections and servers (single system image). An event comes before
  * any reply that could show the change: no reply had its zxid or a higher one.
  */
 export function checkZxids({ history }: Evidence): string[] {

@@ -10,7 +10,7 @@ const LATE_US = 2_000_000;
 
 /**
  * A session whose client is gone ends. Nobody takes it for one that has spoken again, whoever leads
- * next (rule 19: under leaders that follow each other fast it would live for ever); and once
+ * next (under leaders that follow each other fast it would live for ever); and once
  * nothing is wrong any more, its time runs out. The last `quietUs` before the end were such.
  */
 export function checkSilence({ history, log }: Evidence, endUs: number, quietUs: number): string[] {
