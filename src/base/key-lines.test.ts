@@ -27,11 +27,11 @@ describe('lines of keys', () => {
   it.each([
     ['', /holds no key/],
     ['# none', /holds no key/],
-    [line.slice(1), /^line 1 is no key/],
-    [`${line}\n${line.replace('=', '')}`, /^line 2 is no key/],
-    [base64(new Uint8Array(31)), /^line 1 is no key/],
-    [base64(new Uint8Array(64)), /^line 1 is no key/],
-    [`${line}\n${line}`, /^line 2 has a key that stands above/],
+    [line.slice(1), /^line 1 is not a valid key/],
+    [`${line}\n${line.replace('=', '')}`, /^line 2 is not a valid key/],
+    [base64(new Uint8Array(31)), /^line 1 is not a valid key/],
+    [base64(new Uint8Array(64)), /^line 1 is not a valid key/],
+    [`${line}\n${line}`, /^line 2 repeats an earlier key/],
     [
       Array.from({ length: 9 }, (_, i) => base64(new Uint8Array(32).fill(i))).join('\n'),
       /more than 8/,

@@ -19,14 +19,14 @@ export function parseKeyLines(text: string): Uint8Array[] | string {
     if (line === '' || line.startsWith('#')) continue;
     const where = `line ${i + 1}`;
     if (line !== NO_KEY && !KEY_LINE.test(line)) {
-      return `${where} is no key: 32 random bytes in base64, as "openssl rand -base64 32" prints them`;
+      return `${where} is not a valid key; generate one with "openssl rand -base64 32"`;
     }
-    if (seen.has(line)) return `${where} has a key that stands above already`;
+    if (seen.has(line)) return `${where} repeats an earlier key`;
     seen.add(line);
     keys.push(line === NO_KEY ? new Uint8Array(0) : decoded(line));
   }
-  if (keys.length === 0) return 'it holds no key: one a line, 32 random bytes in base64';
-  if (keys.length > GOSSIP_KEYS_MAX) return `it holds more than ${GOSSIP_KEYS_MAX} keys`;
+  if (keys.length === 0) return 'the file holds no key; add one 32-byte base64 key per line';
+  if (keys.length > GOSSIP_KEYS_MAX) return `the file holds more than ${GOSSIP_KEYS_MAX} keys`;
   return keys;
 }
 

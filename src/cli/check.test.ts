@@ -60,7 +60,7 @@ function damage(): void {
 it('finds a directory whole that nothing has happened to', async () => {
   await fill();
   const ran = await run();
-  expect(ran.out).toMatch(/: whole\n.*snapshots +none\n +log +\d+ segments, slots 1 to 40\n/s);
+  expect(ran.out).toMatch(/: intact\n.*snapshots +none\n +log +\d+ segments, slots 1 to 40\n/s);
   expect([ran.code, ran.err]).toEqual([0, '']);
 });
 
@@ -86,8 +86,8 @@ it('names damage, its place and what to do, and exits with 3', async () => {
   damage();
   const ran = await run();
   expect(ran.code).toBe(3);
-  expect(ran.out).toContain(': damaged\n');
-  expect(ran.out).toMatch(/damage: \S+\.qlog, byte \d+: .*--accept-loss/);
+  expect(ran.out).toContain(': corrupt\n');
+  expect(ran.out).toMatch(/corruption: \S+\.qlog, byte \d+: .*--accept-loss/);
   expect(ran.out).toContain('A member of an ensemble is repaired by the others: just start it');
   const json: { whole: boolean; problems: unknown[] } = JSON.parse((await run({ json: true })).out);
   expect(json.whole).toBe(false);
@@ -108,8 +108,10 @@ it('cuts at the damage when the loss is accepted, and keeps what it cuts', async
   damage();
   const ran = await run({ acceptLoss: true });
   expect(ran.code).toBe(0);
-  expect(ran.out).toContain(': whole\n');
-  const kept = [...ran.out.matchAll(/cut off, kept in (\S+)/g)].map((match) => match[1] ?? '');
+  expect(ran.out).toContain(': intact\n');
+  const kept = [...ran.out.matchAll(/truncated, removed bytes saved in (\S+)/g)].map(
+    (match) => match[1] ?? '',
+  );
   expect(kept.length).toBeGreaterThan(0);
   for (const file of kept) expect(readFileSync(file).length).toBeGreaterThan(0);
   const { storage, entries } = await recover(new NodeDisk(), { dataDir: directory });
@@ -124,7 +126,7 @@ it('tells of a member that lost entries and does not vote, until the loss is acc
   const { storage } = await recover(new NodeDisk(), { dataDir: directory, repair: true });
   await storage.close();
   const told = await run();
-  expect([told.code, told.out]).toEqual([3, expect.stringMatching(/damaged\n.*does not vote/s)]);
+  expect([told.code, told.out]).toEqual([3, expect.stringMatching(/corrupt\n.*does not vote/s)]);
   expect(JSON.parse((await run({ json: true })).out)).toMatchObject({
     whole: false,
     entriesMissing: true,
@@ -154,7 +156,7 @@ it('does not make a directory of Quoll of one that is none', async () => {
   for (const options of [{}, { acceptLoss: true }]) {
     const ran = await run(options);
     expect(ran.code).toBe(3);
-    expect(ran.err).toContain('holds no data of Quoll');
+    expect(ran.err).toContain('contains no Quoll data');
   }
   expect(readdirSync(directory)).toEqual([]);
   const json = await run({ json: true });

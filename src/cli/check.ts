@@ -17,7 +17,7 @@ export interface CheckArguments {
   readonly acceptLoss?: boolean;
 }
 
-interface MemberBootstrap {
+interface Directories {
   readonly dataDir: string;
   readonly dataLogDir?: string;
 }
@@ -29,13 +29,13 @@ export async function runCheck(
   terminal: Terminal,
 ): Promise<number> {
   if (!existsSync(pathsOf(dataDir).own)) {
-    const message = `${dataDir} holds no data of Quoll. Name the dataDir of a server.`;
+    const message = `${dataDir} contains no Quoll data. Pass the dataDir of a server.`;
     if (options.json === true) terminal.out(asJson({ dataDir, whole: false, error: message }));
     else printFailure(terminal, message);
     return ExitCode.dataDirectory;
   }
   const { dataLogDir } = options;
-  const place: MemberBootstrap = dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir };
+  const place: Directories = dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir };
   let report = await checkAlone(place);
   let loss: RecoveryReport | null = null;
   if (options.acceptLoss === true && !isWhole(report)) {
@@ -54,13 +54,13 @@ export async function runCheck(
 
 function noLogAdvice(dataDir: string): string {
   return (
-    `nothing cut: there is no log in ${dataDir}. If the server has a dataLogDir, name it by ` +
-    `--data-log-dir; if the log is truly lost, say so by --data-log-dir ${dataDir}`
+    `nothing truncated: there is no log in ${dataDir}. If the server has a dataLogDir, pass it with ` +
+    `--data-log-dir; if the log is lost, confirm with --data-log-dir ${dataDir}`
   );
 }
 
 /** Checks under the lock of the directory: what a running server appends would look torn. */
-async function checkAlone(place: MemberBootstrap): Promise<CheckReport> {
+async function checkAlone(place: Directories): Promise<CheckReport> {
   const disk = new NodeDisk();
   const lock = await disk.lock(pathsOf(place.dataDir).own).catch((error: unknown) => {
     // A copy of the data that nobody can write to needs no lock.
@@ -75,7 +75,7 @@ async function checkAlone(place: MemberBootstrap): Promise<CheckReport> {
 }
 
 /** Opens the storage as a server would that has been told to accept the loss, and closes it. */
-async function cutAtDamage(place: MemberBootstrap): Promise<RecoveryReport> {
+async function cutAtDamage(place: Directories): Promise<RecoveryReport> {
   const storage = await openStorage(new NodeDisk(), {
     ...place,
     checksums: new NodeChecksums(),
@@ -141,13 +141,13 @@ function printReport(
 ): void {
   const colours = terminal.outColours;
   const verdict = isWhole(report)
-    ? paint(colours, 'green', 'whole')
-    : paint(colours, 'red', 'damaged');
+    ? paint(colours, 'green', 'intact')
+    : paint(colours, 'red', 'corrupt');
   terminal.out(`${dataDir}: ${verdict}\n`);
   terminal.out(columns(summary(report).map(([name, text]) => [`  ${name}`, text])));
   for (const problem of report.problems) terminal.out(problemLine(problem, colours));
   for (const file of loss?.lossFiles ?? []) {
-    terminal.out(`  ${paint(colours, 'yellow', 'cut off')}, kept in ${file}\n`);
+    terminal.out(`  ${paint(colours, 'yellow', 'truncated')}, removed bytes saved in ${file}\n`);
   }
 }
 
@@ -170,7 +170,7 @@ function summary(report: CheckReport): [string, string][] {
 
 function problemLine(problem: Problem, colours: boolean): string {
   const label = problem.isFatal
-    ? paint(colours, 'red', 'damage')
+    ? paint(colours, 'red', 'corruption')
     : paint(colours, 'yellow', 'note');
   const at = problem.offset < 0 ? '' : `, byte ${problem.offset}`;
   return `  ${label}: ${problem.file}${at}: ${problem.what}. ${problem.advice}\n`;

@@ -44,7 +44,7 @@ function printSettings(loaded: LoadedConfig, terminal: Terminal): void {
   });
 }
 
-/** Prints every key there is, for people, scripts or docs/configuration.md. */
+/** Prints every key there is, for people, scripts or docs/reference/configuration.md. */
 export function printKeys(format: 'text' | 'json' | 'markdown', terminal: Terminal): void {
   if (format === 'markdown') terminal.out(configurationMarkdown());
   else if (format === 'json') terminal.out(`${JSON.stringify(KEY_SECTIONS, null, 2)}\n`);

@@ -34,7 +34,7 @@ const HOST = '127.0.0.1';
 const QUORUM_PORTS_ABOVE = 1_000;
 const CLIENT_PORT_MAX = 65_535 - QUORUM_PORTS_ABOVE - 2 * SIZE_MAX;
 
-const HEAD = `# Written by quoll ensemble. The server lines have to stay as they are; the rest is yours.
+const HEAD = `# Written by quoll ensemble. You may edit anything except the server lines.
 tickTime=2000
 4lw.commands.whitelist=*
 `;
@@ -82,13 +82,13 @@ function refuseRemains(
   lines: string,
   files: EnsembleFiles,
 ): void {
-  const cure = `pass the --size and --client-port-base it was made with, or another --dir`;
+  const cure = 'pass its original --size and --client-port-base, or another --dir';
   for (let id = 1; id <= SIZE_MAX; id++) {
     const text = files.read(`${dir}/server-${id}/zoo.cfg`);
     if (text === null) continue;
     const found = text.split('\n').filter((line) => line.startsWith('server.'));
     if (id > size || found.join('\n') !== lines) {
-      throw new InvocationError(`${dir} holds another ensemble: ${cure}`);
+      throw new InvocationError(`${dir} contains a different ensemble; ${cure}`);
     }
   }
 }

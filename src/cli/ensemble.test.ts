@@ -115,7 +115,7 @@ describe('quoll ensemble', () => {
     expect(stage.out).toBe('');
     stage.server(2).output('serves');
     expect(stage.out).toBe(
-      `3 servers serve ${CONNECT}. Ctrl-C ends it all.\nConnect: zkCli.sh -server ${CONNECT}\n`,
+      `3 servers serve ${CONNECT}. Press Ctrl-C to stop.\nConnect: zkCli.sh -server ${CONNECT}\n`,
     );
   });
 
@@ -155,7 +155,7 @@ describe('quoll ensemble', () => {
     stage.allServe();
     stage.server(2).exit(null);
     expect(stage.err).toBe(
-      'error: server.2 was killed; start it again by: quoll serve e/server-2/zoo.cfg\n',
+      'error: server.2 was killed; restart it with: quoll serve e/server-2/zoo.cfg\n',
     );
     expect([await stage.settled(), stage.server(1).stops]).toEqual([null, 0]);
     stage.signal('SIGTERM');
@@ -175,7 +175,7 @@ describe('quoll ensemble', () => {
     const stage = started();
     stage.server(1).output('serves');
     stage.server(2).exit(3);
-    expect(stage.err).toBe('error: server.2 has ended with code 3\n');
+    expect(stage.err).toBe('error: server.2 exited with code 3\n');
     expect([stage.server(1).stops, stage.server(3).stops]).toEqual([1, 1]);
     stage.server(1).exit(0);
     stage.server(3).exit(0);
@@ -199,7 +199,9 @@ describe('quoll ensemble', () => {
     const stage = started();
     const again = (): unknown => runEnsemble({ size, dir: 'e', clientPortBase: port }, stage.host);
     expect(again).toThrow(InvocationError);
-    expect(again).toThrow('e holds another ensemble: pass the --size and --client-port-base');
+    expect(again).toThrow(
+      'e contains a different ensemble; pass its original --size and --client-port-base',
+    );
   });
 
   it.each([

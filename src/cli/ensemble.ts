@@ -76,7 +76,7 @@ class Runner {
     const { terminal } = this.host;
     const where = paint(terminal.outColours, 'green', connectString);
     const who = servers.length === 1 ? 'One server serves' : `${servers.length} servers serve`;
-    terminal.out(`${who} ${where}. Ctrl-C ends it all.\n`);
+    terminal.out(`${who} ${where}. Press Ctrl-C to stop.\n`);
     terminal.out(`Connect: zkCli.sh -server ${connectString}\n`);
   }
 
@@ -90,8 +90,8 @@ class Runner {
     this.serving.delete(server.id);
     const clean = this.isStopping && code === ExitCode.ok;
     if (!clean) {
-      const how = code === null ? 'was killed' : `has ended with code ${code}`;
-      const cure = `start it again by: quoll serve ${server.configFile}`;
+      const how = code === null ? 'was killed' : `exited with code ${code}`;
+      const cure = `restart it with: quoll serve ${server.configFile}`;
       printFailure(terminal, `server.${server.id} ${how}${this.isComplete ? `; ${cure}` : ''}`);
       if (this.isStopping || !this.isComplete) this.code ||= code || ExitCode.unexpected;
       if (!this.isComplete && !this.isStopping) this.stop();

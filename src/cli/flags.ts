@@ -25,14 +25,14 @@ const GROUPS: readonly FlagGroup[] = [
       {
         spelling: '--join <host[:port]>',
         key: 'gossip.join',
-        help: 'observe the ensemble that this member belongs to; repeatable, or a list with commas',
+        help: 'join as a dynamic observer through this member; repeatable or comma-separated',
         repeats: true,
         isNeverEmpty: true,
       },
       {
         spelling: '--joinable <host[:port]>',
         key: 'gossip.joinable',
-        help: 'let observers join this server, though it is alone: where they reach it',
+        help: 'let observers join this standalone server at this address',
         isNeverEmpty: true,
       },
     ],
@@ -59,34 +59,38 @@ const GROUPS: readonly FlagGroup[] = [
       {
         spelling: '--max-cnxns <n>',
         key: 'maxCnxns',
-        help: 'connections in all; 0: no limit',
+        help: 'total connections; 0: no limit',
       },
       {
         spelling: '--jute-maxbuffer <bytes>',
         key: 'jute.maxbuffer',
-        help: 'the longest request',
+        help: 'maximum request size',
       },
       {
         spelling: '--4lw <words>',
         key: '4lw.commands.whitelist',
-        help: "four-letter words that answer, such as 'ruok,mntr' or '*'",
+        help: "enabled four-letter words, such as 'ruok,mntr' or '*'",
       },
     ],
   },
   {
     title: 'Data:',
     flags: [
-      { spelling: '--data-dir <dir>', key: 'dataDir', help: 'snapshots, and the log by default' },
+      {
+        spelling: '--data-dir <dir>',
+        key: 'dataDir',
+        help: 'directory for snapshots and, by default, the log',
+      },
       {
         spelling: '--data-log-dir <dir>',
         key: 'dataLogDir',
-        help: 'the log, when it has a disk of its own',
+        help: 'separate directory for the transaction log',
         isNeverEmpty: true,
       },
       {
         spelling: '--max-tree-bytes <size>',
         key: 'quoll.maxTreeBytes',
-        help: 'memory for the tree, such as 8g',
+        help: 'memory limit of the tree, such as 8g',
       },
       {
         spelling: '--snap-retain-count <n>',
@@ -98,16 +102,16 @@ const GROUPS: readonly FlagGroup[] = [
   {
     title: 'Sessions:',
     flags: [
-      { spelling: '--tick-time <ms>', key: 'tickTime', help: 'the unit of session time-outs' },
+      { spelling: '--tick-time <ms>', key: 'tickTime', help: 'base unit of session timeouts' },
       {
         spelling: '--min-session-timeout <ms>',
         key: 'minSessionTimeout',
-        help: 'the shortest time-out a client gets',
+        help: 'minimum session timeout',
       },
       {
         spelling: '--max-session-timeout <ms>',
         key: 'maxSessionTimeout',
-        help: 'the longest time-out a client gets',
+        help: 'maximum session timeout',
       },
     ],
   },
@@ -130,19 +134,19 @@ const SWITCHES: readonly (Flag & { readonly text: string })[] = [
     spelling: '--no-sync',
     key: 'forceSync',
     text: 'no',
-    help: 'answer before the disk has a write: fast, and lost in a power cut',
+    help: 'skip fsync; a power failure loses acknowledged writes',
   },
   {
     spelling: '--enforce-quota',
     key: 'enforceQuota',
     text: 'true',
-    help: 'refuse writes beyond a hard quota',
+    help: 'reject writes that exceed a hard quota',
   },
   {
     spelling: '--extended-types',
     key: 'extendedTypesEnabled',
     text: 'true',
-    help: 'let clients create nodes with a time to live',
+    help: 'enable TTL znodes',
   },
 ];
 
@@ -177,7 +181,7 @@ function addFlag(
   command.on(`option:${name.slice(2)}`, (value: string | null | undefined) => {
     const text = flag.text ?? value ?? '';
     if (flag.isNeverEmpty === true && text.trim() === '') {
-      command.error(`error: ${name} has an empty value: is a variable not set?`);
+      command.error(`error: ${name} has an empty value; check for an unset shell variable`);
     }
     const known = typed.flags.findIndex(({ key }) => flag.repeats === true && key === flag.key);
     const before = typed.flags[known];

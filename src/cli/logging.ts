@@ -87,7 +87,7 @@ class DeferredLogger implements ProcessLogger {
 
   private async load(): Promise<void> {
     this.sink = await openSink(this.options).catch((error: unknown) => {
-      this.log('warn', { error }, 'plain logs: the library for them cannot be loaded');
+      this.log('warn', { error }, 'cannot load the logging library; using plain logs');
       return plainSink(this.options.fd);
     });
     for (const line of this.waiting) this.sink.write(line);

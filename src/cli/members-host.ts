@@ -40,11 +40,14 @@ function ask(host: string, port: number, word: string): Promise<string> {
     const socket = connect({ host, port });
     const parts: Buffer[] = [];
     let bytes = 0;
-    socket.setTimeout(ANSWER_TIMEOUT_MS, () => socket.destroy(new Error('no answer')));
+    socket.setTimeout(ANSWER_TIMEOUT_MS, () =>
+      socket.destroy(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)),
+    );
     socket.on('connect', () => socket.write(word));
     socket.on('data', (part: Buffer) => {
       bytes += part.length;
-      if (bytes > ANSWER_BYTES_MAX) socket.destroy(new Error('an answer without an end'));
+      if (bytes > ANSWER_BYTES_MAX)
+        socket.destroy(new Error(`response exceeds ${ANSWER_BYTES_MAX} bytes`));
       parts.push(part);
     });
     socket.on('error', reject);

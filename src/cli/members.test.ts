@@ -98,13 +98,13 @@ describe('quoll members', () => {
 
   it('says what to do when the server does not tell', async () => {
     const refusal = 'mbrs is not executed because it is not in the whitelist.\n';
-    expect((await shown([refusal])).err).toContain('4lw.commands.whitelist has to name mbrs');
+    expect((await shown([refusal])).err).toContain('add it to 4lw.commands.whitelist');
     const alone = await shown(['This server takes no part in gossip.\n']);
     expect([alone.code, alone.err]).toEqual([
       1,
       'error: zk1:2181: This server takes no part in gossip.\n',
     ]);
-    expect((await shown([''])).err).toContain('it says nothing');
+    expect((await shown([''])).err).toContain('empty response');
   });
 
   it('wants an address', async () => {

@@ -1,4 +1,5 @@
-import { ExitCode, InvocationError } from './exit-code.ts';
+import { ExitCode } from './exit-code.ts';
+import { parseServer } from './server-address.ts';
 import { type Colour, columns, paint, printFailure, type Terminal } from './terminal.ts';
 
 export interface MembersArguments {
@@ -82,9 +83,9 @@ function table(rows: readonly Row[], colours: boolean): string {
 export function parseMembers(text: string): Row[] {
   const [head = '', ...lines] = text.split('\n').filter((line) => line !== '');
   if (/whitelist/.test(head)) {
-    throw new Error('it does not tell: its 4lw.commands.whitelist has to name mbrs, too');
+    throw new Error('mbrs is disabled on this server; add it to 4lw.commands.whitelist');
   }
-  if (!head.startsWith('status\t')) throw new Error(head === '' ? 'it says nothing' : head);
+  if (!head.startsWith('status\t')) throw new Error(head === '' ? 'empty response' : head);
   const names = head.split('\t');
   return lines.map((line) => {
     const values = line.split('\t');
@@ -100,13 +101,4 @@ function typed(row: Row): Record<string, string | number | boolean | null> {
       return [name, NUMBERS.has(name) ? Number(value) : value];
     }),
   );
-}
-
-function parseServer(text: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
-  const port = Number(match?.[3] ?? 0);
-  if (match === null || port < 1 || port > 65_535) {
-    throw new InvocationError('--server must be host:port, such as 127.0.0.1:2181');
-  }
-  return { host: match[1] ?? match[2] ?? '', port };
 }

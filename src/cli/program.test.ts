@@ -167,5 +167,5 @@ it('quoll serve starts nothing from a bad configuration', async () => {
   const ran = await run('serve', '--tick-time', 'soon', '--data-dir', join(directory, 'none'));
   expect(ran.code).toBe(2);
   expect(ran.out).toBe('');
-  expect(ran.err).toContain('error: --tick-time: tickTime: "soon" won\'t do: must be');
+  expect(ran.err).toContain('error: --tick-time: tickTime: "soon" is invalid: must be');
 });

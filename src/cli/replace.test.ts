@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
+import type { Stream, StreamHandler } from '../io/network.ts';
+import { Dialer } from '../io/node/dialer.ts';
 import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
-import { type FrameLink, LinkError } from './admin-link.ts';
 import { InvocationError } from './exit-code.ts';
-import { type Connect, type ReplaceArguments, replaceMember } from './replace.ts';
-import { connectFrames } from './replace-host.ts';
+import { type ReplaceArguments, type ReplaceHost, replaceMember } from './replace.ts';
 import { type Ran, ran } from './terminal.test-helper.ts';
 
 const STAT = {
@@ -27,7 +27,7 @@ const STAT = {
 };
 
 /** A server as far as one session of this command sees it. */
-class FakeServer implements FrameLink {
+class FakeServer {
   timeoutMs = 30_000;
   authErr: number = Err.ok;
   reconfigErr: number = Err.ok;
@@ -35,23 +35,36 @@ class FakeServer implements FrameLink {
   auth: RecordOf<'AuthPacket'> | null = null;
   asked: RecordOf<'ReconfigRequest'> | null = null;
   readonly opcodes: number[] = [];
-  private readonly frames: Uint8Array[] = [];
+  private handler: StreamHandler | null = null;
   private isOpen = false;
 
-  send(frame: Uint8Array): void {
-    const reader = new Reader(frame.slice());
-    if (!this.isOpen) this.open(reader);
-    else this.answer(reader);
+  accept(open: (stream: Stream) => StreamHandler): void {
+    this.isOpen = false;
+    const close = () => {
+      this.closed = true;
+      const { handler } = this;
+      queueMicrotask(() => handler?.onClose());
+    };
+    this.handler = open({
+      remoteAddress: '127.0.0.1',
+      remotePort: 2181,
+      write: (bytes) => this.receive(Buffer.from(bytes)),
+      pause: () => {},
+      resume: () => {},
+      end: close,
+      destroy: close,
+    });
   }
 
-  async receive(): Promise<Uint8Array> {
-    const frame = this.frames.shift();
-    if (frame === undefined) throw new LinkError('the server has closed the connection');
-    return frame;
-  }
-
-  close(): void {
-    this.closed = true;
+  private receive(bytes: Buffer): boolean {
+    for (let at = 0; at < bytes.length; at += 4 + bytes.readInt32BE(at)) {
+      const reader = new Reader(
+        new Uint8Array(bytes.subarray(at + 4, at + 4 + bytes.readInt32BE(at))),
+      );
+      if (this.isOpen) this.answer(reader);
+      else this.open(reader);
+    }
+    return true;
   }
 
   private open(reader: Reader): void {
@@ -75,9 +88,10 @@ class FakeServer implements FrameLink {
     if (type === Op.reconfig) this.asked = decodeRecord(reader, 'ReconfigRequest');
     const err = type === Op.auth ? this.authErr : type === Op.reconfig ? this.reconfigErr : 0;
     // An event that nobody asked for comes in between.
-    this.push((writer) =>
-      encodeRecord(writer, 'ReplyHeader', { xid: Xid.notification, zxid: -1, err: 0 }),
-    );
+    this.push((writer) => {
+      encodeRecord(writer, 'ReplyHeader', { xid: Xid.notification, zxid: -1, err: 0 });
+      encodeRecord(writer, 'WatcherEvent', { type: 3, state: 3, path: '/a' });
+    });
     this.push((writer) => {
       encodeRecord(writer, 'ReplyHeader', { xid, zxid: 7, err });
       if (type !== Op.reconfig || err !== Err.ok) return;
@@ -89,13 +103,26 @@ class FakeServer implements FrameLink {
   private push(write: (writer: Writer) => void): void {
     const writer = new Writer();
     write(writer);
-    this.frames.push(writer.written().slice());
+    const frame = Buffer.concat([Buffer.alloc(4), writer.written()]);
+    frame.writeInt32BE(frame.length - 4);
+    setImmediate(() => this.handler?.onData(frame));
   }
+}
+
+type Connect = (host: string, port: number) => Promise<FakeServer>;
+
+function fakeNetwork(connect: Connect): ReplaceHost['network'] {
+  return {
+    connect: ({ host, port }, open) => {
+      void connect(host, port).then((server) => server.accept(open));
+      return () => {};
+    },
+  };
 }
 
 function run(
   args: Partial<ReplaceArguments>,
-  connect: Connect,
+  connect: Connect | Dialer,
   files: Readonly<Record<string, string>> = {},
 ): Promise<Ran> {
   const all = { member: '3', server: 'zk1:2181', auth: undefined, dataDir: undefined, ...args };
@@ -104,7 +131,8 @@ function run(
     if (text === undefined) throw new Error('ENOENT');
     return text;
   };
-  return ran((terminal) => replaceMember(all, { connect, readFile }, terminal));
+  const network = connect instanceof Dialer ? connect : fakeNetwork(connect);
+  return ran((terminal) => replaceMember(all, { network, readFile }, terminal));
 }
 
 function runAt(server: FakeServer, args: Partial<ReplaceArguments> = {}): Promise<Ran> {
@@ -135,10 +163,10 @@ describe('quoll replace', () => {
 
   it.each([
     [Err.noAuth, 'only the super user'],
-    [Err.newConfigNoQuorum, 'no blank server says that it is server.3'],
+    [Err.newConfigNoQuorum, 'no empty server is running as server.3'],
     [Err.badArguments, 'has no server.3'],
     [Err.unimplemented, 'not part of an ensemble'],
-    [Err.reconfigInProgress, 'under way'],
+    [Err.reconfigInProgress, 'in progress'],
     [Err.operationTimeout, 'error -7'],
   ])('says what to do about error %i', async (reconfigErr, advice) => {
     const server = Object.assign(new FakeServer(), { reconfigErr });
@@ -151,10 +179,10 @@ describe('quoll replace', () => {
   it('asks for nothing when it can’t sign in, or gets no session', async () => {
     const stranger = Object.assign(new FakeServer(), { authErr: Err.authFailed });
     const answer = await runAt(stranger, { auth: 'digest:super:x' });
-    expect(answer.err).toBe('error: zk1:2181: it does not accept what --auth says\n');
+    expect(answer.err).toBe('error: zk1:2181: authentication failed with the --auth credentials\n');
     expect([answer.code, stranger.asked]).toEqual([1, null]);
     const full = Object.assign(new FakeServer(), { timeoutMs: 0 });
-    expect((await runAt(full)).err).toContain('gives no session');
+    expect((await runAt(full)).err).toContain('without granting a session');
     expect(full.closed).toBe(true);
   });
 
@@ -172,9 +200,9 @@ describe('quoll replace', () => {
     expect(server.auth).toEqual({ type: 0, scheme: 'local', auth: utf8Encode('abcdef') });
     const stale = Object.assign(new FakeServer(), { authErr: Err.authFailed });
     const answer = await run(here, async () => stale, files);
-    expect(answer.err).toBe('error: localhost:4321: it does not accept the token of /d/\n');
+    expect(answer.err).toBe('error: localhost:4321: authentication failed with the token of /d/\n');
     const broken = { '/d/quoll/local-access': 'localhost:4321\n' };
-    await expect(run(here, connect, broken)).rejects.toThrow(/not as a server of Quoll writes it/);
+    await expect(run(here, connect, broken)).rejects.toThrow(/is malformed/);
   });
 
   it('finds the port in addresses of all kinds', async () => {
@@ -209,11 +237,11 @@ describe('over the network', () => {
   it('a server alone says that there is nothing to replace', async () => {
     const server = await TestRun.start([]);
     const address = `${server.server.address}:${server.server.port}`;
-    const answer = await run({ server: address }, connectFrames);
+    const answer = await run({ server: address }, new Dialer(null));
     expect(answer).toMatchObject({ code: 1, out: '' });
     expect(answer.err).toContain('not part of an ensemble');
     await server.end();
-    const gone = await run({ server: address }, connectFrames);
+    const gone = await run({ server: address }, new Dialer(null));
     expect(gone.err).toContain(`cannot reach ${address}`);
   });
 });

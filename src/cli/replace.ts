@@ -1,9 +1,10 @@
-import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
-import { Err, Op } from '../protocol/constants.ts';
+import { ZooKeeperError } from '../client/errors.ts';
+import type { Credential, World } from '../client/open.ts';
+import { Err } from '../protocol/constants.ts';
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
-import { AdminLink, type Answer, type FrameLink, LinkError } from './admin-link.ts';
+import { ConnectError, connectOnce } from './connect-once.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
+import { parseServer } from './server-address.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
 export interface ReplaceArguments {
@@ -17,10 +18,8 @@ export interface ReplaceArguments {
   readonly dataDir: string | undefined;
 }
 
-export type Connect = (host: string, port: number) => Promise<FrameLink>;
-
 export interface ReplaceHost {
-  readonly connect: Connect;
+  readonly network: World['network'];
   readFile(path: string): string;
 }
 
@@ -32,34 +31,42 @@ export async function replaceMember(
 ): Promise<number> {
   const { member } = args;
   if (!/^[1-9]\d{0,2}$/.test(member)) {
-    throw new InvocationError(`"${member}" is no server id: it is the N of a line server.N=...`);
+    throw new InvocationError(`"${member}" is not a server id; pass the N of a server.N line`);
   }
-  const { server, credentials } = wayIn(args, host);
-  const address = parseAddress(server);
+  const { server, credentials } = resolveTarget(args, host);
+  parseServer(server);
   try {
-    const link = new AdminLink(await host.connect(address.host, address.port));
-    return await ask(link, member, credentials, terminal).finally(() => link.close());
+    const client = await connectOnce(server, host.network);
+    try {
+      if (credentials !== null) await client.addAuth(credentials.scheme, credentials.auth);
+      const { data } = await client.reconfig({ joining: [`replace.${member}`] });
+      terminal.out(`server.${member} is replaced. The configuration is now:\n${data}\n`);
+    } finally {
+      await client.close();
+    }
+    return ExitCode.ok;
   } catch (error) {
-    if (!(error instanceof LinkError)) throw error;
-    printFailure(terminal, `${server}: ${error.message}`);
+    if (!(error instanceof ConnectError || error instanceof ZooKeeperError)) throw error;
+    const reason =
+      error instanceof ZooKeeperError ? advice(error, member, credentials) : error.message;
+    printFailure(terminal, `${server}: ${reason}`);
     return ExitCode.unexpected;
   }
 }
 
-/** Whom to ask, and as whom. */
-function wayIn(
+function resolveTarget(
   { server, auth, dataDir }: ReplaceArguments,
   host: ReplaceHost,
 ): { server: string; credentials: Credentials | null } {
   const credentials = auth === undefined ? null : parseAuth(auth);
   if (dataDir !== undefined) {
     const local = readLocalAccess(dataDir, host);
-    const own = { scheme: 'local', secret: local.token, from: `the token of ${dataDir}` };
+    const own = { scheme: 'local', auth: local.token, from: `the token of ${dataDir}` };
     return { server: server ?? local.server, credentials: credentials ?? own };
   }
   if (server !== undefined) return { server, credentials };
   throw new InvocationError(
-    'say whom to ask: --data-dir DIR of a server that runs on this machine, or --server host:port',
+    'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
   );
 }
 
@@ -71,91 +78,47 @@ function readLocalAccess(dataDir: string, host: ReplaceHost): LocalAccess {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new InvocationError(
-      `cannot read ${path}: ${reason}. It is there while a server of Quoll runs on this directory, ` +
-        'for the user of that server',
+      `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it`,
     );
   }
   const access = parseLocalAccess(text);
-  if (access === null) throw new InvocationError(`${path} is not as a server of Quoll writes it`);
+  if (access === null)
+    throw new InvocationError(`${path} is malformed; restart the server to recreate it`);
   return access;
 }
 
-async function ask(
-  link: AdminLink,
-  member: string,
-  credentials: Credentials | null,
-  terminal: Terminal,
-): Promise<number> {
-  await link.open();
-  if (credentials !== null) {
-    const err = await link.signIn(credentials.scheme, utf8Encode(credentials.secret));
-    if (err !== Err.ok) throw new LinkError(`it does not accept ${credentials.from}`);
-  }
-  const answer = await link.request(Op.reconfig, (writer) =>
-    encodeRecord(writer, 'ReconfigRequest', {
-      joiningServers: `replace.${member}`,
-      leavingServers: null,
-      newMembers: null,
-      curConfigId: -1,
-    }),
-  );
-  return report(answer, member, terminal);
-}
-
-interface Credentials {
-  readonly scheme: string;
-  readonly secret: string;
-  /** Where they come from, for whoever has to look there. */
+interface Credentials extends Credential {
+  /** Their source, for error messages. */
   readonly from: string;
 }
 
 function parseAuth(auth: string): Credentials {
   const colon = auth.indexOf(':');
-  if (colon < 1) throw new InvocationError('--auth must be like digest:super:<password>');
-  return { scheme: auth.slice(0, colon), secret: auth.slice(colon + 1), from: 'what --auth says' };
+  if (colon < 1)
+    throw new InvocationError('--auth must be scheme:credentials, such as digest:super:<password>');
+  return {
+    scheme: auth.slice(0, colon),
+    auth: auth.slice(colon + 1),
+    from: 'the --auth credentials',
+  };
 }
 
-function report({ err, body }: Answer, member: string, terminal: Terminal): number {
-  if (err !== Err.ok) {
-    printFailure(terminal, advice(err, member));
-    return ExitCode.unexpected;
-  }
-  const data = decodeRecord(body, 'GetDataResponse').data ?? new Uint8Array(0);
-  terminal.out(`server.${member} is replaced. The configuration is now:\n`);
-  terminal.out(`${utf8Decode(data, 0, data.length)}\n`);
-  return ExitCode.ok;
-}
-
-function advice(err: number, member: string): string {
-  switch (err) {
+function advice(error: ZooKeeperError, member: string, credentials: Credentials | null): string {
+  switch (error.code) {
+    case Err.authFailed:
+      return `authentication failed with ${credentials?.from ?? 'no credentials'}`;
     case Err.noAuth:
-      return (
-        'only the super user may replace a member, or the user of a server on its machine: pass ' +
-        '--data-dir DIR there; or, from anywhere, --auth digest:super:<password> (or QUOLL_AUTH), ' +
-        'for which the servers need DigestAuthenticationProvider.superDigest'
-      );
+      return 'only the super user or the local user of a server may replace a member; pass --data-dir DIR on its machine, or --auth digest:super:<password> (or QUOLL_AUTH), which requires DigestAuthenticationProvider.superDigest on the servers';
     case Err.newConfigNoQuorum:
-      return (
-        `no blank server says that it is server.${member}, or the others are no quorum: start ` +
-        'it with an empty dataDir but its myid, then try again'
-      );
+      return `no empty server is running as server.${member}, or the other members have no quorum; start it with only myid in its dataDir, then retry`;
     case Err.badArguments:
-      return `the ensemble has no server.${member}: /zookeeper/config lists who there is`;
+      return `the ensemble has no server.${member}; /zookeeper/config lists the members`;
     case Err.unimplemented:
     case Err.reconfigDisabled:
-      return 'this server is not part of an ensemble of Quoll, so there is nothing to replace';
+      return 'this server is not part of an ensemble of Quoll servers, so there is no member to replace';
     case Err.reconfigInProgress:
-      return 'another change of the membership is under way: try again';
+      return 'another reconfiguration is in progress; retry later';
     default:
-      return `the ensemble answered with error ${err}: try again`;
+      return `request failed with error ${error.code} (${error.message}); retry`;
   }
-}
-
-function parseAddress(text: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
-  const port = Number(match?.[3] ?? 0);
-  if (match === null || port < 1 || port > 65_535) {
-    throw new InvocationError(`--server must be host:port, such as 127.0.0.1:2181`);
-  }
-  return { host: match[1] ?? match[2] ?? '', port };
 }

@@ -28,17 +28,18 @@ export async function runRescue(
   });
   bringMyid(dataDir, into);
   const standing = `configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}`;
-  terminal.out(`${into}: ${znodes} znodes, all that ${dataDir} has\n`);
-  terminal.out(`It stands at ${standing}, slot ${slot}: of several, go on with the highest\n`);
+  terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
+  terminal.out(
+    `Position: ${standing}, slot ${slot}. If several servers survive, use the highest.\n`,
+  );
   if (isDamaged) {
     terminal.out(
-      'Its log was damaged: writes that it had acknowledged may be missing. Prefer another server or ' +
-        'a backup that stands as high\n',
+      'The source log is corrupt: acknowledged writes may be missing. Prefer another server or a backup at the same position or higher.\n',
     );
   }
   terminal.out(
-    'Start a server on it with its own server line only and standaloneEnabled=false, then add the\n' +
-      'others, blank, by reconfig. Never start the old members again.\n',
+    'Start a server on the new directory with only its own server line and standaloneEnabled=false.\n' +
+      'Then add empty servers with reconfig. Never restart the old members.\n',
   );
   return ExitCode.ok;
 }

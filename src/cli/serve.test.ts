@@ -199,7 +199,7 @@ describe('serving', () => {
     await settled();
     stage.signal('SIGTERM');
     expect(await code).toBe(1);
-    expect(stage.logged).toContain('error the server has ended');
+    expect(stage.logged).toContain('error server failed');
   });
 
   it('exits with 1 when the server ends by itself', async () => {
@@ -249,7 +249,7 @@ describe('serving', () => {
     await settled();
     expect(() => stage.uncaught(new Error('bug'))).toThrow(ProcessEnded);
     expect(stage.exitCode).toBe(1);
-    expect(stage.logged.slice(-2)).toEqual(['error unexpected error, the process ends', 'flush']);
+    expect(stage.logged.slice(-2)).toEqual(['error unexpected error, exiting', 'flush']);
   });
 
   it('ends as an error says that comes in the middle of serving, when the log asks for more', async () => {

@@ -38,7 +38,10 @@ export async function serve(loaded: LoadedConfig, host: ServeHost): Promise<numb
   const { config } = loaded;
   if (config === null) {
     printProblems(terminal, loaded.problems);
-    printFailure(terminal, 'not started: the configuration has errors. Keys: quoll config --keys');
+    printFailure(
+      terminal,
+      'server not started: the configuration has errors; see quoll config --keys',
+    );
     return ExitCode.invocation;
   }
   const logger = host.createLogger(config);
@@ -60,7 +63,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
   host.onUncaught((error) => {
     const { code, message } = explain(error);
     const isExplained = code !== ExitCode.unexpected;
-    const what = isExplained ? 'the server has ended' : 'unexpected error, the process ends';
+    const what = isExplained ? 'server failed' : 'unexpected error, exiting';
     logger.error({ error }, what);
     logger.flush();
     if (isExplained) printFailure(host.terminal, message);
@@ -78,7 +81,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
   void logger.open(LOG_AFTER_START_MS);
   const error = await server.done;
   if (error === null) return ExitCode.ok;
-  logger.error({ error }, 'the server has ended');
+  logger.error({ error }, 'server failed');
   throw error;
 }
 
@@ -95,12 +98,12 @@ class Stopper {
   constructor(logger: ProcessLogger, host: ServeHost) {
     host.onSignal((signal) => {
       if (this.stopped.aborted) {
-        logger.warn({ signal }, 'second signal, exiting at once');
+        logger.warn({ signal }, 'second signal, exiting immediately');
         logger.flush();
         host.exit(ExitCode.unexpected);
       }
       logger.info({ signal }, 'stopping');
-      this.asked.abort(new StoppedError(`${signal} came before the server had begun`));
+      this.asked.abort(new StoppedError(`${signal} received during startup`));
       void this.server?.close();
     });
   }

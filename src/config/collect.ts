@@ -95,7 +95,7 @@ function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void
   if (earlier.source.kind !== 'file' || later.source.kind !== 'file') return;
   // A member that vanishes from the configuration may leave two majorities behind.
   if (/^(server|group|weight)\./.test(later.name)) {
-    const message = `there is another one in line ${earlier.source.line}: remove one`;
+    const message = `duplicate of line ${earlier.source.line}; remove one`;
     problems.push({ severity: 'error', source: later.source, key: later.name, message });
     return;
   }
@@ -103,7 +103,7 @@ function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void
     severity: 'warning',
     source: later.source,
     key: later.name,
-    message: `set before in line ${earlier.source.line}; this line, the last one, counts`,
+    message: `overrides the value in line ${earlier.source.line}`,
   });
 }
 
@@ -128,9 +128,7 @@ function judge(setting: Setting, entry: Entry, problems: Problem[]): void {
   } else if (key.status === 'accepted') {
     problems.push(problem(entry, key.notice, `has no effect: ${key.reason ?? ''}`));
   } else if (key.jvmOnly && entry.source.kind === 'file') {
-    const message =
-      `Quoll honours it here; ZooKeeper would ignore it in a file and wants ` +
-      `-D${key.property ?? key.name}=${text}`;
+    const message = `takes effect in Quoll, but ZooKeeper ignores it in a file and requires -D${key.property ?? key.name}=${text}`;
     problems.push(problem(entry, 'info', message));
   }
   if (key.type.kind === 'list') noteUnknownWords(setting, entry, problems);
@@ -152,7 +150,7 @@ function noteUnknownWords(setting: Setting, entry: Entry, problems: Problem[]): 
     const hint = nearest(word, key.type.words);
     const message =
       `${JSON.stringify(word)} is unknown and ignored` +
-      (hint === null ? `; known are ${key.type.words.join(', ')}` : `; did you mean ${hint}?`);
+      (hint === null ? `; valid values: ${key.type.words.join(', ')}` : `; did you mean ${hint}?`);
     problems.push(problem(entry, 'warning', message));
   }
 }

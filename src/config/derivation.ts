@@ -37,7 +37,7 @@ export function report(d: Derivation, severity: Severity, key: string, message: 
 export function raised(d: Derivation, key: string, min: number): number {
   const value = d.settings.number(key);
   if (value >= min) return value;
-  report(d, 'warning', key, `${value} is too few: ${min} it is`);
+  report(d, 'warning', key, `${value} is below the minimum; using ${min}`);
   noteDerived(d, key, String(min));
   return min;
 }

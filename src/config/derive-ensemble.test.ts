@@ -100,7 +100,7 @@ describe('the server lines of an ensemble', () => {
     const one = ['server.1=a:1:2;3', 'standaloneEnabled=false'];
     expect(ensembleOf(one, '1')).toMatchObject({ serverId: 1, standaloneEnabled: false });
     expect(errorsOf('standaloneEnabled=false')).toEqual([
-      'zoo.cfg:2: standaloneEnabled: false makes an ensemble, which needs a voter: add ' +
+      'zoo.cfg:2: standaloneEnabled: false requires at least one voter; add ' +
         'server.1=host:port:port',
     ]);
   });
@@ -113,13 +113,13 @@ describe('the server lines of an ensemble', () => {
     expect(ensembleOf([...lines, 'standaloneEnabled=false'])?.servers).toHaveLength(2);
     expect(errorsOf('server.3=a:1:2:observer')).toHaveLength(1);
     expect(errorsOf('server.1=a:1:2', 'peerType=observer')).toEqual([
-      'zoo.cfg:3: peerType: a server alone is a voter: remove the key, or add the others',
+      'zoo.cfg:3: peerType: a standalone server cannot be an observer; remove the key or add server lines',
     ]);
   });
 
   it('must not name one server twice', () => {
     expect(errors([...THREE, 'server.2=d:1:2'])).toEqual([
-      'zoo.cfg:5: server.2: there is another one in line 3: remove one',
+      'zoo.cfg:5: server.2: duplicate of line 3; remove one',
     ]);
     expect(errors([...THREE, 'server.02=d:1:2'])[0]).toContain(
       'zoo.cfg:5: server.02: there is another line for server 2',
@@ -128,22 +128,22 @@ describe('the server lines of an ensemble', () => {
   });
 
   it.each([
-    ['server.4=a:1:9', 'a:1 is taken by server.1'],
-    ['server.4=d:1:2;1', 'd:1 is taken by server.4'],
-    ['server.4=d:8:9;c:2', 'c:2 is taken by server.3'],
-    ['server.4=a:8:9;3', 'a:3 is taken by server.1'],
+    ['server.4=a:1:9', 'a:1 is already used by server.1'],
+    ['server.4=d:1:2;1', 'd:1 is already used by server.4'],
+    ['server.4=d:8:9;c:2', 'c:2 is already used by server.3'],
+    ['server.4=a:8:9;3', 'a:3 is already used by server.1'],
   ])('must not listen twice at one place: %s', (line, message) => {
     expect(errors([...THREE, line])[0]).toBe(
-      `zoo.cfg:5: server.4: ${message}: give each its own port`,
+      `zoo.cfg:5: server.4: ${message}; choose another port`,
     );
   });
 
   it('that name no machine, or an even number of voters, are a warning', () => {
     expect(warnings([...THREE.slice(0, 2)])).toEqual([
-      'zoo.cfg:3: server.2: 2 voters survive no more failures than 1: make it one more or less',
+      'zoo.cfg:3: server.2: 2 voters tolerate no more failures than 1; use an odd number',
     ]);
     expect(warnings(['server.1=0.0.0.0:1:2', ...THREE.slice(1)])[0]).toContain(
-      'zoo.cfg:2: server.1: 0.0.0.0 tells nobody where to find it',
+      'zoo.cfg:2: server.1: 0.0.0.0 is a wildcard address',
     );
   });
 });
@@ -152,12 +152,11 @@ describe('myid', () => {
   it('must be there, in the first line, and name a server', () => {
     expect(ensembleOf(THREE, ' 3 \nrest')?.serverId).toBe(3);
     expect(errors(THREE, null)).toEqual([
-      'zoo.cfg:1: dataDir: cannot read /d/myid: no such file; write into it which of the servers ' +
-        '1, 2, 3 this one is, such as 1',
+      "zoo.cfg:1: dataDir: cannot read /d/myid: no such file; create it with this server's id (one of 1, 2, 3), such as 1",
     ]);
     for (const text of ['4', '', 'two', '-1']) {
       expect(errors(THREE, text)).toEqual([
-        `/d/myid:1: ${JSON.stringify(text)} is none of the servers 1, 2, 3: write one of them`,
+        `/d/myid:1: ${JSON.stringify(text)} is not a configured server id; use one of 1, 2, 3`,
       ]);
     }
   });
@@ -171,7 +170,7 @@ describe('myid', () => {
     expect(messages(start(lines, '4'), 'warning')).toEqual([]);
     const loaded = start(lines, '2');
     expect(messages(loaded, 'warning')).toEqual([
-      'zoo.cfg:6: peerType: server.2 says participant, and that counts: correct one of them',
+      'zoo.cfg:6: peerType: server.2 has the role participant, which takes precedence; make the two agree',
     ]);
     expect(effectiveSettings(loaded).find(({ key }) => key === 'peerType')?.value).toBe(
       'participant',
@@ -196,7 +195,9 @@ describe('quorums', () => {
     expect(errors([...THREE, 'group.1=1:2', 'group.2=2:3'])[0]).toBe(
       'zoo.cfg:6: group.2: server 2 is in two groups',
     );
-    expect(errors([...THREE, 'group.1=1:2:x'])[0]).toMatch('zoo.cfg:5: group.1: must be ids');
+    expect(errors([...THREE, 'group.1=1:2:x'])[0]).toMatch(
+      'zoo.cfg:5: group.1: must be server ids',
+    );
     const weightless = ['weight.1=0', 'weight.2=0', 'weight.3=0'];
     expect(errors([...THREE, 'group.1=1:2:3', ...weightless])).toEqual([
       'zoo.cfg:5: group.1: no group has any weight',
@@ -205,29 +206,27 @@ describe('quorums', () => {
 
   it('of even weight are a warning', () => {
     expect(warnings([...THREE, 'group.1=1:2', 'group.2=3'])).toEqual([
-      'zoo.cfg:5: group.1: its weight is even (2): half of it decides nothing, so make it odd',
+      "zoo.cfg:5: group.1: the group's total weight is even (2), so an equal split has no majority; make it odd",
     ]);
   });
 
   it('of other sizes than majorities must meet', () => {
     expect(errors([...THREE, 'quoll.writeQuorumSize=1'])).toEqual([
-      'zoo.cfg:5: quoll.writeQuorumSize: 2 voters that elect and 1 that accept may be 3 different ' +
-        'ones of 3: quoll.electionQuorumSize and quoll.writeQuorumSize must be more than the 3 ' +
-        'voters together (0: a majority)',
+      'zoo.cfg:5: quoll.writeQuorumSize: election quorum 2 and write quorum 1 may not intersect among 3 voters: the sum of quoll.electionQuorumSize and quoll.writeQuorumSize must exceed the 3 voters (0 means a majority)',
     ]);
     expect(errors([...THREE, 'quoll.electionQuorumSize=4'])[0]).toMatch(
-      'zoo.cfg:5: quoll.electionQuorumSize: 4 of 3 voters is no quorum',
+      'zoo.cfg:5: quoll.electionQuorumSize: 4 of 3 voters is not a valid quorum size',
     );
     const groups = ['group.1=1:2:3', 'quoll.electionQuorumSize=3', 'quoll.writeQuorumSize=1'];
-    expect(errors([...THREE, ...groups])[0]).toMatch('do not go with groups');
+    expect(errors([...THREE, ...groups])[0]).toMatch('cannot be combined with groups');
   });
 
   it('are not asked for so often that one lost heartbeat deposes a leader', () => {
     expect(errors([...THREE, 'quoll.heartbeatIntervalMs=300'])[0]).toMatch(
-      'zoo.cfg:5: quoll.heartbeatIntervalMs: 800 ms of silence are fewer than 3 heartbeats',
+      'zoo.cfg:5: quoll.heartbeatIntervalMs: election timeout of 800 ms is shorter than 3 heartbeats',
     );
     expect(errors([...THREE, 'quoll.electionTimeoutMs=299'])[0]).toMatch(
-      'zoo.cfg:5: quoll.electionTimeoutMs: 299 ms',
+      'zoo.cfg:5: quoll.electionTimeoutMs: election timeout of 299 ms',
     );
     expect(errors([...THREE, 'quoll.electionTimeoutMs=300'])).toEqual([]);
   });
@@ -235,8 +234,7 @@ describe('quorums', () => {
   it('have sessions that outlast four heartbeats, or a server could not answer them in time', () => {
     const slow = ['quoll.electionTimeoutMs=3000', 'quoll.heartbeatIntervalMs=1000'];
     expect(errors([...THREE, 'minSessionTimeout=399'])).toEqual([
-      'zoo.cfg:5: minSessionTimeout: sessions of 399 ms are shorter than 4 heartbeats of 100 ms: ' +
-        'they could end although their clients ask in time; allow 400 ms or more, or lower ' +
+      'zoo.cfg:5: minSessionTimeout: session timeout of 399 ms is shorter than 4 heartbeats of 100 ms, so active sessions could expire; allow 400 ms or more, or lower ' +
         'quoll.heartbeatIntervalMs',
     ]);
     expect(errors([...THREE, ...slow, 'minSessionTimeout=3999'])).toHaveLength(1);

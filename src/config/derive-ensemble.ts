@@ -70,7 +70,8 @@ function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): 
     return NONE;
   }
   if (text.servers.length > 0) {
-    const message = 'is for a server alone: observers can join those that have server lines anyway';
+    const message =
+      'applies only to a standalone server; observers can already join a server that has server lines';
     report(d, 'error', JOINABLE, message);
     return NONE;
   }
@@ -129,7 +130,7 @@ function idOf(name: string): number | null {
 function alone(d: Derivation, text: EnsembleText, standaloneEnabled: boolean): EnsembleDerived {
   const { servers } = text;
   if (!standaloneEnabled) {
-    const message = 'false makes an ensemble, which needs a voter: add server.1=host:port:port';
+    const message = 'false requires at least one voter; add server.1=host:port:port';
     report(d, 'error', 'standaloneEnabled', message);
     return NONE;
   }
@@ -139,7 +140,12 @@ function alone(d: Derivation, text: EnsembleText, standaloneEnabled: boolean): E
     report(d, 'error', ownLine(d, observer).name, message);
   }
   if (d.settings.text('peerType') === 'observer') {
-    report(d, 'error', 'peerType', 'a server alone is a voter: remove the key, or add the others');
+    report(
+      d,
+      'error',
+      'peerType',
+      'a standalone server cannot be an observer; remove the key or add server lines',
+    );
   }
   const [only] = servers;
   return { ensemble: null, own: only === undefined ? null : ownLine(d, only) };
@@ -156,7 +162,7 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
     text = d.readFile(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const cure = `write into it which of the servers ${ids} this one is, such as ${servers[0]?.id}`;
+    const cure = `create it with this server's id (one of ${ids}), such as ${servers[0]?.id}`;
     report(d, 'error', 'dataDir', `cannot read ${path}: ${reason}; ${cure}`);
     return null;
   }
@@ -164,7 +170,7 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
   const own = servers.find((server) => /^\d{1,15}$/.test(line) && server.id === Number(line));
   if (own === undefined) {
     const source: Source = { kind: 'file', path, line: 1 };
-    const message = `${JSON.stringify(line)} is none of the servers ${ids}: write one of them`;
+    const message = `${JSON.stringify(line)} is not a configured server id; use one of ${ids}`;
     d.problems.push({ severity: 'error', source, key: null, message });
     return null;
   }
@@ -175,7 +181,7 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
 /** The server line wins, as in ZooKeeper. */
 function checkPeerType(d: Derivation, { id, role }: NamedServer): void {
   if (d.settings.get('peerType') === undefined || d.settings.text('peerType') === role) return;
-  const message = `server.${id} says ${role}, and that counts: correct one of them`;
+  const message = `server.${id} has the role ${role}, which takes precedence; make the two agree`;
   report(d, 'warning', 'peerType', message);
   noteDerived(d, 'peerType', role);
 }
@@ -189,9 +195,7 @@ function checkQuorums(d: Derivation, { servers, hierarchical }: EnsembleText): v
   const sized = [WRITE_SIZE, ELECTION_SIZE].find((key) => d.settings.get(key) !== undefined);
   const key =
     sized ?? [...d.settings.all()].find(({ name }) => /^(group|weight)\./.test(name))?.name;
-  const cure =
-    `${ELECTION_SIZE} and ${WRITE_SIZE} must be more than the ${voters.length} voters together ` +
-    '(0: a majority)';
+  const cure = `the sum of ${ELECTION_SIZE} and ${WRITE_SIZE} must exceed the ${voters.length} voters (0 means a majority)`;
   report(d, 'error', key ?? WRITE_SIZE, hierarchical ? fault : `${fault}: ${cure}`);
 }
 
@@ -200,9 +204,7 @@ function timing(d: Derivation): { electionTimeoutMs: number; heartbeatIntervalMs
   const heartbeatIntervalMs = d.settings.number(HEARTBEAT);
   if (heartbeatIntervalMs * HEARTBEATS_PER_TIMEOUT_MIN > electionTimeoutMs) {
     const key = d.settings.get(HEARTBEAT) === undefined ? ELECTION_TIMEOUT : HEARTBEAT;
-    const message =
-      `${electionTimeoutMs} ms of silence are fewer than ${HEARTBEATS_PER_TIMEOUT_MIN} heartbeats ` +
-      `of ${heartbeatIntervalMs} ms: leaders would be deposed for one lost packet`;
+    const message = `election timeout of ${electionTimeoutMs} ms is shorter than ${HEARTBEATS_PER_TIMEOUT_MIN} heartbeats of ${heartbeatIntervalMs} ms, so one lost packet could cause a failover; raise the timeout or lower the heartbeat interval`;
     report(d, 'error', key, message);
   }
   return { electionTimeoutMs, heartbeatIntervalMs };

@@ -30,7 +30,7 @@ describe('gossip', () => {
   });
 
   it('of a server alone wants to know where others reach it', () => {
-    expect(errorsOf('gossip.port=3888')[0]).toContain('set gossip.address');
+    expect(errorsOf('gossip.port=3888')[0]).toContain('requires gossip.address');
     expect(errorsOf('gossip.port=3888', 'clientPortAddress=0.0.0.0')[0]).toContain(
       'gossip.address',
     );
@@ -51,7 +51,9 @@ describe('gossip', () => {
   it('of a server alone stays on this machine without a key, unless somebody insists', () => {
     const lines = ['gossip.port=3888', 'gossip.address=10.0.0.7'];
     expect(errorsOf(...lines)).toEqual([
-      expect.stringContaining('10.0.0.7 is beyond this machine, and without gossip.keyFile'),
+      expect.stringContaining(
+        '10.0.0.7 is not a loopback address, so anyone who can reach the port could read and forge data; set gossip.keyFile',
+      ),
     ]);
     expect(configOf(...lines, 'gossip.insecure=true').gossip?.address).toBe('10.0.0.7');
     const keyed = loadWith([...lines, 'gossip.keyFile=/k'], { '/k': KEY });
@@ -60,8 +62,8 @@ describe('gossip', () => {
 
   it.each([
     ['is not there', {}, 'gossip.keyFile: cannot read /k: no such file'],
-    ['holds no key', { '/k': '# none\n' }, 'gossip.keyFile: /k: it holds no key'],
-    ['holds something else', { '/k': 'secret\n' }, 'gossip.keyFile: /k: line 1 is no key'],
+    ['holds no key', { '/k': '# none\n' }, 'gossip.keyFile: /k: the file holds no key'],
+    ['holds something else', { '/k': 'secret\n' }, 'gossip.keyFile: /k: line 1 is not a valid key'],
   ])('does not start with a key file that %s', (_, files, message) => {
     const loaded = loadWith([...SERVERS, 'gossip.keyFile=/k'], files);
     expect(loaded.config).toBeNull();

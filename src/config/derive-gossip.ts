@@ -20,7 +20,7 @@ export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): Go
   if (ensemble !== null) {
     for (const key of [PORT, ADDRESS]) {
       if (settings.get(key) === undefined) continue;
-      report(d, 'warning', key, 'has no effect: the second port of the own server line counts');
+      report(d, 'warning', key, "has no effect: this server's line sets the gossip port");
     }
     return config;
   }
@@ -28,7 +28,7 @@ export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): Go
   if (port === 0 || settings.words('gossip.join').length > 0) return config;
   const address = config.address ?? clientAddress(d);
   if (address === null) {
-    const message = `set ${ADDRESS}, too: the name or address by which others reach this server`;
+    const message = `requires ${ADDRESS}; set it to the host name or address at which peers reach this server`;
     report(d, 'error', PORT, message);
     return config;
   }
@@ -48,9 +48,7 @@ export function refuseOpenGossip(d: Derivation, key: string, hosts: readonly str
   if (d.settings.text(KEY_FILE) !== undefined || d.settings.boolean('gossip.insecure')) return;
   const open = hosts.find((host) => !LOOPBACK.test(host));
   if (open === undefined) return;
-  const message =
-    `${open} is beyond this machine, and without ${KEY_FILE} everyone who reaches the port can ` +
-    'read the data and make some up: set it, or gossip.insecure=true';
+  const message = `${open} is not a loopback address, so anyone who can reach the port could read and forge data; set ${KEY_FILE}, or gossip.insecure=true`;
   report(d, 'error', key, message);
 }
 

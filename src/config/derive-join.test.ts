@@ -21,7 +21,7 @@ it('what is no address is an error that says what one looks like', () => {
 it('a member does not join: its server lines say where it belongs', () => {
   const lines = ['dataDir=/d', 'gossip.join=zk1', 'server.1=zk1:2888:3888'];
   const loaded = load({ file: lines.join('\n'), files: { '/d/myid': '1' } });
-  expect(messages(loaded, 'error').join()).toContain('remove the server lines');
+  expect(messages(loaded, 'error').join()).toContain('cannot be combined with server lines');
 });
 
 it('without a key only this machine is trusted, unless the operator says otherwise', () => {
@@ -43,5 +43,5 @@ it('and is one that nobody else reaches, unless there is a key or the operator s
   const open = load({ file: 'dataDir=/d\ngossip.joinable=zk1' });
   expect(messages(open, 'error').join()).toContain('gossip.insecure=true');
   const lines = ['dataDir=/d', 'gossip.joinable=localhost', 'server.1=zk1:2888:3888'];
-  expect(messages(load({ file: lines.join('\n') }), 'error').join()).toContain('server alone');
+  expect(messages(load({ file: lines.join('\n') }), 'error').join()).toContain('standalone server');
 });

@@ -21,8 +21,7 @@ export function deriveJoin(d: Derivation, manners: EnsembleManners): JoinConfig 
   const hasLines = [...d.settings.all()].some(({ name }) => name.startsWith('server.'));
   if (addresses.length > 0 && hasLines) {
     const message =
-      'is for observers that no server line names: remove the server lines, or this key and ' +
-      'start it as the member that they make of it';
+      'cannot be combined with server lines; remove them to run a dynamic observer, or remove this key to run a configured member';
     report(d, 'error', KEY, message);
   }
   return { ...manners, addresses };

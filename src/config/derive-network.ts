@@ -100,11 +100,7 @@ export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sess
   const minSessionTimeoutMs = ticksUnlessSet(d, 'minSessionTimeout', unlessSet(2));
   const maxSessionTimeoutMs = ticksUnlessSet(d, 'maxSessionTimeout', unlessSet(20));
   if (minSessionTimeoutMs < leastMs) {
-    const message =
-      `sessions of ${minSessionTimeoutMs} ms are shorter than ` +
-      `${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats of ${heartbeatIntervalMs} ms: they could ` +
-      `end although their clients ask in time; allow ${leastMs} ms or more, or lower ` +
-      'quoll.heartbeatIntervalMs';
+    const message = `session timeout of ${minSessionTimeoutMs} ms is shorter than ${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats of ${heartbeatIntervalMs} ms, so active sessions could expire; allow ${leastMs} ms or more, or lower quoll.heartbeatIntervalMs`;
     report(d, 'error', 'minSessionTimeout', message);
   }
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
@@ -113,8 +109,7 @@ export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sess
       d,
       'error',
       isMinSet ? 'minSessionTimeout' : 'maxSessionTimeout',
-      `minSessionTimeout (${minSessionTimeoutMs} ms) is above maxSessionTimeout ` +
-        `(${maxSessionTimeoutMs} ms); unless set they are 2 and 20 times tickTime`,
+      `minSessionTimeout (${minSessionTimeoutMs} ms) is above maxSessionTimeout (${maxSessionTimeoutMs} ms); the defaults are 2 and 20 times tickTime`,
     );
   }
   return {
@@ -195,6 +190,6 @@ function refuseTooHeavy(d: Derivation, tokens: number, name: string): void {
   const weight = d.settings.number(key);
   if (weight <= tokens) return;
   const full = `connection_throttle_tokens=${tokens}`;
-  const message = `${weight} is more than ${full}: nobody would get in`;
+  const message = `${weight} exceeds ${full}, so every such connection would be rejected; lower the weight`;
   report(d, 'error', key, message);
 }

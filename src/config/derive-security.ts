@@ -13,7 +13,7 @@ const SCHEMES = 'enforce.auth.schemes';
 export function deriveSecurity(d: Derivation): Security {
   const settings = d.settings;
   const skipACL = settings.text('skipACL') === 'yes';
-  if (skipACL) report(d, 'warning', 'skipACL', 'every ACL check is off');
+  if (skipACL) report(d, 'warning', 'skipACL', 'all ACL checks are disabled');
   const digestEnabled = settings.boolean('DigestAuthenticationProvider.enabled');
   return {
     skipACL,
@@ -28,10 +28,10 @@ function superDigest(d: Derivation, digestEnabled: boolean): string | undefined 
   const digest = d.settings.text(SUPER_DIGEST);
   if (digest === undefined) return undefined;
   if (!/^[^:]+:[A-Za-z0-9+/]+={0,2}$/.test(digest)) {
-    report(d, 'error', SUPER_DIGEST, 'must be super:<hash in base64>, not a password in clear');
+    report(d, 'error', SUPER_DIGEST, 'must be super:<hash in base64>, not a plaintext password');
   }
   if (!digestEnabled) {
-    report(d, 'warning', SUPER_DIGEST, 'nobody becomes super while the digest scheme is off');
+    report(d, 'warning', SUPER_DIGEST, 'has no effect while the digest scheme is disabled');
   }
   return digest;
 }
@@ -48,15 +48,20 @@ function enforcedSchemes(d: Derivation, digestEnabled: boolean): readonly string
   }
   const offered = digestEnabled ? ['digest', 'ip'] : ['ip'];
   if (schemes.length === 0) {
-    report(d, 'error', ENFORCE, `needs ${SCHEMES}: name some of ${offered.join(', ')}`);
+    report(
+      d,
+      'error',
+      ENFORCE,
+      `requires ${SCHEMES}; set it to one or more of ${offered.join(', ')}`,
+    );
   }
   for (const scheme of schemes) {
     if (offered.includes(scheme)) continue;
     const why =
       scheme === 'sasl' || scheme === 'x509'
-        ? 'comes in a later release'
-        : 'is not a scheme that clients can use here';
-    report(d, 'error', SCHEMES, `${scheme} ${why}; there are ${offered.join(', ')}`);
+        ? 'is not supported yet'
+        : 'is not an enabled authentication scheme';
+    report(d, 'error', SCHEMES, `${scheme} ${why}; available schemes: ${offered.join(', ')}`);
   }
   return schemes;
 }

@@ -28,7 +28,12 @@ export function deriveStorage(d: Derivation): Storage {
   noteDerived(d, 'dataLogDir', dataLogDir);
   const forceSync = settings.text('forceSync') !== 'no';
   if (!forceSync) {
-    report(d, 'warning', 'forceSync', 'a power cut will lose writes that clients think are safe');
+    report(
+      d,
+      'warning',
+      'forceSync',
+      'fsync is disabled; a power failure will lose acknowledged writes',
+    );
   }
   return {
     dataDir,
@@ -60,7 +65,7 @@ function requiredDataDir(d: Derivation): string {
 function snapSizeLimitBytes(d: Derivation): number {
   const kib = d.settings.number(SNAP_SIZE);
   if (kib > 0) return kib * 1024;
-  const message = `without it the log would grow for ever: ${SNAP_SIZE_DEFAULT_KIB} it is`;
+  const message = `the limit cannot be disabled, because the log would grow without bound; using ${SNAP_SIZE_DEFAULT_KIB}`;
   report(d, 'warning', SNAP_SIZE, message);
   noteDerived(d, SNAP_SIZE, String(SNAP_SIZE_DEFAULT_KIB));
   return SNAP_SIZE_DEFAULT_KIB * 1024;

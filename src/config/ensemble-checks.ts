@@ -7,9 +7,7 @@ export function checkServers(d: Derivation, { servers, hierarchical }: EnsembleT
   for (const { id, addresses } of servers) {
     const nowhere = addresses.find(({ host }) => host === '0.0.0.0' || host === '::');
     if (nowhere === undefined) continue;
-    const message =
-      `${nowhere.host} tells nobody where to find it, and all servers go by one list: write its ` +
-      'name; quorumListenOnAllIPs=true listens on all addresses';
+    const message = `${nowhere.host} is a wildcard address that peers cannot connect to; use the server's host name, and set quorumListenOnAllIPs=true to listen on all addresses`;
     report(d, 'warning', `server.${id}`, message);
   }
   const voters = servers.filter(isVoter);
@@ -20,7 +18,7 @@ export function checkServers(d: Derivation, { servers, hierarchical }: EnsembleT
   if (voters.length % 2 === 1) return;
   const { length } = voters;
   const last = voters.at(-1) as NamedServer;
-  const message = `${length} voters survive no more failures than ${length - 1}: make it one more or less`;
+  const message = `${length} voters tolerate no more failures than ${length - 1}; use an odd number`;
   report(d, 'warning', `server.${last.id}`, message);
 }
 
@@ -30,7 +28,7 @@ function checkWeights(d: Derivation, voters: readonly NamedServer[]): void {
     const members = voters.filter((voter) => voter.group === group);
     const weight = members.reduce((sum, voter) => sum + voter.weight, 0);
     if (weight === 0 || weight % 2 === 1) continue;
-    const message = `its weight is even (${weight}): half of it decides nothing, so make it odd`;
+    const message = `the group's total weight is even (${weight}), so an equal split has no majority; make it odd`;
     report(d, 'warning', `group.${group}`, message);
   }
 }
@@ -43,7 +41,7 @@ function checkEndpoints(d: Derivation, servers: readonly NamedServer[]): void {
     for (const endpoint of endpointsOf(server)) {
       const owner = owners.get(endpoint);
       if (owner === undefined) owners.set(endpoint, key);
-      else report(d, 'error', key, `${endpoint} is taken by ${owner}: give each its own port`);
+      else report(d, 'error', key, `${endpoint} is already used by ${owner}; choose another port`);
     }
   }
 }

@@ -14,7 +14,7 @@ export interface JvmProperty {
 
 export function parseJvmFlags(text: string): JvmFlags {
   const words = splitWords(text);
-  if (words === null) return { properties: [], ignored: [], error: 'a quote is not closed' };
+  if (words === null) return { properties: [], ignored: [], error: 'unterminated quote' };
   const properties: JvmProperty[] = [];
   const ignored: string[] = [];
   for (const word of words) {

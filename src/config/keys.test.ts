@@ -118,6 +118,8 @@ describe('the table of keys', () => {
   });
 });
 
-it('docs/configuration.md is what the table says (npx vitest -u writes it anew)', async () => {
-  await expect(configurationMarkdown()).toMatchFileSnapshot('../../docs/configuration.md');
+it('docs/reference/configuration.md is current (npm run generate)', async () => {
+  await expect(configurationMarkdown()).toMatchFileSnapshot(
+    '../../docs/reference/configuration.md',
+  );
 });

@@ -98,7 +98,7 @@ describe('a file', () => {
     });
     expect(loaded.config).toMatchObject({ clientPort: 2181, dataLogDir: '/datalog', purge: true });
     expect(messages(loaded, 'warning')).toEqual([
-      'zoo.cfg:10: admin.enableServer: has no effect: there is no AdminServer yet: use the ' +
+      'zoo.cfg:10: admin.enableServer: has no effect: the AdminServer is not supported yet; use the ' +
         'four-letter words',
     ]);
   });
@@ -153,9 +153,7 @@ describe('JVM flags', () => {
       environment: { JVMFLAGS: '-Xmx4g -XX:+UseG1GC -Dreadonlymode.enabled=true' },
     });
     expect(loaded.config?.fourLetterWhitelist).toContain('isro');
-    expect(messages(loaded)).toEqual([
-      'JVMFLAGS: ignored, for there is no JVM: -Xmx4g -XX:+UseG1GC',
-    ]);
+    expect(messages(loaded)).toEqual(['JVMFLAGS: JVM options ignored: -Xmx4g -XX:+UseG1GC']);
   });
 
   it("for other programs are no reason to warn, ZooKeeper's unknown ones are", () => {
@@ -172,14 +170,14 @@ describe('JVM flags', () => {
 
   it('with an open quote are an error', () => {
     const loaded = load({ environment: { JVMFLAGS: '-Da="b' } });
-    expect(messages(loaded, 'error')).toEqual(['JVMFLAGS: a quote is not closed']);
+    expect(messages(loaded, 'error')).toEqual(['JVMFLAGS: unterminated quote']);
   });
 });
 
 describe('what is said about a key', () => {
   it('names file, line, key and what is allowed when a value is bad', () => {
     expect(errorsOf('', 'tickTime=fast')).toEqual([
-      'zoo.cfg:3: tickTime: "fast" won\'t do: must be a whole number from 1 to 2147483647 (ms)',
+      'zoo.cfg:3: tickTime: "fast" is invalid: must be a whole number from 1 to 2147483647 (ms)',
     ]);
   });
 
@@ -195,7 +193,7 @@ describe('what is said about a key', () => {
 
   it('points at both lines when a key is there twice', () => {
     expect(warningsOf('tickTime=1', 'tickTime=2')).toEqual([
-      'zoo.cfg:3: tickTime: set before in line 2; this line, the last one, counts',
+      'zoo.cfg:3: tickTime: overrides the value in line 2',
     ]);
     expect(configOf('tickTime=1', 'tickTime=2').tickTimeMs).toBe(2);
   });
@@ -310,9 +308,13 @@ describe('server lines', () => {
     const members = 'server.1=a:1:2;2191';
     expect(load({ file, files: { dyn: members } }).config?.clientPort).toBe(2191);
     const twice = load({ file: `${file}\n${members}`, files: { dyn: members } });
-    expect(messages(twice, 'error')[0]).toMatch('zoo.cfg:3: server.1: must move to dyn');
+    expect(messages(twice, 'error')[0]).toMatch(
+      'zoo.cfg:3: server.1: must be in the dynamicConfigFile; move it to dyn',
+    );
     const version = load({ file, files: { dyn: `${members}\nversion=1` } });
-    expect(messages(version, 'error')[0]).toMatch('dyn:2: version: a dynamic file holds server');
+    expect(messages(version, 'error')[0]).toMatch(
+      'dyn:2: version: a dynamic file may contain only server',
+    );
     const absent = load({ file });
     expect(messages(absent, 'error')).toEqual([
       'zoo.cfg:2: dynamicConfigFile: cannot read the configuration file dyn: no such file',
@@ -356,8 +358,7 @@ describe('values that depend on others', () => {
     expect(errorsOf('connection_throttle_tokens=3', weights)).toEqual([]);
     expect(errorsOf(weights)).toEqual([]);
     expect(errorsOf('connection_throttle_tokens=2', weights)).toEqual([
-      'connection_throttle_global_session_weight: 3 is more than connection_throttle_tokens=2: ' +
-        'nobody would get in',
+      'connection_throttle_global_session_weight: 3 exceeds connection_throttle_tokens=2, so every such connection would be rejected; lower the weight',
     ]);
     expect(errorsOf('connection_throttle_tokens=1', weights)).toHaveLength(2);
   });
@@ -419,7 +420,7 @@ describe('four-letter words', () => {
 
 describe('security', () => {
   it('warns of doors that are left open', () => {
-    expect(warningsOf('skipACL=yes')).toEqual(['zoo.cfg:2: skipACL: every ACL check is off']);
+    expect(warningsOf('skipACL=yes')).toEqual(['zoo.cfg:2: skipACL: all ACL checks are disabled']);
     expect(warningsOf('forceSync=no')).toHaveLength(1);
     expect(configOf('forceSync=no').forceSync).toBe(false);
   });
@@ -433,10 +434,10 @@ describe('security', () => {
     const enabled = 'enforce.auth.enabled=true';
     expect(configOf(enabled, 'enforce.auth.schemes=digest').enforceAuthSchemes).toEqual(['digest']);
     expect(errorsOf(enabled)).toHaveLength(1);
-    expect(errorsOf(enabled, 'enforce.auth.schemes=sasl')[0]).toMatch(
-      'sasl comes in a later release',
+    expect(errorsOf(enabled, 'enforce.auth.schemes=sasl')[0]).toMatch('sasl is not supported yet');
+    expect(errorsOf(enabled, 'enforce.auth.schemes=digets')[0]).toMatch(
+      'digets is not an enabled authentication scheme',
     );
-    expect(errorsOf(enabled, 'enforce.auth.schemes=digets')[0]).toMatch('digets is not a scheme');
     const digestOff = 'DigestAuthenticationProvider.enabled=false';
     expect(errorsOf(enabled, 'enforce.auth.schemes=digest', digestOff)).toHaveLength(1);
   });
@@ -451,8 +452,7 @@ it('a key of the JVM is honoured in the file, with a word about ZooKeeper', () =
   const loaded = load({ file: 'dataDir=/d\njute.maxbuffer=4194304' });
   expect(loaded.config?.juteMaxbuffer).toBe(4_194_304);
   expect(messages(loaded)).toEqual([
-    'zoo.cfg:2: jute.maxbuffer: Quoll honours it here; ZooKeeper would ignore it in a file and ' +
-      'wants -Djute.maxbuffer=4194304',
+    'zoo.cfg:2: jute.maxbuffer: takes effect in Quoll, but ZooKeeper ignores it in a file and requires -Djute.maxbuffer=4194304',
   ]);
 });
 

@@ -80,13 +80,14 @@ function fileEntries(sources: ConfigSources, path: string, problems: Problem[]):
   if (dynamic === undefined || dynamic.text === '') return entries;
   for (const entry of entries) {
     if (!DYNAMIC_KEYS.test(entry.name)) continue;
-    const message = `must move to ${dynamic.text}, which dynamicConfigFile names`;
+    const message = `must be in the dynamicConfigFile; move it to ${dynamic.text}`;
     problems.push({ severity: 'error', source: entry.source, key: entry.name, message });
   }
   const members = readEntries(sources, dynamic.text, dynamic, problems) ?? [];
   for (const entry of members) {
     if (DYNAMIC_KEYS.test(entry.name)) continue;
-    const message = 'a dynamic file holds server, group and weight lines only: move it to zoo.cfg';
+    const message =
+      'a dynamic file may contain only server, group and weight lines; move this key to zoo.cfg';
     problems.push({ severity: 'error', source: entry.source, key: entry.name, message });
   }
   return [...entries, ...members.filter((entry) => DYNAMIC_KEYS.test(entry.name))];
@@ -133,7 +134,7 @@ function environmentEntries(
     problems.push({ severity: 'error', source, key: null, message: flags.error });
   }
   if (flags.ignored.length > 0) {
-    const message = `ignored, for there is no JVM: ${flags.ignored.join(' ')}`;
+    const message = `JVM options ignored: ${flags.ignored.join(' ')}`;
     problems.push({ severity: 'info', source, key: null, message });
   }
   return flags.properties.map(({ name, value }) => ({ name, text: value, source }));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { typings } from './typings.ts';
 
-it('the type of the keys is what the table says', async () => {
+it('server-keys.ts is current (npm run generate)', async () => {
   await expect(typings()).toMatchFileSnapshot('server-keys.ts');
 });

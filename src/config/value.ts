@@ -37,7 +37,7 @@ export function allowed(type: ValueType): string {
     case 'word':
       return oneOf(type.words.map((word) => (word === '' ? 'empty' : word)));
     case 'list':
-      return type.words === null ? 'words between commas' : `any of ${type.words.join(', ')}`;
+      return type.words === null ? 'a comma-separated list' : `any of ${type.words.join(', ')}`;
     case 'integer':
       return integerRange(type);
     case 'size':
@@ -46,7 +46,7 @@ export function allowed(type: ValueType): string {
       return `a number from ${type.min} to ${type.max}`;
     case 'text':
     case 'secret':
-      return 'a text';
+      return 'a string';
   }
 }
 
@@ -69,7 +69,7 @@ function good(value: Value): ParsedValue {
 }
 
 function bad(type: ValueType, text: string): ParsedValue {
-  return { ok: false, message: `${quoted(text)} won't do: must be ${allowed(type)}` };
+  return { ok: false, message: `${quoted(text)} is invalid: must be ${allowed(type)}` };
 }
 
 /** ZooKeeper takes booleans in any case. */
@@ -92,7 +92,7 @@ function parseList(text: string): readonly string[] {
  */
 function parseInteger(key: ConfigKey, type: IntegerType, text: string): ParsedValue {
   if (key.property !== null && /^[+-]?0\d/.test(text)) {
-    const message = `${quoted(text)} won't do: Java takes a leading zero for octal; write it without`;
+    const message = `${quoted(text)} is invalid: Java reads a leading zero as octal; remove it`;
     return { ok: false, message };
   }
   if (/^[+-]?\d+$/.test(text)) return inRange(type, Number(text), text);

@@ -92,8 +92,8 @@ describe('quorums', () => {
   });
 
   it('are refused when a leader could be elected behind the back of a write', () => {
-    expect(new Quorums(sized(5, 0, 2)).check()).toContain('5 different ones of 5');
-    expect(new Quorums(sized(4, 2, 2)).check()).toContain('4 different ones of 4');
+    expect(new Quorums(sized(5, 0, 2)).check()).toContain('may not intersect among 5 voters');
+    expect(new Quorums(sized(4, 2, 2)).check()).toContain('may not intersect among 4 voters');
   });
 
   it('are refused when nobody could ever make one', () => {
@@ -112,7 +112,7 @@ describe('quorums', () => {
 
   it('do not take sizes and groups together', () => {
     const spec = { ...grouped([1, 1], [1, 1], [1, 1]), writeSize: 2 };
-    expect(new Quorums(spec).check()).toContain('do not go with groups');
+    expect(new Quorums(spec).check()).toContain('cannot be combined with groups');
   });
 
   it('meet each other whenever the check passes, and only then', () => {

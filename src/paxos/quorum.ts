@@ -16,7 +16,7 @@ export interface Voter {
 
 /**
  * The arithmetic of quorums. What keeps a chosen entry chosen is that every election quorum shares
- * a voter with every write quorum (Flexible Paxos, rule 9); two quorums of one kind need not meet.
+ * a voter with every write quorum (Flexible Paxos); two quorums of one kind need not meet.
  */
 export class Quorums {
   readonly spec: QuorumSpec;
@@ -83,7 +83,7 @@ export class Quorums {
     if (voters.some(({ weight }) => !Number.isSafeInteger(weight) || weight < 0)) {
       return 'a weight is not a whole number from 0';
     }
-    if (electionSize !== 0 || writeSize !== 0) return 'sizes of quorums do not go with groups';
+    if (electionSize !== 0 || writeSize !== 0) return 'quorum sizes cannot be combined with groups';
     return this.groups.size === 0 ? 'no group has any weight' : null;
   }
 
@@ -91,13 +91,13 @@ export class Quorums {
     const count = this.spec.voters.length;
     for (const size of [this.electionSize, this.writeSize]) {
       if (!Number.isSafeInteger(size) || size < 1 || size > count) {
-        return `${size} of ${count} voters is no quorum`;
+        return `${size} of ${count} voters is not a valid quorum size`;
       }
     }
     if (this.electionSize + this.writeSize > count) return null;
     return (
-      `${this.electionSize} voters that elect and ${this.writeSize} that accept ` +
-      `may be ${this.electionSize + this.writeSize} different ones of ${count}`
+      `election quorum ${this.electionSize} and write quorum ${this.writeSize} ` +
+      `may not intersect among ${count} voters`
     );
   }
 

@@ -48,7 +48,10 @@ export function parseEnsemble(
   for (const [id, line] of [...parts.lines].sort(([a], [b]) => a - b)) {
     const group = parts.groups.get(id) ?? 0;
     if (hierarchical && group === 0 && line.role === 'participant') {
-      return faultOf(`server.${id}`, 'is in no group: with group or weight lines each voter is');
+      return faultOf(
+        `server.${id}`,
+        'is in no group; with group or weight lines, every voter must be in a group',
+      );
     }
     servers.push({ id, ...line, weight: parts.weights.get(id) ?? 1, group });
   }
@@ -65,7 +68,7 @@ interface Parts {
 function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | null {
   const match = /^(server|group|weight)\.(.*)$/.exec(key);
   if (match === null) {
-    return /^(group|weight)/.test(key) ? notANumber(key, 'must have a number behind a dot') : null;
+    return /^(group|weight)/.test(key) ? notANumber(key, 'must have a number after the dot') : null;
   }
   const [, kind, suffix = ''] = match;
   if (!/^\d{1,15}$/.test(suffix)) return notANumber(key, `must be ${kind}.<number>`);
@@ -87,7 +90,8 @@ function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | n
 function parseGroup(key: string, group: number, value: string, parts: Parts): EnsembleFault | null {
   if (group < 1) return faultOf(key, 'groups count from 1');
   for (const text of value.split(':')) {
-    if (!/^\d{1,15}$/.test(text.trim())) return notANumber(key, 'must be ids with ":" between');
+    if (!/^\d{1,15}$/.test(text.trim()))
+      return notANumber(key, 'must be server ids separated by ":"');
     const id = Number(text);
     if (parts.groups.has(id)) return faultOf(key, `server ${id} is in two groups`);
     parts.groups.set(id, group);

@@ -6,7 +6,7 @@ export interface JoinAddress {
 
 /** The first port of a server line, as every ZooKeeper's guide has it. */
 const PORT_DEFAULT = 2_888;
-const FORM = 'must be HOST[:PORT], the port being the first of that server’s line (2888)';
+const FORM = 'must be HOST[:PORT], where PORT is the quorum port (default 2888)';
 
 /** `host`, `host:port`, `[ipv6]` or `[ipv6]:port`; a text is what is wrong with it. */
 export function parseJoinAddress(text: string): JoinAddress | string {

@@ -69,7 +69,7 @@ describe('the file of keys', () => {
     await write('nonsense');
     await file.look();
     await file.look();
-    expect(errors).toEqual([expect.stringContaining('line 1 is no key')]);
+    expect(errors).toEqual([expect.stringContaining('line 1 is not a valid key')]);
     await disk.remove(PATH);
     await file.look();
     expect(errors).toHaveLength(2);
@@ -80,7 +80,7 @@ describe('the file of keys', () => {
 
   it('that is bad from the beginning is an error: nothing leaves unsealed', async () => {
     await write('');
-    await expect(file.begin()).rejects.toThrow('it holds no key');
+    await expect(file.begin()).rejects.toThrow('the file holds no key');
     await disk.remove(PATH);
     await expect(file.begin()).rejects.toThrow();
   });

@@ -14,17 +14,15 @@ import {
   yesNo,
 } from '../key.ts';
 
-const OWN_ELECTION = 'Quoll elects leaders by its own protocol';
-const OWN_TIMING =
-  'it does not set how soon a leader is replaced: see quoll.electionTimeoutMs and ' +
-  'quoll.heartbeatIntervalMs';
+const OWN_ELECTION = 'Quoll uses its own leader election protocol';
+const OWN_TIMING = 'failover time is set by quoll.electionTimeoutMs and quoll.heartbeatIntervalMs';
 const NO_SASL =
-  'servers do not sign in to each other yet, and going without would open what you meant to ' +
-  'close: remove the key and keep the quorum ports inside a network that you trust';
-const NO_SERVER_SASL = 'servers do not sign in to each other yet';
-const ALL_ADDRESSES = 'all addresses of a server line are tried, one after the other';
-const NO_DELAY = 'links between servers never wait for more to send';
-const OWN_CATCH_UP = 'Quoll catches up by its own protocol, from any server that is ahead';
+  'quorum SASL is not supported yet, and ignoring this key would admit unauthenticated peers; remove it and restrict the quorum ports to a trusted network';
+const NO_SERVER_SASL = 'quorum SASL is not supported yet';
+const ALL_ADDRESSES = 'Quoll tries all addresses of a server line in order';
+const NO_DELAY = 'TCP_NODELAY is always set between servers';
+const OWN_CATCH_UP =
+  'Quoll uses its own catch-up protocol, which reads from any server that is ahead';
 
 export const ensemble: KeySection = {
   title: 'Ensembles',
@@ -33,138 +31,141 @@ export const ensemble: KeySection = {
       'server.<id>',
       text,
       null,
-      '`host:port:port[:role][|…][;[clientHost:]clientPort]`, one for each server, the same list ' +
-        'on all of them. Ids go from 1 to 254. The first port carries consensus and bulk ' +
-        'transfer, the second gossip (UDP and TCP). `<dataDir>/myid` says which line is the ' +
-        "server's own; its client port is used. With fewer than two voters the server runs alone " +
-        '(see standaloneEnabled).',
+      "`host:port:port[:role][|…][;[clientHost:]clientPort]`. One line per server, identical on all servers. Ids range from 1 to 254. The first port is the quorum port (consensus and bulk transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With fewer than two voters the server runs standalone (see standaloneEnabled).",
       fileKey,
     ),
     honoured(
       'dynamicConfigFile',
       text,
       null,
-      'File with the server, group and weight lines. Quoll reads it and never rewrites it: after ' +
-        'a reconfig the membership in the log counts.',
+      'File with the server, group and weight lines. Quoll never rewrites it: after a reconfig, the membership in the log takes precedence.',
       fileKey,
     ),
     honoured(
       'group.<id>',
       text,
       null,
-      '`id:id:…`, the servers of a group. Decisions then take a majority of the groups, each by a ' +
-        'majority of its weight. Every voter is in one group.',
+      '`id:id:…`, the servers of a hierarchical quorum group. A quorum is a majority of the groups, each with a majority of its weight. Every voter must be in exactly one group.',
       fileKey,
     ),
     honoured(
       'weight.<id>',
       text,
       null,
-      "Weight of a server's vote in its group, 1 unless set. Groups of weight 0 take no part.",
+      "Weight of a server's vote in its group, 1 unless set. Groups with total weight 0 are ignored.",
       fileKey,
     ),
     honoured(
       'standaloneEnabled',
       boolean,
       'true',
-      '`false` runs even one voter as an ensemble, which reconfig can extend.',
+      '`false` runs a single voter as an ensemble, which reconfig can extend.',
       fileKey,
     ),
     honoured(
       'reconfigEnabled',
       boolean,
       'false',
-      '`true` lets clients change the membership by reconfig. A server alone has none to change.',
+      '`true` lets clients change the membership with reconfig. Does not apply to a standalone server.',
       fileKey,
     ),
     honoured(
       'peerType',
       word('participant', 'observer'),
       'participant',
-      'Role of this server. The server line counts, and a contradiction is a warning.',
+      'Role of this server. If the server line differs, it takes precedence and a warning is logged.',
       fileKey,
     ),
     honoured(
       'quorumListenOnAllIPs',
       boolean,
       'false',
-      'Accepts other servers on every address, not only on those of the own server line.',
+      "Listens for peers on all addresses, not only those in this server's line.",
       fileKey,
     ),
-    honoured('leaderServes', yesNo, 'yes', '`no`: whoever leads refuses clients.'),
+    honoured('leaderServes', yesNo, 'yes', '`no` makes the leader reject client connections.'),
     honoured(
       'quoll.electionTimeoutMs',
       int(50, 'ms'),
       '800',
-      'Silence of the leader after which the others elect a new one.',
+      'Time without a message from the leader after which followers start an election.',
       { property: 'quoll.electionTimeoutMs' },
     ),
     honoured(
       'quoll.heartbeatIntervalMs',
       int(10, 'ms'),
       '100',
-      'How often a leader that has nothing else to say makes itself heard.',
+      'Interval between heartbeats of an idle leader.',
       { property: 'quoll.heartbeatIntervalMs' },
     ),
     honoured(
       'quoll.electionQuorumSize',
       int(0, 'voters'),
       '0',
-      'How many voters elect a leader; 0: a majority. Together with quoll.writeQuorumSize it must ' +
-        'be more than there are voters.',
+      'Voters needed to elect a leader; 0 means a majority. The sum with quoll.writeQuorumSize must exceed the number of voters.',
       { property: 'quoll.electionQuorumSize' },
     ),
     honoured(
       'quoll.writeQuorumSize',
       int(0, 'voters'),
       '0',
-      'How many voters must have a write before it is answered; 0: a majority. Fewer are faster, ' +
-        'and elections then need more.',
+      'Voters that must persist a write before it is acknowledged; 0 means a majority. A smaller write quorum is faster but needs a larger election quorum.',
       { property: 'quoll.writeQuorumSize' },
     ),
     honoured(
       'quoll.linearizableReads',
       boolean,
       'false',
-      '`true`: a read on this server waits until everything is here that any client had been told ' +
-        'before it was asked, as a read behind sync does. It costs a round trip between servers, ' +
-        'which all reads of a turn share, and needs a leader.',
+      '`true` makes every read on this server linearizable, like a read after sync. This requires a leader and costs one round trip between servers, shared by all reads of an event loop turn.',
       { property: 'quoll.linearizableReads' },
     ),
-    accepted('initLimit', int(1, 'ticks'), null, 'Time to get in sync.', OWN_TIMING, fileKey),
-    accepted('syncLimit', int(1, 'ticks'), null, 'Silence of a server.', OWN_TIMING, fileKey),
+    accepted(
+      'initLimit',
+      int(1, 'ticks'),
+      null,
+      "Timeout for a follower's initial sync.",
+      OWN_TIMING,
+      fileKey,
+    ),
+    accepted(
+      'syncLimit',
+      int(1, 'ticks'),
+      null,
+      'Timeout for an unresponsive peer.',
+      OWN_TIMING,
+      fileKey,
+    ),
     accepted(
       'connectToLearnerMasterLimit',
       int(0, 'ticks'),
       '0',
-      'Time to connect to a leader.',
+      'Timeout for connecting to the leader.',
       OWN_TIMING,
       fileKey,
     ),
-    accepted('electionAlg', int(0), '3', 'How leaders are elected.', OWN_ELECTION, fileKey),
+    accepted('electionAlg', int(0), '3', 'Leader election algorithm.', OWN_ELECTION, fileKey),
     accepted('electionPort', port, '2182', 'Unused by ZooKeeper too.', OWN_ELECTION, fileKey),
     accepted(
       'syncEnabled',
       boolean,
       'true',
-      'Observers keep their data on disk.',
-      'they do in any case: reconfig may give an observer a vote at any time, and whoever votes must ' +
-        'not forget what it has acknowledged',
+      'Whether observers persist their data.',
+      'observers always persist their data, because reconfig can promote them to voters at any time',
       { ...fileKey, ...loud, harmless: ['true'] },
     ),
     accepted(
       'observerMasterPort',
       port,
       '0',
-      'Followers serve observers here.',
-      'observers fetch from any server on its first port',
+      'Port on which followers serve observers.',
+      'observers fetch from the quorum port of any server',
       fileKey,
     ),
     refused(
       'quorum.auth.enableSasl',
       boolean,
       'false',
-      'Servers may sign in to each other by SASL.',
+      'Enables SASL authentication between servers.',
       NO_SASL,
       fileKey,
     ),
@@ -172,7 +173,7 @@ export const ensemble: KeySection = {
       'quorum.auth.learnerRequireSasl',
       boolean,
       'false',
-      'Followers ask for SASL.',
+      'Followers require SASL.',
       NO_SASL,
       fileKey,
     ),
@@ -180,7 +181,7 @@ export const ensemble: KeySection = {
       'quorum.auth.serverRequireSasl',
       boolean,
       'false',
-      'Leaders ask for SASL.',
+      'Leaders require SASL.',
       NO_SASL,
       fileKey,
     ),
@@ -204,7 +205,7 @@ export const ensemble: KeySection = {
       'quorum.auth.kerberos.servicePrincipal',
       text,
       'zkquorum/localhost',
-      'Kerberos name of the servers.',
+      'Kerberos principal of the servers.',
       NO_SERVER_SASL,
       fileKey,
     ),
@@ -212,7 +213,7 @@ export const ensemble: KeySection = {
       'quorum.cnxn.threads.size',
       int(1),
       '20',
-      'Threads that sign servers in.',
+      'Threads that authenticate peers.',
       NO_SERVER_SASL,
       fileKey,
     ),
@@ -220,39 +221,45 @@ export const ensemble: KeySection = {
       'multiAddress.enabled',
       boolean,
       'false',
-      'Several addresses in a server line.',
+      'Allows several addresses in a server line.',
       ALL_ADDRESSES,
     ),
     accepted(
       'multiAddress.reachabilityCheckEnabled',
       boolean,
       'true',
-      'Tries which address answers.',
+      'Checks which addresses are reachable.',
       ALL_ADDRESSES,
     ),
     accepted(
       'multiAddress.reachabilityCheckTimeoutMs',
       int(1, 'ms'),
       '1000',
-      'How long such a try takes.',
+      'Timeout of the reachability check.',
       ALL_ADDRESSES,
     ),
     accepted(
       'oraclePath',
       text,
       null,
-      'File that decides between two servers.',
-      'two voters both have to be there: add a third',
+      'Tie-breaker file for two-server ensembles.',
+      'an ensemble of two voters needs both for a quorum; add a third',
       { ...fileKey, ...loud },
     ),
     accepted(
       'leader.maxConcurrentSnapSyncs',
       int(1),
       '10',
-      'Snapshots sent at once.',
+      'Maximum concurrent snapshot transfers.',
       OWN_CATCH_UP,
     ),
-    accepted('leader.maxConcurrentDiffSyncs', int(1), '100', 'Catch-ups at once.', OWN_CATCH_UP),
+    accepted(
+      'leader.maxConcurrentDiffSyncs',
+      int(1),
+      '100',
+      'Maximum concurrent log catch-ups.',
+      OWN_CATCH_UP,
+    ),
     accepted(
       'leader.maxTimeToWaitForEpoch',
       int(-1, 'ms'),
@@ -268,48 +275,60 @@ export const ensemble: KeySection = {
       property: 'follower.nodelay',
       jvmOnly: true,
     }),
-    accepted('cnxTimeout', int(1, 'ms'), '5000', 'Time to connect for an election.', OWN_ELECTION),
+    accepted(
+      'cnxTimeout',
+      int(1, 'ms'),
+      '5000',
+      'Connect timeout of election connections.',
+      OWN_ELECTION,
+    ),
     accepted(
       'quorumCnxnTimeoutMs',
       int(-1, 'ms'),
       '-1',
-      'Read time-out of election connections.',
+      'Read timeout of election connections.',
       OWN_ELECTION,
     ),
     accepted(
       'electionPortBindRetry',
       int(0),
       '3',
-      'Tries to bind the election port.',
-      'a port that is taken is an error at once',
+      'Attempts to bind the election port.',
+      'startup fails immediately if the port is in use',
     ),
     accepted(
       'fastleader.minNotificationInterval',
       long(1, 'ms'),
       '200',
-      'Shortest pause between votes.',
+      'Minimum interval between election notifications.',
       OWN_ELECTION,
     ),
     accepted(
       'fastleader.maxNotificationInterval',
       long(1, 'ms'),
       '60000',
-      'Longest pause between votes.',
+      'Maximum interval between election notifications.',
       OWN_ELECTION,
     ),
-    accepted('observer.reconnectDelayMs', long(0, 'ms'), '0', 'Pause of observers.', OWN_CATCH_UP),
+    accepted(
+      'observer.reconnectDelayMs',
+      long(0, 'ms'),
+      '0',
+      'Delay before an observer reconnects.',
+      OWN_CATCH_UP,
+    ),
     accepted(
       'observer.election.DelayMs',
       long(0, 'ms'),
       '200',
-      'Pause of observers.',
+      'Delay before an observer joins an election.',
       OWN_CATCH_UP,
     ),
     accepted(
       'observerMaster.sizeLimit',
       int(0, 'bytes'),
       '33554432',
-      'Writes kept for observers.',
+      'Size of the write buffer for observers.',
       OWN_CATCH_UP,
     ),
     accepted(
@@ -317,7 +336,7 @@ export const ensemble: KeySection = {
       boolean,
       'false',
       'TCP keep-alive between servers.',
-      'heartbeats do the same',
+      'heartbeats detect dead connections',
     ),
   ],
 };

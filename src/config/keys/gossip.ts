@@ -7,63 +7,53 @@ export const gossip: KeySection = {
       'gossip.join',
       list(null),
       '',
-      'Makes this server an observer that no server line names, of the ensemble that it finds at ' +
-        'one of these addresses: `host[:port]` of members, the first port of their server lines ' +
-        '(2888). It needs an empty data directory at first, and remembers the addresses. On the ' +
-        'command line: `--join`.',
+      'Runs this server as a dynamic observer, which needs no server line. Lists `host[:port]` quorum addresses of members (default port 2888). The first start requires an empty data directory; the server then stores the addresses. Flag: `--join`.',
       fileKey,
     ),
     honoured(
       'gossip.joinable',
       text,
       null,
-      'Lets observers join a server that has no server lines: `host[:port]` by which they reach it ' +
-        '(2888). Gossip takes the port 1,000 above. On the command line: `--joinable`.',
+      'Lets observers join a server that has no server lines, at this `host[:port]` (default port 2888). The gossip port is 1,000 higher. Flag: `--joinable`.',
       fileKey,
     ),
     honoured(
       'gossip.enabled',
       boolean,
       'true',
-      'Servers of an ensemble tell each other who is there (quoll members), by UDP and TCP on the ' +
-        'second port of their lines. `false`: this one takes no part. Nothing else depends on it.',
+      'Exchanges membership (see quoll members) over UDP and TCP on the gossip port, the second port of the server line. `false` disables gossip on this server. Consensus does not depend on it.',
       fileKey,
     ),
     honoured(
       'gossip.keyFile',
       text,
       null,
-      'File with keys of 32 bytes in base64, one a line (openssl rand -base64 32). The first one ' +
-        'seals what this server tells others, in gossip and on the first port, all of them open ' +
-        'what it hears; whoever has none is kept out. It is read again when it changes and on ' +
-        'SIGHUP. Whoever holds a key is trusted with the data.',
+      'File with 32-byte base64 keys, one per line (openssl rand -base64 32). The first key encrypts gossip and quorum traffic; any key decrypts it. Peers without a key are rejected, and any key holder is trusted with the data. The file is reloaded when it changes and on SIGHUP.',
       fileKey,
     ),
     honoured(
       'gossip.port',
       port,
       '0',
-      'Port for gossip of a server that no server line names. 0: a free one with gossip.join; ' +
-        'alone it takes no part then.',
+      'Gossip port of a server without a server line. 0 picks a free port with gossip.join, and disables gossip on a standalone server.',
       fileKey,
     ),
     honoured(
       'gossip.address',
       text,
       null,
-      'Name or address by which others reach the gossip.port of such a server. It listens there; ' +
-        'with quorumListenOnAllIPs=true on all addresses.',
+      'Host name or address that a server without a server line advertises and binds for gossip. With quorumListenOnAllIPs=true it binds all addresses.',
       {
         ...fileKey,
-        defaultNote: 'clientPortAddress; with gossip.join the address that it has towards members',
+        defaultNote:
+          'clientPortAddress; with gossip.join, the local address that routes to the members',
       },
     ),
     honoured(
       'gossip.insecure',
       boolean,
       'false',
-      '`true` lets a server that no server line names take part without a key beyond this machine: ' +
-        'then everyone who reaches the port can read the data, and make some up.',
+      '`true` lets a server without a server line gossip on a non-loopback address without a key. Anyone who can reach the port can then read and forge data.',
       fileKey,
     ),
   ],

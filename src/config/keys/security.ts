@@ -14,10 +14,9 @@ import {
 } from '../key.ts';
 
 const NO_SASL =
-  'Quoll has no SASL yet, so no client could sign in: remove the key, use the digest scheme, ' +
-  'or wait for the release that has it';
-const NO_TLS_IDENTITY = 'without TLS and SASL nobody can own such an identity';
-const NO_SASL_NAMES = 'there are no Kerberos names without SASL';
+  'SASL is not supported yet, so no client could authenticate; remove the key and use the digest scheme';
+const NO_TLS_IDENTITY = 'this identity requires TLS or SASL, which are not supported yet';
+const NO_SASL_NAMES = 'Kerberos requires SASL, which is not supported yet';
 /** Java's names of the hashes that Node.js has too. */
 const DIGEST_ALGORITHMS = [
   'SHA1',
@@ -44,81 +43,79 @@ export const security: KeySection = {
       'skipACL',
       yesNo,
       'no',
-      '`yes` switches every ACL check off: whoever can connect may do everything.',
+      '`yes` disables all ACL checks, giving every client full access.',
     ),
     accepted(
       'enableEagerACLCheck',
       boolean,
       'false',
-      'Checks ACLs of writes on arrival too.',
-      'the check that decides, when the write is carried out, is the same',
+      'Also checks the ACL of a write when it arrives.',
+      'the same check runs when the write is applied',
     ),
     honoured(
       'DigestAuthenticationProvider.enabled',
       boolean,
       'true',
-      'Whether the digest scheme exists.',
+      'Enables the digest authentication scheme.',
     ),
     honoured(
       'DigestAuthenticationProvider.superDigest',
       secret,
       null,
-      '`super:<hash>`: whoever knows the password passes every ACL check. The hash is printed by ' +
-        '`printf super:PASSWORD | openssl dgst -sha1 -binary | base64`.',
+      '`super:<hash>`, the credentials of the super user, who bypasses ACL checks. Generate the hash with `printf super:PASSWORD | openssl dgst -sha1 -binary | base64`.',
     ),
     honoured(
       'DigestAuthenticationProvider.digestAlg',
       word(...DIGEST_ALGORITHMS),
       'SHA1',
-      'Hash of the digest scheme; clients, ACLs and superDigest must agree on it.',
+      'Hash algorithm of the digest scheme. Clients, ACLs and superDigest must use the same one.',
     ),
     honoured(
       'enforce.auth.enabled',
       boolean,
       'false',
-      'Closes connections that own no identity of enforce.auth.schemes.',
+      'Closes connections that have not authenticated with one of enforce.auth.schemes.',
     ),
     honoured(
       'enforce.auth.schemes',
       list(null),
       '',
-      'The schemes that are good enough: digest, ip.',
+      'Schemes that satisfy enforce.auth.enabled: digest, ip.',
     ),
     refused(
       'sessionRequireClientSASLAuth',
       boolean,
       'false',
-      'Serves only clients that signed in by SASL.',
+      'Requires SASL authentication from clients.',
       NO_SASL,
     ),
     accepted(
       'allowSaslFailedClients',
       boolean,
       'false',
-      'Clients whose SASL sign-in failed may go on without.',
-      'without SASL no sign-in can fail: clients that try one go on unauthenticated in any case',
+      'Lets clients continue after failed SASL authentication.',
+      'SASL is not supported yet; clients that attempt it continue unauthenticated',
     ),
     refused(
       'authProvider.<n>',
       text,
       null,
-      'Java class of one more authentication scheme.',
-      'Quoll runs no Java classes; it has the schemes digest, ip, world and auth built in. SASL ' +
-        'and x509 come in a later release: remove the key, or keep ZooKeeper until then',
+      'Java class of an additional authentication scheme.',
+      'Quoll cannot load Java classes; digest, ip, world and auth are built in, and SASL and x509 are not supported yet; remove the key',
       { harmless: BUILT_IN },
     ),
     accepted(
       'IPAuthenticationProvider.usexforwardedfor',
       boolean,
       'false',
-      'Believes X-Forwarded-For of requests to the AdminServer.',
-      'there is no AdminServer yet, and the client port knows no such header',
+      'Trusts X-Forwarded-For in AdminServer requests.',
+      'the AdminServer is not supported yet',
     ),
     accepted(
       'X509AuthenticationProvider.superUser',
       text,
       null,
-      'Subject of the certificate that passes every ACL check.',
+      'Certificate subject that bypasses ACL checks.',
       NO_TLS_IDENTITY,
       loud,
     ),
@@ -126,7 +123,7 @@ export const security: KeySection = {
       'superUser',
       text,
       null,
-      'SASL name that passes every ACL check.',
+      'SASL principal that bypasses ACL checks.',
       NO_TLS_IDENTITY,
       loud,
     ),
@@ -134,7 +131,7 @@ export const security: KeySection = {
       'superUser.<x>',
       text,
       null,
-      'One more SASL name that passes every ACL check.',
+      'Additional SASL principal that bypasses ACL checks.',
       NO_TLS_IDENTITY,
       loud,
     ),
@@ -142,7 +139,7 @@ export const security: KeySection = {
       'letAnySaslUserDoX',
       text,
       null,
-      'SASL ACLs with this id let in every SASL user.',
+      'SASL ACL id that matches every SASL user.',
       NO_TLS_IDENTITY,
       loud,
     ),
@@ -150,7 +147,7 @@ export const security: KeySection = {
       'sasl.serverconfig',
       text,
       'Server',
-      'Section of the JAAS file that names who may sign in by SASL.',
+      'JAAS section for SASL authentication of clients.',
       NO_TLS_IDENTITY,
       loud,
     ),
@@ -166,8 +163,8 @@ export const security: KeySection = {
       'ensembleAuthName',
       text,
       null,
-      'Names that clients may ask for by the scheme ensemble.',
-      'the scheme ensemble does not exist, so clients that ask for it are turned away',
+      'Names accepted by the ensemble authentication scheme.',
+      'the ensemble scheme is not supported, so clients that use it are rejected',
       loud,
     ),
     ...kerberos(),
@@ -175,16 +172,15 @@ export const security: KeySection = {
       'audit.enable',
       boolean,
       'false',
-      'Writes a line of audit log for each write.',
-      'Quoll writes no audit log yet, and whoever relies on one must know: remove the key, or set ' +
-        'it to false',
+      'Records each write in an audit log.',
+      'audit logging is not supported yet; remove the key or set it to false',
     ),
     accepted(
       'audit.impl.class',
       text,
       null,
       'Java class that writes the audit log.',
-      'Quoll runs no Java classes',
+      'Quoll cannot load Java classes',
     ),
   ],
 };
@@ -195,7 +191,7 @@ function kerberos(): ConfigKey[] {
       `kerberos.${name}`,
       boolean,
       'false',
-      'How Kerberos names become SASL names.',
+      'Controls how Kerberos principals map to SASL names.',
       NO_SASL_NAMES,
     ),
   );

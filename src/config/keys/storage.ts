@@ -14,23 +14,33 @@ import {
   yesNo,
 } from '../key.ts';
 
-const BY_BYTES =
-  'Quoll writes a snapshot by the bytes of log since the last one: set snapSizeLimitInKb';
-const GROUP_COMMIT =
-  'whatever gathers while one sync runs is written with the next, so there is nothing to tune';
-const OWN_FORMAT = 'it describes the files of ZooKeeper, and Quoll keeps files of its own';
+const BY_BYTES = 'Quoll triggers snapshots by log size; set snapSizeLimitInKb';
+const GROUP_COMMIT = 'writes that arrive during one fsync are batched into the next automatically';
+const OWN_FORMAT = 'Quoll uses its own file formats';
 
 export const storage: KeySection = {
   title: 'Data, log and snapshots',
   keys: [
-    honoured('dataDir', text, null, 'Directory of the snapshots, and of the log by default.', {
-      property: null,
-      defaultNote: 'none; ./quoll-data when there is no configuration file',
-    }),
-    honoured('dataLogDir', text, null, 'Directory of the log; best on a disk of its own.', {
-      property: null,
-      defaultNote: 'dataDir',
-    }),
+    honoured(
+      'dataDir',
+      text,
+      null,
+      'Directory for snapshots and, by default, the transaction log.',
+      {
+        property: null,
+        defaultNote: 'none; ./quoll-data when there is no configuration file',
+      },
+    ),
+    honoured(
+      'dataLogDir',
+      text,
+      null,
+      'Directory for the transaction log, ideally on a dedicated disk.',
+      {
+        property: null,
+        defaultNote: 'dataDir',
+      },
+    ),
     honoured(
       'datadir.autocreate',
       boolean,
@@ -41,28 +51,26 @@ export const storage: KeySection = {
       'forceSync',
       yesNo,
       'yes',
-      '`no` answers before the disk has the write: a power cut loses acknowledged writes.',
+      '`no` acknowledges writes without fsync, so a power failure loses acknowledged writes.',
     ),
     honoured(
       'fsync.warningthresholdms',
       long(0, 'ms'),
       '1000',
-      'Writes to the log that take longer, with their sync, are logged as warnings and counted.',
+      'Log writes that take longer than this, including fsync, are counted and logged as warnings.',
       { property: 'zookeeper.fsync.warningthresholdms' },
     ),
     honoured(
       'snapSizeLimitInKb',
       long(-1, 'KiB'),
       '4194304',
-      'Bytes of log after which a snapshot is written at the latest. Quoll writes one after 64 MiB, ' +
-        'or after a third of what the tree takes if that is more, so that a restart is short and ' +
-        'snapshots cost little beside the log; a smaller value here brings them forward.',
+      'Maximum log growth between snapshots. Quoll takes a snapshot after 64 MiB of log or a third of the tree size, whichever is larger, to keep restarts short and snapshot overhead low. A smaller value makes snapshots more frequent.',
     ),
     honoured(
       'autopurge.snapRetainCount',
       int(0),
       '3',
-      'Snapshots to keep; fewer than 3 become 3.',
+      'Snapshots to keep. Values below 3 are raised to 3.',
       fileKey,
     ),
     accepted(
@@ -70,7 +78,7 @@ export const storage: KeySection = {
       int(0, 'hours'),
       null,
       'How often old snapshots and logs are deleted.',
-      'Quoll deletes what it no longer needs after each snapshot; quoll.purge=false keeps all',
+      'Quoll purges after each snapshot; set quoll.purge=false to keep all files',
       { property: null },
     ),
     accepted('snapCount', int(0), '100000', 'Transactions between two snapshots.', BY_BYTES),
@@ -79,22 +87,28 @@ export const storage: KeySection = {
       long(-1, 'KiB'),
       '-1',
       'Size at which a new log file begins.',
-      'log segments have a size of their own',
+      'Quoll sets the size of log segments itself',
     ),
     accepted(
       'preAllocSize',
       long(0, 'KiB'),
       '65536',
-      'Space that a log file takes ahead.',
-      'log segments are laid out by Quoll itself',
+      'Space preallocated for a log file.',
+      'Quoll preallocates log segments itself',
     ),
-    accepted('flushDelay', long(0, 'ms'), '0', 'How long a sync waits for company.', GROUP_COMMIT),
-    accepted('maxBatchSize', int(0), '1000', 'Writes that share a sync.', GROUP_COMMIT),
+    accepted(
+      'flushDelay',
+      long(0, 'ms'),
+      '0',
+      'Delay before an fsync, to batch more writes.',
+      GROUP_COMMIT,
+    ),
+    accepted('maxBatchSize', int(0), '1000', 'Maximum writes per fsync.', GROUP_COMMIT),
     accepted(
       'maxWriteQueuePollTime',
       long(0, 'ms'),
       null,
-      'How long the log waits for another write before it syncs.',
+      'Time to wait for another write before an fsync.',
       GROUP_COMMIT,
       { defaultNote: 'flushDelay / 3' },
     ),
@@ -102,22 +116,22 @@ export const storage: KeySection = {
       'commitLogCount',
       int(0),
       '500',
-      'Writes kept in memory for followers that lag.',
-      'followers that lag are served from the log itself',
+      'Writes cached in memory for lagging followers.',
+      'lagging followers catch up from the log',
     ),
     accepted(
       'snapshotSizeFactor',
       fraction(-1, 1_000_000),
       '0.33',
-      'Followers that lag get the log, not a snapshot, while it is this much smaller.',
-      'followers that lag are served from the log itself',
+      'Maximum ratio of log size to snapshot size at which a follower catches up from the log.',
+      'lagging followers catch up from the log',
     ),
     accepted(
       'digest.enabled',
       boolean,
       'true',
       'Digests of the tree in log and snapshots.',
-      'the digest of the state is always on',
+      'the state digest is always enabled',
     ),
     accepted('closeSessionTxn.enabled', boolean, 'true', 'Format of the log.', OWN_FORMAT),
     accepted(
@@ -132,58 +146,53 @@ export const storage: KeySection = {
       word('', 'gz', 'snappy'),
       '',
       'Compresses snapshots.',
-      'snapshots are written as they are in memory',
+      'snapshots are written uncompressed, in the in-memory layout',
     ),
     accepted(
       'snapshot.trust.empty',
       boolean,
       'false',
-      'Starts although logs exist without any snapshot.',
-      'Quoll knows which logs belong together and needs no trust',
+      'Allows startup with logs but no snapshot.',
+      'Quoll verifies that its log is complete',
     ),
     accepted(
       'db.autocreate',
       boolean,
       'true',
       '`false`: a voter with an empty data directory does not vote before it is in sync.',
-      'in Quoll it never does, except to found an ensemble',
+      'a voter with an empty data directory never votes, except during bootstrap',
     ),
     honoured(
       'znode.container.checkIntervalMs',
       int(1, 'ms'),
       '60000',
-      'How often empty containers and outlived TTL nodes are looked for.',
+      'Interval between checks for empty containers and expired TTL znodes.',
       jvmKey('znode.container.checkIntervalMs'),
     ),
     honoured(
       'znode.container.maxPerMinute',
       int(1),
       '10000',
-      'Containers and TTL nodes removed per minute at most.',
+      'Maximum containers and TTL znodes deleted per minute.',
       jvmKey('znode.container.maxPerMinute'),
     ),
     honoured(
       'znode.container.maxNeverUsedIntervalMs',
       long(0, 'ms'),
       '0',
-      'Containers that never had a child go after this long; 0: they stay.',
+      'Containers that never had a child are deleted after this time; 0 keeps them.',
       jvmKey('znode.container.maxNeverUsedIntervalMs'),
     ),
-    honoured(
-      'extendedTypesEnabled',
-      boolean,
-      'false',
-      'Lets clients create nodes with a time to live.',
-    ),
+    honoured('extendedTypesEnabled', boolean, 'false', 'Enables znodes with a time to live (TTL).'),
     accepted(
       'emulate353TTLNodes',
       boolean,
       'false',
       'Reads TTL nodes as ZooKeeper 3.5.3 stored them.',
-      'no data that Quoll has written holds that form',
+      'Quoll never writes that format',
       loud,
     ),
-    honoured('enforceQuota', boolean, 'false', 'Refuses writes beyond a hard quota.'),
+    honoured('enforceQuota', boolean, 'false', 'Rejects writes that exceed a hard quota.'),
   ],
 };
 
@@ -194,7 +203,7 @@ export const own: KeySection = {
       'quoll.maxTreeBytes',
       { kind: 'size', min: 1_048_576, max: 34_359_738_368 },
       null,
-      'Memory for the tree; beyond it creates and sets are refused, deletes pass.',
+      'Memory limit of the tree. Above it, create and setData are rejected; delete still works.',
       {
         property: 'quoll.maxTreeBytes',
         defaultNote: 'half of the memory of the machine or its cgroup, at most 32g',
@@ -211,14 +220,14 @@ export const own: KeySection = {
       'quoll.logLevel',
       word('debug', 'info', 'warn', 'error'),
       'info',
-      'What the server says about itself.',
+      'Minimum severity of log messages.',
       { property: 'quoll.logLevel' },
     ),
     honoured(
       'quoll.logFormat',
       word('auto', 'pretty', 'json'),
       'auto',
-      'auto: for people on a terminal, JSON lines everywhere else.',
+      'Log format. `auto` selects `pretty` on a terminal and `json` otherwise.',
       { property: 'quoll.logFormat' },
     ),
   ],

@@ -46,61 +46,65 @@ const TLS_KEYS: readonly TlsKey[] = [
     help: 'File with the password of the trust store.',
   },
   { name: 'trustStore.type', type: STORE_TYPES, default: '', help: 'Format of the trust store.' },
-  { name: 'protocol', type: text, default: null, help: 'TLS version to ask for.' },
+  { name: 'protocol', type: text, default: null, help: 'Preferred TLS version.' },
   { name: 'enabledProtocols', type: list(null), default: null, help: 'TLS versions allowed.' },
   { name: 'ciphersuites', type: list(null), default: null, help: 'Cipher suites allowed.' },
   {
     name: 'context.supplier.class',
     type: text,
     default: null,
-    help: 'Java class that makes TLS contexts.',
+    help: 'Java class that supplies TLS contexts.',
   },
   {
     name: 'hostnameVerification',
     type: boolean,
     default: 'true',
-    help: 'Certificates must name the host.',
+    help: 'Verifies the host name in certificates.',
   },
   {
     name: 'clientHostnameVerification',
     type: boolean,
     default: null,
-    help: 'Certificates of the connecting side must name its host.',
+    help: 'Verifies the host name in client certificates.',
   },
   {
     name: 'allowReverseDnsLookup',
     type: boolean,
     default: null,
-    help: 'Host names may come from reverse look-ups.',
+    help: 'Allows reverse DNS lookups for host name verification.',
   },
   { name: 'crl', type: boolean, default: 'false', help: 'Checks revocation lists.' },
-  { name: 'ocsp', type: boolean, default: 'false', help: 'Asks whether certificates are revoked.' },
+  {
+    name: 'ocsp',
+    type: boolean,
+    default: 'false',
+    help: 'Checks certificate revocation with OCSP.',
+  },
   {
     name: 'clientAuth',
     type: word('none', 'want', 'need'),
     default: 'need',
-    help: 'Whether the connecting side must show a certificate.',
+    help: 'Whether a client certificate is required.',
   },
   {
     name: 'handshakeDetectionTimeoutMillis',
     type: int(1, 'ms'),
     default: '5000',
-    help: 'How long to wait for the first bytes that tell TLS from plain.',
+    help: 'Timeout for detecting whether a connection is TLS or plaintext.',
   },
   {
     name: 'closeHandshakeTimeoutMillis',
     type: int(0, 'ms'),
     default: null,
-    help: 'How long closing may take.',
+    help: 'Timeout of the TLS close handshake.',
   },
 ];
 
-const NO_CLIENT_TLS = 'there is no TLS yet; secureClientPort, which would need it, is refused';
+const NO_CLIENT_TLS = 'TLS is not supported yet, and secureClientPort is refused';
 const NO_QUORUM =
-  'there is no TLS between servers; gossip.keyFile encrypts there; sslQuorum is refused';
+  'quorum TLS is not supported, and sslQuorum is refused; gossip.keyFile encrypts traffic between servers';
 const NO_QUORUM_TLS =
-  'there is no TLS between servers, and going without would expose what you meant to protect: ' +
-  'remove the key and set gossip.keyFile, which encrypts all that they tell each other';
+  'quorum TLS is not supported, and ignoring this key would send plaintext; remove it and set gossip.keyFile, which encrypts all traffic between servers';
 
 function tlsKeys(prefix: string, side: string, reason: string): ConfigKey[] {
   return TLS_KEYS.map((key) =>
@@ -116,22 +120,22 @@ export const tls: KeySection = {
       'ssl.authProvider',
       text,
       'x509',
-      'Scheme that turns client certificates into identities.',
+      'Authentication scheme for client certificates.',
       NO_CLIENT_TLS,
     ),
     accepted(
       'client.certReload',
       boolean,
       'false',
-      'Reads changed key stores of the client port again.',
+      "Reloads the client port's key stores when they change.",
       NO_CLIENT_TLS,
     ),
-    accepted('fips-mode', boolean, 'true', 'Java TLS by the FIPS rules.', NO_CLIENT_TLS),
+    accepted('fips-mode', boolean, 'true', 'Java FIPS mode.', NO_CLIENT_TLS),
     accepted(
       'netty.server.outstandingHandshake.limit',
       int(-1),
       '-1',
-      'TLS handshakes under way.',
+      'Maximum concurrent TLS handshakes.',
       NO_CLIENT_TLS,
     ),
     ...tlsKeys('ssl.quorum', 'Between servers', NO_QUORUM),
@@ -140,7 +144,7 @@ export const tls: KeySection = {
       'portUnification',
       boolean,
       'false',
-      'TLS and plain connections between servers on one port.',
+      'Accepts TLS and plaintext on the quorum port.',
       NO_QUORUM,
       fileKey,
     ),
@@ -148,7 +152,7 @@ export const tls: KeySection = {
       'sslQuorumReloadCertFiles',
       boolean,
       'false',
-      'Reads changed key stores between servers again.',
+      'Reloads the quorum key stores when they change.',
       NO_QUORUM,
       fileKey,
     ),

@@ -1,0 +1,42 @@
+import type { Command } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { printConfig, printKeys } from '../config-command.ts';
+import { addConfigFlags } from '../flags.ts';
+import { loadProcessConfig } from '../load-config.ts';
+
+const HELP = `
+Takes the same arguments as 'quoll serve', without starting a server.
+
+Examples:
+  quoll config zoo.cfg
+  quoll config zoo.cfg --tick-time 1000 --json
+  quoll config --keys                         list every key and whether Quoll supports it
+
+Exit codes: 0 valid, 2 invalid arguments or configuration.`;
+
+interface ConfigOptions {
+  readonly json?: boolean;
+  readonly keys?: boolean;
+  readonly markdown?: boolean;
+}
+
+function keysFormat(options: ConfigOptions): 'text' | 'json' | 'markdown' {
+  if (options.markdown === true) return 'markdown';
+  return options.json === true ? 'json' : 'text';
+}
+
+export function registerConfig(program: Command, { terminal, setExitCode }: CommandContext): void {
+  const command = program
+    .command('config')
+    .description('print the effective configuration, or list all keys')
+    .argument('[zoo.cfg]', 'ZooKeeper configuration file')
+    .option('--json', 'print JSON')
+    .option('--keys', 'list all keys with status, default and description')
+    .option('--markdown', 'with --keys: print Markdown')
+    .addHelpText('after', HELP);
+  const typed = addConfigFlags(command);
+  command.action((file: string | undefined, options: ConfigOptions) => {
+    if (options.keys === true) printKeys(keysFormat(options), terminal);
+    else setExitCode(printConfig(loadProcessConfig(file, typed), options.json === true, terminal));
+  });
+}

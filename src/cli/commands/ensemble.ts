@@ -1,0 +1,44 @@
+import type { Command } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { runEnsemble } from '../ensemble.ts';
+import { processEnsembleHost } from '../ensemble-host.ts';
+
+const HELP = `
+Each server is a separate process with its zoo.cfg and data in DIR/server-N. All listen on
+127.0.0.1: client ports start at the base, quorum and gossip ports at base + 1000. The connect
+string is printed when all servers are ready. Logs go to standard error, prefixed with the server
+name. A later run with the same size and base port reuses DIR.
+
+Examples:
+  quoll ensemble                                   three servers, in ./quoll-ensemble
+  quoll ensemble --size 5 --dir /tmp/five --client-port-base 12181
+  kill -9 PID                                      kill one server to test failover
+  quoll serve quoll-ensemble/server-2/zoo.cfg      restart that server
+
+Ctrl-C or SIGTERM starts a graceful shutdown. A second signal exits immediately. To deploy on
+several machines, give each the same server lines and its own myid: see 'quoll config --keys'.
+Exit codes: 0 stopped on request, 1 a server failed, 2 invalid arguments, 3 data directory error.`;
+
+interface EnsembleOptions {
+  readonly size: string;
+  readonly dir: string;
+  readonly clientPortBase: string;
+}
+
+export function registerEnsemble(
+  program: Command,
+  { terminal, setExitCode }: CommandContext,
+): void {
+  program
+    .command('ensemble')
+    .description('run a local ensemble for development and testing')
+    .option('--size <n>', 'number of servers', '3')
+    .option('--dir <dir>', 'directory for configuration and data', './quoll-ensemble')
+    .option('--client-port-base <port>', 'first of the consecutive client ports', '2181')
+    .addHelpText('after', HELP)
+    .action(async (options: EnsembleOptions) => {
+      const { size, dir, clientPortBase } = options;
+      const wanted = { size: Number(size), dir, clientPortBase: Number(clientPortBase) };
+      setExitCode(await runEnsemble(wanted, processEnsembleHost(terminal)));
+    });
+}

@@ -1,0 +1,31 @@
+import type { Command } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { type MembersArguments, showMembers } from '../members.ts';
+import { processMembersHost } from '../members-host.ts';
+
+const HELP = `
+Shows one server's gossip view, which can be a few seconds old and does not affect consensus.
+  status   alive, suspect (not responding), dead, or left (shut down gracefully)
+  lag      log slots behind the most advanced member
+  load     thousandths of the member's capacity
+
+Examples:
+  quoll members --server zk1:2181
+  quoll members --watch                       refresh every second until Ctrl-C
+  quoll members --json | jq '.[] | select(.status == "dead")'
+
+If 4lw.commands.whitelist is set, it must include mbrs.
+Exit codes: 0 success, 1 failed, 2 invalid arguments.`;
+
+export function registerMembers(program: Command, { terminal, setExitCode }: CommandContext): void {
+  program
+    .command('members')
+    .description('list the gossip members known to a server')
+    .option('--server <host:port>', 'client address of any server', '127.0.0.1:2181')
+    .option('--watch', 'refresh every second', false)
+    .option('--json', 'print all fields as JSON', false)
+    .addHelpText('after', HELP)
+    .action(async (options: MembersArguments) => {
+      setExitCode(await showMembers(options, processMembersHost(terminal)));
+    });
+}

@@ -1,0 +1,43 @@
+import { readFileSync } from 'node:fs';
+import { type Command, Option } from 'commander';
+import { Dialer } from '../../io/node/dialer.ts';
+import type { CommandContext } from '../command.ts';
+import { type ReplaceArguments, replaceMember } from '../replace.ts';
+
+const HELP = `
+A server that lost its disk also lost its Paxos promises, so it must rejoin with a new identity.
+Start it with a dataDir that contains only myid, then run this command against any other member.
+Addresses and vote counts do not change. The command also works with reconfigEnabled=false.
+
+Examples:
+  quoll replace 3 --data-dir /var/lib/quoll       on the machine of another running member
+  quoll replace 3 --server zk1:2181 --auth digest:super:<password>
+  QUOLL_AUTH=digest:super:<password> quoll replace 3 --server zk1:2181      hidden from ps
+
+Locally, read access to a member's data directory authorizes the command. Remotely, it requires the
+super user: the servers need DigestAuthenticationProvider.superDigest, or skipACL=yes.
+Exit codes: 0 replaced, 1 failed, 2 invalid arguments.`;
+
+export function registerReplace(program: Command, { terminal, setExitCode }: CommandContext): void {
+  program
+    .command('replace')
+    .description('readmit a member that lost its data directory')
+    .argument('<N>', 'server id, as in server.N')
+    .option('--data-dir <dir>', 'the dataDir of a member that runs on this machine')
+    .option('--server <host:port>', 'client address of any server of the ensemble')
+    .addOption(
+      new Option('--auth <scheme:credentials>', 'super user credentials').env('QUOLL_AUTH'),
+    )
+    .addHelpText('after', HELP)
+    .action(async (member: string, options: Omit<ReplaceArguments, 'member'>) => {
+      const { server, auth, dataDir } = options;
+      const args = { member, server, auth, dataDir };
+      setExitCode(
+        await replaceMember(
+          args,
+          { network: new Dialer(null), readFile: (path) => readFileSync(path, 'utf8') },
+          terminal,
+        ),
+      );
+    });
+}

@@ -1,0 +1,33 @@
+import type { Command } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { addConfigFlags } from '../flags.ts';
+import { loadProcessConfig } from '../load-config.ts';
+import { serve } from '../serve.ts';
+import { processHost } from '../serve-host.ts';
+
+const HELP = `
+Without a file, the server listens on 127.0.0.1:2181 and stores data in ./quoll-data. With a file,
+it listens on all addresses, as ZooKeeper does. Precedence, highest first: flags, -D, the variables
+JVMFLAGS and SERVER_JVMFLAGS, the file. 'quoll config --keys' describes every key.
+
+Examples:
+  quoll serve
+  quoll serve --client-port 0 --data-dir /tmp/quoll --no-sync     for tests: free port, no fsync
+  quoll serve zoo.cfg --client-address 10.0.0.7 --4lw ruok,mntr
+  quoll serve --join zk1:2888 --data-dir /var/lib/reader          run a dynamic observer
+  quoll serve zoo.cfg -DmaxCnxns=1000 -Djute.maxbuffer=4194304
+
+SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately.`;
+
+export function registerServe(program: Command, { terminal, setExitCode }: CommandContext): void {
+  const command = program
+    .command('serve')
+    .description('run a server')
+    .argument('[zoo.cfg]', 'ZooKeeper configuration file')
+    .addHelpText('after', HELP);
+  const typed = addConfigFlags(command);
+  command.action(async (file: string | undefined) => {
+    const code = await serve(loadProcessConfig(file, typed), processHost(terminal));
+    setExitCode(code);
+  });
+}
