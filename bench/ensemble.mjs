@@ -2,9 +2,9 @@
 // machine, as a whole in the place of one server of `servers.mjs`.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fourLetterWord } from './client.mjs';
+import { fourLetterWord, freePort } from '../test/lib/servers.mjs';
 import { end, sleep } from './processes.mjs';
-import { freePort, OwnServer } from './servers.mjs';
+import { OwnServer } from './servers.mjs';
 
 const SETTLE_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
@@ -38,7 +38,7 @@ export class Ensemble {
   async start(path) {
     const started = performance.now();
     await this.configure();
-    for (const member of this.members) member.spawn();
+    for (const member of this.members) await member.spawn();
     await this.settled(path);
     this.version = await this.members[0].readVersion();
     return performance.now() - started;
@@ -87,7 +87,7 @@ export class Ensemble {
   /** Ends a member, whatever became of it, and starts it again on what it had written. */
   async restart(member) {
     if (member.child) await end(member.child, 'SIGKILL');
-    member.spawn();
+    await member.spawn();
     await this.settled();
   }
 
@@ -98,6 +98,6 @@ export class Ensemble {
 
 /** `leader`, `follower`, or null from a server that does not say. */
 async function modeOf(member) {
-  const text = await fourLetterWord(member.port, 'srvr').catch(() => '');
+  const text = (await fourLetterWord(member.port, 'srvr')) ?? '';
   return /^Mode: (\w+)$/m.exec(text)?.[1] ?? null;
 }

@@ -2,8 +2,8 @@
 // back with them. Only one server runs at a time.
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
+import { fourLetterWord } from '../test/lib/servers.mjs';
 import { ROWS } from './cases.mjs';
-import { fourLetterWord } from './client.mjs';
 import { nodeStartMs } from './floors.mjs';
 import { measureDelay, measureDelayFloor } from './loopdelay.mjs';
 import {

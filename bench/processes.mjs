@@ -11,12 +11,19 @@ const children = new Set();
  */
 const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: _options, ...environment } = process.env;
 
+export { environment };
+
 export function launch(command, args, options = {}) {
   const child = spawn(command, args, {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: environment,
     ...options,
   });
+  return track(child);
+}
+
+/** Makes a child known to `end` and `killAll`. */
+export function track(child) {
   child.ended = new Promise((resolve) => {
     child.once('exit', (code, signal) => resolve({ code, signal }));
     child.once('error', (error) => resolve({ code: null, signal: null, error }));

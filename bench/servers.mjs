@@ -1,20 +1,10 @@
 // The servers under test: Quoll, Apache ZooKeeper, and one that somebody else runs. Both of ours
 // get a configuration file with the same content; only ports and data directory differ.
-import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fourLetterWord, untilAnswered } from './client.mjs';
-import { end, launch } from './processes.mjs';
-
-const JARS = '/usr/share/java';
-const JAR_NAMES = [
-  ...['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-log4j12', 'log4j-1.2', 'netty-all'],
-  ...['metrics-core', 'snappy-java', 'commons-cli'],
-];
-const LOG4J = `log4j.rootLogger=WARN, A
-log4j.appender.A=org.apache.log4j.ConsoleAppender
-log4j.appender.A.layout=org.apache.log4j.PatternLayout
-`;
+import { classPath, fourLetterWord, freePort, startServer } from '../test/lib/servers.mjs';
+import { untilAnswered } from './client.mjs';
+import { end, environment, track } from './processes.mjs';
 
 export function configuration(port, dataDir, serverLines = []) {
   return `tickTime=2000
@@ -33,32 +23,8 @@ function requireFile(file, message) {
   if (!existsSync(file)) throw new Error(message);
 }
 
-function quollCommand(root, config) {
-  return [process.execPath, [join(root, 'dist', 'quoll.cjs'), 'serve', config]];
-}
-
-function zookeeperCommand(config, directory) {
-  const log4j = join(directory, 'log4j.properties');
-  writeFileSync(log4j, LOG4J);
-  const classpath = JAR_NAMES.map((name) => join(JARS, `${name}.jar`)).join(':');
-  const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
-  return [
-    'java',
-    ['-Xmx2g', `-Dlog4j.configuration=file:${log4j}`, '-cp', classpath, main, config],
-  ];
-}
-
 function isAlive(child) {
   return child.pid !== undefined && child.exitCode === null && child.signalCode === null;
-}
-
-export function freePort() {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address();
-      server.close(() => resolve(port));
-    });
-  });
 }
 
 /** A server that this run starts and ends. Its data directory outlives the process. */
@@ -73,7 +39,7 @@ export class OwnServer {
       requireFile(join(root, 'dist', 'quoll.cjs'), 'Quoll is not built: run npm run build first.');
     else
       requireFile(
-        join(JARS, 'zookeeper.jar'),
+        classPath(['zookeeper']),
         "Apache ZooKeeper is not there: install Debian's package zookeeper.",
       );
   }
@@ -100,7 +66,7 @@ export class OwnServer {
     this.port = await freePort();
     this.configure();
     const started = performance.now();
-    this.spawn();
+    await this.spawn();
     await this.answered(path);
     const startMs = performance.now() - started;
     this.version ??= await this.readVersion();
@@ -112,14 +78,17 @@ export class OwnServer {
     writeFileSync(join(this.directory, 'zoo.cfg'), text);
   }
 
-  spawn() {
+  async spawn() {
     const config = join(this.directory, 'zoo.cfg');
-    const [command, args] =
-      this.name === 'quoll'
-        ? quollCommand(this.root, config)
-        : zookeeperCommand(config, this.directory);
-    const log = openSync(join(this.directory, 'server.log'), 'a');
-    this.child = launch(command, args, { stdio: ['ignore', log, log] });
+    const { child } = await startServer(this.name, config, this.port, {
+      binary: join(this.root, 'dist', 'quoll.cjs'),
+      // The default collector and a large heap: the flags of the tests would slow ZooKeeper down.
+      jvmFlags: ['-Xmx2g'],
+      env: environment,
+      logPath: join(this.directory, 'server.log'),
+      wait: false,
+    });
+    this.child = track(child);
   }
 
   async answered(path) {

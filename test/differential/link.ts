@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import { readFrames } from '../lib/wire.mjs';
 
 /** One connection to a server: sends bytes, keeps what came back in order, reads none of it. */
 
@@ -31,12 +32,12 @@ export class Link {
   private readonly queue: Expected[] = [];
   private readonly authQueue: Expected[] = [];
   private items: Item[] = [];
-  private partial: Buffer = Buffer.alloc(0);
   private wake: (() => void) | undefined;
 
   constructor({ host, port }: Address) {
     this.socket = connect({ host, port, noDelay: true });
-    this.socket.on('data', (chunk) => this.receive(chunk));
+    readFrames(this.socket, (payload: Buffer) => this.frame(payload));
+    this.socket.on('data', () => this.wake?.());
     this.socket.on('error', () => this.socket.destroy());
     this.socket.on('close', () => this.end());
   }
@@ -96,19 +97,6 @@ export class Link {
   private end(): void {
     this.closed = true;
     this.items.push({ kind: 'closed' });
-    this.wake?.();
-  }
-
-  private receive(chunk: Buffer): void {
-    const bytes = this.partial.length === 0 ? chunk : Buffer.concat([this.partial, chunk]);
-    let at = 0;
-    while (bytes.length - at >= 4) {
-      const length = bytes.readInt32BE(at);
-      if (bytes.length - at - 4 < length) break;
-      this.frame(bytes.subarray(at + 4, at + 4 + length));
-      at += 4 + length;
-    }
-    this.partial = bytes.subarray(at);
     this.wake?.();
   }
 

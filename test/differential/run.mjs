@@ -9,7 +9,10 @@ const file = resolve('.tmp/differential/main.mjs');
 await build({
   input: 'test/differential/main.ts',
   platform: 'node',
-  external: [/^node:/],
+  // test/lib finds the project from its own location, so it stays outside the bundle.
+  external: (id, _importer, isResolved) =>
+    id.startsWith('node:') || (isResolved && id.startsWith(resolve('test/lib'))),
+  makeAbsoluteExternalsRelative: false,
   logLevel: 'warn',
   output: { file, format: 'esm', sourcemap: true },
 });

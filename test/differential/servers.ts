@@ -1,10 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { createWriteStream, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
-import { join, resolve } from 'node:path';
-import { Op } from '../../src/protocol/constants.ts';
-import { Caller } from './caller.ts';
-import { classPath } from './jars.ts';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { scratchDirectory } from '../lib/builds.mjs';
+import { Ensemble } from '../lib/ensemble.mjs';
+import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import type { Address } from './link.ts';
 
 /** Starts the servers to be compared, on free loopback ports, and ends those it started. */
@@ -19,15 +17,20 @@ export interface Server {
 /**
  * `HOST:PORT` of a server that runs, or one to start: `quoll`, `quoll=FILE` for another bundle than
  * dist/quoll.cjs, `quoll-3` for an ensemble of three that is asked through a follower,
- * `zookeeper-3.9.5`, `zookeeper-3.8`.
+ * `released`, `zookeeper-3.9.5`, `zookeeper-3.8`.
  */
 export async function serverFor(what: string, settings: Settings): Promise<Server> {
-  const ensemble = /^quoll-([2-9])((?:=.*)?)$/.exec(what);
-  if (ensemble !== null) {
-    return StartedEnsemble.start(`quoll${ensemble[2]}`, Number(ensemble[1]), settings);
-  }
   const address = /^(.+):(\d+)$/.exec(what);
-  if (address === null) return Started.start(what, settings);
+  if (address === null) {
+    const [kind = '', binary = 'dist/quoll.cjs'] = what.split(/=(.*)/);
+    const size = /^quoll-([2-9])$/.exec(kind)?.[1];
+    const all = { ...COMMON, ...settings };
+    const server = await (size
+      ? ensembleOf(Number(size), binary, all)
+      : standalone(kind, binary, all));
+    await server.restart();
+    return server;
+  }
   const [, host, port] = address;
   const nothing = (): Promise<void> => Promise.resolve();
   const running = { host: String(host), port: Number(port) };
@@ -52,205 +55,59 @@ export const BRISK: Settings = {
   'znode.container.checkIntervalMs': '300',
 };
 
-const COMMON: Settings = {
-  maxClientCnxns: '0',
-  'admin.enableServer': 'false',
-  '4lw.commands.whitelist': '*',
-  enforceQuota: 'true',
-  extendedTypesEnabled: 'true',
-  forceSync: 'no',
-  preAllocSize: '4096',
-  'DigestAuthenticationProvider.superDigest': 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=',
-};
+const COMMON: Settings = { enforceQuota: 'true', forceSync: 'no', preAllocSize: '4096' };
 
 /** ZooKeeper reads these from JVM properties only. */
 const JVM_ONLY = /^znode\./;
-const START_MS = 30_000;
-const FOLDER = resolve('.tmp/differential');
 
-/** Ended with this process, however it ends. */
-const started = new Set<ChildProcess>();
-process.once('exit', () => {
-  for (const child of started) child.kill('SIGKILL');
-});
+// The launcher kills its servers on exit, and a signal alone runs no exit handler.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 
-class Started implements Server {
-  readonly address: Address;
-  private readonly what: string;
-  private readonly settings: Settings;
-  private readonly folder: string;
-  private readonly serverId: number;
-  private child: ChildProcess | undefined;
-
-  /** `serverId` is that of a member of an ensemble, 0 for a server alone. */
-  constructor(what: string, settings: Settings, port: number, serverId = 0) {
-    this.what = what;
-    this.settings = { ...COMMON, ...settings };
-    this.address = { host: '127.0.0.1', port };
-    this.serverId = serverId;
-    mkdirSync(FOLDER, { recursive: true });
-    this.folder = mkdtempSync(join(FOLDER, `${what.replace(/=.*/, '')}-`));
+async function standalone(kind: string, binary: string, settings: Settings): Promise<Server> {
+  const port = await freePort();
+  const folder = scratchDirectory(`differential-${kind}`);
+  const properties = Object.entries(settings).filter(([key]) => JVM_ONLY.test(key));
+  const definitions = properties.map(([key, value]) => `-D${key}=${value}`);
+  const jvmFlags = ['-Xmx512m', '-XX:+UseSerialGC', ...definitions];
+  let server: Awaited<ReturnType<typeof startServer>> | undefined;
+  async function killAndRemove(path: string): Promise<void> {
+    server?.kill('SIGKILL');
+    await server?.exited;
+    rmSync(path, { recursive: true, force: true });
   }
-
-  static async start(what: string, settings: Settings): Promise<Server> {
-    const server = new Started(what, settings, await freePort());
-    await server.launch();
-    return server;
-  }
-
-  async restart(): Promise<void> {
-    await this.end();
-    await this.launch();
-  }
-
-  async stop(): Promise<void> {
-    await this.end();
-    rmSync(this.folder, { recursive: true, force: true });
-  }
-
-  async launch(): Promise<void> {
-    rmSync(join(this.folder, 'data'), { recursive: true, force: true });
-    mkdirSync(join(this.folder, 'data'), { recursive: true });
-    if (this.serverId > 0) writeFileSync(join(this.folder, 'data/myid'), `${this.serverId}\n`);
-    const config = join(this.folder, 'zoo.cfg');
-    writeFileSync(config, this.configuration());
-    const [command, ...args] = this.command(config);
-    const log = createWriteStream(join(this.folder, 'log'), { flags: 'a' });
-    const child = spawn(String(command), args, { stdio: ['ignore', 'pipe', 'pipe'] });
-    child.stdout.pipe(log, { end: false });
-    child.stderr.pipe(log, { end: false });
-    this.child = child;
-    started.add(child);
-    await this.serving(child);
-  }
-
-  private configuration(): string {
-    const { port } = this.address;
-    const own = {
-      dataDir: join(this.folder, 'data'),
-      clientPort: String(port),
-      clientPortAddress: '127.0.0.1',
-    };
-    const lines = Object.entries({ ...this.settings, ...own });
-    return lines.map(([key, value]) => `${key}=${value}\n`).join('');
-  }
-
-  private command(config: string): string[] {
-    const quoll = /^quoll(?:=(.*))?$/.exec(this.what);
-    if (quoll !== null) {
-      return [process.execPath, resolve(quoll[1] ?? 'dist/quoll.cjs'), 'serve', config];
-    }
-    const version = this.what.replace(/^zookeeper-/, '');
-    const properties = Object.entries(this.settings).filter(([key]) => JVM_ONLY.test(key));
-    const options = properties.map(([key, value]) => `-D${key}=${value}`);
-    const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
-    const heap = ['-Xmx512m', '-XX:+UseSerialGC'];
-    return ['java', ...heap, ...options, '-cp', classPath(version), main, config];
-  }
-
-  private async serving(child: ChildProcess): Promise<void> {
-    const deadline = Date.now() + START_MS;
-    while (Date.now() < deadline) {
-      if (child.exitCode !== null) break;
-      if (await serves(this.address)) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    throw new Error(`${this.what} does not start; see ${join(this.folder, 'log')}`);
-  }
-
-  async end(): Promise<void> {
-    const { child } = this;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const gone = new Promise((resolve) => child.once('exit', resolve));
-    child.kill('SIGKILL');
-    await gone;
-    started.delete(child);
-  }
+  return {
+    address: { host: '127.0.0.1', port },
+    async restart() {
+      await killAndRemove(join(folder, 'data'));
+      const config = writeConfig(folder, port, settings);
+      server = await startServer(kind, config, port, { binary, jvmFlags });
+    },
+    stop: () => killAndRemove(folder),
+  };
 }
 
-/** Several servers that form one ensemble, behind the address of one that follows. */
-class StartedEnsemble implements Server {
-  private readonly members: readonly Started[];
-  private follower: Started;
+let ensembleCount = 0;
 
-  private constructor(members: readonly [Started, ...Started[]]) {
-    this.members = members;
-    this.follower = members[0];
-  }
-
-  static async start(what: string, size: number, settings: Settings): Promise<Server> {
-    const lines: Record<string, string> = {};
-    const ports: number[] = [];
-    for (let id = 1; id <= size; id++) {
-      const [port, quorum, election] = [await freePort(), await freePort(), await freePort()];
-      lines[`server.${id}`] = `127.0.0.1:${quorum}:${election}:participant;127.0.0.1:${port}`;
-      ports.push(port);
-    }
-    const own = { ...settings, ...lines };
-    const [first, ...others] = ports.map((port, i) => new Started(what, own, port, i + 1));
-    const ensemble = new StartedEnsemble([first as Started, ...others]);
-    await ensemble.launch();
-    return ensemble;
-  }
-
-  get address(): Address {
-    return this.follower.address;
-  }
-
-  async restart(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.end()));
-    await this.launch();
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.stop()));
-  }
-
-  private async launch(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.launch()));
-    for (const member of this.members) {
-      const told = await fourLetterWord(member.address, 'srvr');
-      if (told.includes('Mode: follower')) this.follower = member;
-    }
-  }
-}
-
-function fourLetterWord({ host, port }: Address, word: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    let told = '';
-    const socket = connect(port, host, () => socket.write(word));
-    socket.on('data', (chunk) => {
-      told += String(chunk);
-    });
-    socket.once('error', reject);
-    socket.once('close', () => resolve(told));
+/** An ensemble, reached through one of its followers. */
+async function ensembleOf(size: number, binary: string, settings: Settings): Promise<Server> {
+  ensembleCount += 1;
+  const ensemble = await Ensemble.create(`differential-${ensembleCount}`, {
+    size,
+    binary,
+    settings,
   });
-}
-
-/** True if it opens a session. */
-async function serves(address: Address): Promise<boolean> {
-  const caller = await Caller.open(address, 1000);
-  if (!caller.answered) return false;
-  await caller.call(Op.closeSession, null);
-  caller.cut();
-  return true;
-}
-
-/** The system gives a port again that was closed, and who asked for it may not listen there yet. */
-const given = new Set<number>();
-
-async function freePort(): Promise<number> {
-  const port = await new Promise<number>((resolve, reject) => {
-    const probe = createServer();
-    probe.once('error', reject);
-    probe.listen(0, '127.0.0.1', () => {
-      const address = probe.address();
-      const port = typeof address === 'object' && address !== null ? address.port : 0;
-      probe.close(() => resolve(port));
-    });
-  });
-  if (given.has(port)) return freePort();
-  given.add(port);
-  return port;
+  const address = { host: '127.0.0.1', port: 0 };
+  return {
+    address,
+    async restart() {
+      await ensemble.stopAll();
+      for (const id of ensemble.ids) ensemble.wipe(id);
+      await ensemble.startAll();
+      address.port = ensemble.port((await ensemble.followers()).at(-1));
+    },
+    async stop() {
+      await ensemble.stopAll();
+      ensemble.removeFiles();
+    },
+  };
 }

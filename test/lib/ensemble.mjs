@@ -56,7 +56,7 @@ export class Ensemble {
    * `size` servers, of which those in `observers` do not vote, and `joined` more that no file names
    * and that join by themselves. `proxied`: all ways between members lead through `links`.
    * `cuttable`: `isolate` may part them. `stallable`: `stall` may make a disk hang. `sealed`: they share the keys of `keyFile`. `settings` is
-   * added to each zoo.cfg.
+   * added to each zoo.cfg. `kind` is as in `startServer`.
    */
   static async create(name, options) {
     const ensemble = new Ensemble(name, options);
@@ -69,7 +69,13 @@ export class Ensemble {
   }
 
   constructor(name, options) {
-    this.#options = { binary: 'dist/quoll.cjs', settings: {}, observers: [], ...options };
+    this.#options = {
+      kind: 'quoll',
+      binary: 'dist/quoll.cjs',
+      settings: {},
+      observers: [],
+      ...options,
+    };
     this.directory = join(projectRoot, '.tmp/ensemble', `${process.pid}-${name}`);
     rmSync(this.directory, { recursive: true, force: true });
     if (options.sealed !== true) return;
@@ -164,12 +170,12 @@ export class Ensemble {
     writeFileSync(join(member.dataDirectory, 'myid'), `${member.id}\n`);
   }
 
-  async start(id, { wait = true } = {}) {
+  async start(id, { wait = true, kind = this.#options.kind } = {}) {
     const member = this.members.get(id);
     const { binary } = this.#options;
     const options = { binary, wait, wrapper: this.#wrapper(id), startTimeoutMs: 60_000 };
     member.isStopped = false;
-    member.process = await startServer('quoll', member.configPath, member.port, options);
+    member.process = await startServer(kind, member.configPath, member.port, options);
   }
 
   #wrapper(id) {

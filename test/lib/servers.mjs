@@ -1,28 +1,15 @@
 // Starts the server under test, Quoll or Apache ZooKeeper, with the same zoo.cfg, on a free
-// loopback port. Both test/interop and test/durability use it.
+// loopback port. See test/README.md.
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { buildRelease, projectRoot } from './builds.mjs';
+import { classPath, zookeeperClassPath } from './jars.mjs';
+import { pauseMs } from './waiting.mjs';
+import { Connection } from './wire.mjs';
 
-export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../..');
-const javaDirectory = '/usr/share/java';
-const zookeeperJars = [
-  'zookeeper',
-  'zookeeper-jute',
-  'slf4j-api',
-  'slf4j-simple',
-  'netty-all',
-  'metrics-core',
-  'snappy-java',
-  'commons-cli',
-];
-
-/** Absolute paths of Debian's jars, joined for `java -cp`. */
-export function classPath(names) {
-  return names.map((name) => `${javaDirectory}/${name}.jar`).join(':');
-}
+export { classPath, projectRoot };
 
 /**
  * Below those that Linux takes for outgoing connections: of these one may be gone before the server
@@ -81,7 +68,7 @@ export function writeConfig(directory, port, settings = {}) {
     '4lw.commands.whitelist': '*',
     extendedTypesEnabled: true,
     'DigestAuthenticationProvider.superDigest': superDigest,
-    // Apache ZooKeeper knows this one as a JVM property only: see `commandLine`.
+    // Apache ZooKeeper knows this one as a JVM property only: see `defaultJvmFlags`.
     'znode.container.checkIntervalMs': reapIntervalMs,
     ...settings,
   });
@@ -90,73 +77,56 @@ export function writeConfig(directory, port, settings = {}) {
   return path;
 }
 
-function zookeeperCommandLine(configPath) {
+function defaultJvmFlags(configPath) {
   return [
-    'java',
     '-Xmx1g',
     '-XX:+UseSerialGC',
     `-Dznode.container.checkIntervalMs=${reapIntervalMs}`,
     `-Djava.security.auth.login.config=${configPath}.jaas`,
     '-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+  ];
+}
+
+async function commandLine(kind, configPath, { binary = 'dist/quoll.cjs', jvmFlags }) {
+  if (kind === 'quoll' || kind === 'released') {
+    const program = kind === 'quoll' ? resolve(projectRoot, binary) : buildRelease().binary;
+    return [process.execPath, program, 'serve', configPath];
+  }
+  const zookeeper = /^zookeeper(?:-(.+))?$/.exec(kind);
+  if (zookeeper === null) {
+    throw new Error(`unknown server "${kind}"; use quoll, released or zookeeper[-VERSION]`);
+  }
+  return [
+    'java',
+    ...(jvmFlags ?? defaultJvmFlags(configPath)),
     '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
     '-cp',
-    classPath(zookeeperJars),
+    await zookeeperClassPath(zookeeper[1]),
     'org.apache.zookeeper.server.quorum.QuorumPeerMain',
     configPath,
   ];
 }
 
-/** The command that runs a server of `kind` ('quoll' or 'zookeeper') in the foreground. */
-export function commandLine(kind, configPath, binary = 'dist/quoll.cjs') {
-  if (kind === 'zookeeper') return zookeeperCommandLine(configPath);
-  return [process.execPath, resolve(projectRoot, binary), 'serve', configPath];
-}
+const answerMs = 2000;
 
-/** Sends `bytes` on a connection of its own; answers what comes back, null when nothing does. */
-function ask(port, bytes, isEnough, timeoutMs = 2000) {
+/** Sends a four-letter word; answers the text, or null when nothing is listening yet. */
+export function fourLetterWord(port, word) {
   return new Promise((done) => {
-    const socket = connect({ host: '127.0.0.1', port });
-    let input = Buffer.alloc(0);
-    const finish = () => {
-      socket.destroy();
-      done(input.length === 0 ? null : input);
-    };
-    socket.setTimeout(timeoutMs, finish);
-    socket.on('error', finish);
-    socket.on('close', finish);
-    socket.on('data', (chunk) => {
-      input = Buffer.concat([input, chunk]);
-      if (isEnough(input)) finish();
-    });
-    socket.on('connect', () => socket.write(bytes));
+    const socket = connect({ host: '127.0.0.1', port }, () => socket.write(word));
+    const chunks = [];
+    socket.setTimeout(answerMs, () => socket.destroy());
+    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('error', () => socket.destroy());
+    socket.on('close', () => done(chunks.length === 0 ? null : String(Buffer.concat(chunks))));
   });
 }
 
-/** Sends a four-letter word; answers the text, or null when nothing is listening yet. */
-export async function fourLetterWord(port, word) {
-  const answer = await ask(port, Buffer.from(word), () => false);
-  return answer === null ? null : String(answer);
-}
-
-/**
- * A ConnectRequest for session 1 with a wrong password: a server that serves refuses it in words,
- * and no session is made, so that the server's log stays as it was.
- */
-function refusedHello() {
-  const frame = Buffer.alloc(49);
-  frame.writeInt32BE(45, 0);
-  frame.writeInt32BE(30_000, 16);
-  frame.writeBigInt64BE(1n, 20);
-  frame.writeInt32BE(16, 28);
-  return frame;
-}
-
+/** A serving server reports an unknown session as expired, which adds nothing to its log. */
 async function isServing(port) {
-  return (await ask(port, refusedHello(), (input) => input.length >= 40)) !== null;
-}
-
-function pauseMs(milliseconds) {
-  return new Promise((done) => setTimeout(done, milliseconds));
+  const unknown = { sessionId: 1n };
+  const connection = await Connection.open(port, unknown, 0, 30_000, answerMs).catch(() => null);
+  connection?.drop();
+  return connection !== null;
 }
 
 async function waitUntilServing(server, timeoutMs) {
@@ -170,6 +140,11 @@ async function waitUntilServing(server, timeoutMs) {
   server.kill('SIGKILL');
   throw new Error(`the ${server.kind} server did not start (${why}). Its log ends:\n${log}`);
 }
+
+const children = new Set();
+process.once('exit', () => {
+  for (const child of children) child.kill('SIGKILL');
+});
 
 class Server {
   constructor(kind, port, logPath, child) {
@@ -205,15 +180,18 @@ class Server {
 }
 
 /**
- * Starts a server and waits for its first `srvr` answer, unless `wait` is false.
+ * Starts a server and waits until it serves, unless `wait` is false. It is killed when this process
+ * exits. `kind` is quoll, released, zookeeper or zookeeper-VERSION.
  * `wrapper` is put before the command line (strace and its options).
  */
 export async function startServer(kind, configPath, port, options = {}) {
-  const { binary, wrapper = [], logPath = `${configPath}.out`, wait = true } = options;
+  const { env, wrapper = [], logPath = `${configPath}.out`, wait = true } = options;
   const { startTimeoutMs = 60_000 } = options;
-  const [program, ...args] = [...wrapper, ...commandLine(kind, configPath, binary)];
+  const [program, ...args] = [...wrapper, ...(await commandLine(kind, configPath, options))];
   const log = openSync(logPath, 'a');
-  const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: projectRoot });
+  const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: projectRoot, env });
+  children.add(child);
+  child.once('exit', () => children.delete(child));
   closeSync(log);
   const server = new Server(kind, port, logPath, child);
   if (wait) await waitUntilServing(server, startTimeoutMs);

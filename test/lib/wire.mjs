@@ -8,15 +8,21 @@ export const OpCode = {
   exists: 3,
   getData: 4,
   setData: 5,
+  getAcl: 6,
+  setAcl: 7,
   sync: 9,
   ping: 11,
   getChildren2: 12,
   check: 13,
   multi: 14,
+  removeWatches: 18,
+  createContainer: 19,
+  createTtl: 21,
+  auth: 100,
   addWatch: 106,
   closeSession: -11,
 };
-export const Flag = { persistent: 0, ephemeral: 1, sequential: 2 };
+export const Flag = { persistent: 0, ephemeral: 1, sequential: 2, container: 4, ttl: 5 };
 
 export class Fields {
   #parts = [];
@@ -117,7 +123,7 @@ export class Reader {
   }
 }
 
-const openAcl = new Fields().int(1).int(31).text('world').text('anyone').done();
+export const openAcl = new Fields().int(1).int(31).text('world').text('anyone').done();
 
 /** The body of one write: `{ kind: 'create' | 'delete' | 'set' | 'check' | 'multi', ... }`. */
 export function encodeWrite(write) {
@@ -171,6 +177,27 @@ function readResult(write, reader) {
   return { err: 0 };
 }
 
+/** Calls `onFrame` with the payload of each length-prefixed frame that arrives on `socket`. */
+export function readFrames(socket, onFrame) {
+  let chunks = [];
+  let buffered = 0;
+  let needed = 4;
+  socket.on('data', (chunk) => {
+    chunks.push(chunk);
+    buffered += chunk.length;
+    if (buffered < needed) return;
+    let input = chunks.length === 1 ? chunk : Buffer.concat(chunks);
+    for (;;) {
+      needed = input.length < 4 ? 4 : 4 + input.readInt32BE(0);
+      if (input.length < needed) break;
+      onFrame(input.subarray(4, needed));
+      input = input.subarray(needed);
+    }
+    chunks = input.length === 0 ? [] : [input];
+    buffered = input.length;
+  });
+}
+
 export class Connection {
   sessionId = 0n;
   password = Buffer.alloc(16);
@@ -182,7 +209,6 @@ export class Connection {
   /** When anything has last come, on the clock of `performance`. */
   heardMs = performance.now();
   #socket;
-  #input = Buffer.alloc(0);
   #waiting = [];
   #xid = 0;
   #attached;
@@ -195,21 +221,31 @@ export class Connection {
     return new Connection().#start(port, session, lastZxidSeen, timeoutMs, answerMs);
   }
 
-  #start(port, session, lastZxidSeen, timeoutMs, answerMs) {
+  /** A new session that also accepts a server in read-only mode. */
+  static openReadOnly(port, answerMs = 2000) {
+    return new Connection().#start(port, null, 0, 40_000, answerMs, true);
+  }
+
+  #start(port, session, lastZxidSeen, timeoutMs, answerMs, allowsReadOnly = false) {
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
     const timer = answerMs > 0 ? setTimeout(() => this.drop(), answerMs) : null;
     this.closed = new Promise((done) => {
       this.#socket.on('close', () => {
         this.isClosed = true;
+        clearTimeout(timer);
         done();
+        for (const { lost } of this.#waiting) lost?.(new Error('connection lost'));
       });
     });
-    this.#socket.on('data', (chunk) => this.#take(chunk));
+    this.#socket.on('data', () => {
+      this.heardMs = performance.now();
+    });
+    readFrames(this.#socket, (frame) => this.#frame(frame));
     const hello = new Fields().int(0).long(lastZxidSeen).int(timeoutMs);
     hello
       .long(session?.sessionId ?? 0n)
       .bytes(session?.password ?? Buffer.alloc(16))
-      .flag(false);
+      .flag(allowsReadOnly);
     this.#write(hello.done());
     return new Promise((done, failed) => {
       this.#attached = () => {
@@ -219,6 +255,11 @@ export class Connection {
       this.#socket.on('error', failed);
       this.closed.then(() => failed(new Error('closed before the connect reply')));
     });
+  }
+
+  /** For tests that send partial frames or stop reading. */
+  get socket() {
+    return this.#socket;
   }
 
   get localPort() {
@@ -233,18 +274,6 @@ export class Connection {
     const length = Buffer.alloc(4);
     length.writeInt32BE(payload.length);
     this.#socket.write(Buffer.concat([length, payload]));
-  }
-
-  #take(chunk) {
-    this.heardMs = performance.now();
-    this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
-    while (this.#input.length >= 4) {
-      const end = 4 + this.#input.readInt32BE(0);
-      if (this.#input.length < end) return;
-      const frame = this.#input.subarray(4, end);
-      this.#input = this.#input.subarray(end);
-      this.#frame(frame);
-    }
   }
 
   #frame(frame) {
@@ -274,18 +303,18 @@ export class Connection {
   }
 
   /** Sends one request; `done` gets `{ xid, zxid, err, body }` if the reply ever comes. */
-  send(type, body, done) {
-    this.#xid += 1;
-    this.#waiting.push({ xid: this.#xid, done });
-    this.#write(new Fields().int(this.#xid).int(type).raw(body).done());
-    return this.#xid;
+  send(type, body, done, lost) {
+    const xid = type === OpCode.auth ? -4 : ++this.#xid;
+    this.#waiting.push({ xid, done, lost });
+    this.#write(new Fields().int(xid).int(type).raw(body).done());
+    return xid;
   }
 
   /** As `send`, but a promise, which fails when the connection goes. */
   call(type, body = Buffer.alloc(0)) {
     return new Promise((done, failed) => {
-      this.send(type, body, done);
-      this.closed.then(() => failed(new Error('connection lost')));
+      if (this.isClosed) failed(new Error('connection lost'));
+      else this.send(type, body, done, failed);
     });
   }
 
@@ -322,6 +351,13 @@ export class Connection {
   async addPersistentWatch(path) {
     const reply = await this.call(OpCode.addWatch, new Fields().text(path).int(0).done());
     if (reply.err !== 0) throw new Error(`addWatch ${path}: code ${reply.err}`);
+  }
+
+  /** Call it with no request in flight: a server may answer it out of order. */
+  async authenticate(scheme, credentials) {
+    const body = new Fields().int(0).text(scheme).text(credentials).done();
+    const reply = await this.call(OpCode.auth, body);
+    if (reply.err !== 0) throw new Error(`auth ${scheme}: code ${reply.err}`);
   }
 
   ping() {

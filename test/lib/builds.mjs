@@ -1,0 +1,72 @@
+// Builds of Quoll other than dist/: a released commit, or a private build of the working tree.
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../..');
+export const releasedCommit = 'cd1e077';
+
+/** A new, empty directory under .tmp/. The caller removes it. */
+export function scratchDirectory(name) {
+  mkdirSync(join(projectRoot, '.tmp'), { recursive: true });
+  return mkdtempSync(join(projectRoot, '.tmp', `${name}-`));
+}
+
+function run(cwd, program, ...args) {
+  execFileSync(program, args, { cwd, stdio: 'pipe' });
+}
+
+function buildAt(root) {
+  return { root, binary: join(root, 'dist/quoll.cjs') };
+}
+
+function extract(commit, directory) {
+  const archive = join(directory, 'source.tar');
+  try {
+    run(projectRoot, 'git', 'archive', '--output', archive, commit);
+  } catch (cause) {
+    const fix = 'in a shallow clone, run git fetch --unshallow';
+    throw new Error(`cannot read commit ${commit} from git history; ${fix}`, { cause });
+  }
+  run(directory, 'tar', '-xf', archive);
+  rmSync(archive);
+}
+
+/** Builds `commit` with its own lockfile, once per checkout. Returns `{ root, binary }`. */
+export function buildRelease(commit = releasedCommit) {
+  const build = buildAt(join(projectRoot, '.tmp', `release-${commit}`));
+  if (existsSync(build.binary)) return build;
+  // The rename keeps an interrupted build out of the cache.
+  const staging = scratchDirectory('staging');
+  try {
+    extract(commit, staging);
+    run(staging, 'npm', 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund');
+    run(staging, process.execPath, 'tools/build.mjs');
+    renameSync(staging, build.root);
+  } catch (error) {
+    rmSync(staging, { recursive: true, force: true });
+    // A concurrent run may have filled the cache first.
+    if (!existsSync(build.binary)) throw error;
+  }
+  return build;
+}
+
+/** Builds the working tree for `npm test`, where dist/ may be stale. The caller removes `root`. */
+export function buildWorkingTree() {
+  const root = scratchDirectory('build');
+  for (const name of readdirSync(projectRoot)) {
+    if (name === 'dist' || name.startsWith('.')) continue;
+    symlinkSync(join(projectRoot, name), join(root, name));
+  }
+  run(root, process.execPath, 'tools/build.mjs');
+  return buildAt(root);
+}

@@ -1,0 +1,42 @@
+// Class paths for Apache ZooKeeper.
+import { join } from 'node:path';
+import { projectRoot } from './builds.mjs';
+import { jarsFromMaven } from './maven.mjs';
+
+const debianJars = [
+  'zookeeper',
+  'zookeeper-jute',
+  'slf4j-api',
+  'slf4j-simple',
+  'netty-all',
+  'metrics-core',
+  'snappy-java',
+  'commons-cli',
+  'commons-io',
+];
+
+/** Absolute paths of Debian's jars, joined for `java -cp`. */
+export function classPath(names) {
+  return names.map((name) => `/usr/share/java/${name}.jar`).join(':');
+}
+
+/** `3.8` is Debian's package. A full version, such as `3.9.5`, is fetched once by Maven. */
+export async function zookeeperClassPath(version = '3.8') {
+  if (version === '3.8') return classPath(debianJars);
+  const directory = join(projectRoot, '.tmp/zookeeper', version);
+  if (!fetches.has(version)) fetches.set(version, fetchZookeeper(directory, version));
+  await fetches.get(version);
+  return join(directory, '*');
+}
+
+/** The members of an ensemble start concurrently and must share one Maven run. */
+const fetches = new Map();
+
+function fetchZookeeper(directory, version) {
+  return jarsFromMaven(directory, [
+    `org.apache.zookeeper:zookeeper:${version}`,
+    // The server needs these two at run time, but its POM does not bring them in.
+    'org.xerial.snappy:snappy-java:1.1.10.5',
+    'io.dropwizard.metrics:metrics-core:4.1.12.1',
+  ]);
+}
