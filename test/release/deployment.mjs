@@ -1,0 +1,124 @@
+// The servers whose data directories are pinned, and the storage of those directories in git.
+import { randomBytes, randomInt } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
+
+export const testdata = join(projectRoot, 'test/release/testdata');
+export const voters = ['member-1', 'member-2', 'member-3'];
+export const layouts = {
+  standalone: ['standalone'],
+  ensemble: [...voters, 'observer-4', 'dynamic-observer'],
+};
+
+/** No session expires and no znode is reaped while trees are compared. */
+export const stableSettings = {
+  maxSessionTimeout: 600_000,
+  'znode.container.checkIntervalMs': 86_400_000,
+  enforceQuota: true,
+};
+
+// A data directory stores the server lines, so peer ports are fixed. The host name resolves to a
+// different loopback address in each deployment, which lets test runs overlap on Linux.
+const peerHost = 'peers.quoll.test';
+const serverLines = {
+  'server.1': `${peerHost}:9611:9621`,
+  'server.2': `${peerHost}:9612:9622`,
+  'server.3': `${peerHost}:9613:9623`,
+  'server.4': `${peerHost}:9614:9624:observer`,
+};
+const gossipKey = randomBytes(32).toString('base64');
+
+export const canOverlap = process.platform === 'linux';
+
+function loopbackAddress() {
+  if (!canOverlap) return '127.0.0.1';
+  return `127.2.${randomInt(256)}.${randomInt(1, 255)}`;
+}
+
+function copyFiles(from, to, convert) {
+  for (const name of readdirSync(from, { recursive: true })) {
+    if (!statSync(join(from, name)).isFile()) continue;
+    const [target, bytes] = convert(join(to, name), readFileSync(join(from, name)));
+    mkdirSync(dirname(target), { recursive: true, mode: 0o700 });
+    writeFileSync(target, bytes, { mode: 0o600 });
+  }
+}
+
+export class Deployment {
+  #directory = scratchDirectory('deployment');
+  #address = loopbackAddress();
+  #servers = [];
+
+  constructor(binary, names) {
+    this.binary = binary;
+    this.names = names;
+  }
+
+  dataDirectory(name) {
+    return join(this.#directory, name, 'data');
+  }
+
+  /** Compresses each file: log segments are preallocated and mostly zeros. */
+  save(commit) {
+    const options = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
+    const compress = (path, bytes) => [`${path}.br`, brotliCompressSync(bytes, options)];
+    for (const name of this.names) {
+      copyFiles(this.dataDirectory(name), join(testdata, commit, name), compress);
+    }
+  }
+
+  restore(commit) {
+    const expand = (path, bytes) => [path.replace(/\.br$/, ''), brotliDecompressSync(bytes)];
+    for (const name of this.names) {
+      copyFiles(join(testdata, commit, name), this.dataDirectory(name), expand);
+    }
+  }
+
+  /** Starts every server and returns the client ports, in the order of `names`. */
+  start({ settings = {}, wait = true } = {}) {
+    return Promise.all(this.names.map((name) => this.#startOne(name, settings, wait)));
+  }
+
+  async #startOne(name, settings, wait) {
+    const port = await freePort();
+    const all = { ...stableSettings, ...this.#peerSettings(name), ...settings };
+    const config = writeConfig(join(this.#directory, name), port, all);
+    const id = /\d$/.exec(name)?.[0];
+    if (id !== undefined) writeFileSync(join(this.dataDirectory(name), 'myid'), `${id}\n`);
+    const env = {
+      QUOLL_TEST_HOSTS: JSON.stringify({ [peerHost]: this.#address }),
+      NODE_OPTIONS: `--import=${new URL('../lib/faults/resolve.mjs', import.meta.url)}`,
+    };
+    this.#servers.push(
+      await startServer('quoll', config, port, { binary: this.binary, env, wait }),
+    );
+    return port;
+  }
+
+  #peerSettings(name) {
+    if (name === 'standalone') return {};
+    const key = { 'gossip.keyFile': join(this.#directory, `${name}.key`) };
+    writeFileSync(key['gossip.keyFile'], `${gossipKey}\n`, { mode: 0o600 });
+    if (name !== 'dynamic-observer') return { initLimit: 10, syncLimit: 5, ...serverLines, ...key };
+    return {
+      'gossip.join': `${peerHost}:9611`,
+      'gossip.address': this.#address,
+      'gossip.port': 9625,
+      ...key,
+    };
+  }
+
+  async stop(signal) {
+    const servers = this.#servers.splice(0);
+    for (const server of servers) server.kill(signal);
+    await Promise.all(servers.map((server) => server.exited));
+  }
+
+  async dispose() {
+    await this.stop('SIGKILL');
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,122 @@
+// The working tree opens what each release stored and accepts what it accepted.
+import { once } from 'node:events';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ExitCode } from '../../src/cli/exit-code.ts';
+import { buildWorkingTree } from '../lib/builds.mjs';
+import { freePort, writeConfig } from '../lib/servers.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { Connection, Fields, Flag, OpCode, Reader } from '../lib/wire.mjs';
+import { canOverlap, Deployment, layouts, testdata } from './deployment.mjs';
+import { breakingChanges, quoll, surfaceOf } from './surface.mjs';
+import { create, owner, readTree, resume, syncedTree } from './tree.mjs';
+
+const NO_AUTH = -102;
+const QUOTA_EXCEEDED = -125;
+
+let build;
+beforeAll(() => {
+  build = buildWorkingTree();
+});
+afterAll(() => rmSync(build.root, { recursive: true, force: true }));
+
+/** Checks the state that no stat shows: session password, ACL, quota and sequence counter. */
+async function expectUsable(port, root, session) {
+  const client = await resume(port, session);
+  expect(String(client.sessionId)).toBe(session.id);
+  const read = new Fields().text(`${root}/private`).flag(false).done();
+  expect((await client.call(OpCode.getData, read)).err).toBe(NO_AUTH);
+  await client.authenticate('digest', owner);
+  expect((await client.getData(`${root}/private`)).data).toBe('classified');
+  expect((await create(client, `${root}/limited/extra`)).err).toBe(QUOTA_EXCEEDED);
+  const { body } = await create(client, `${root}/queue/item-`, { flags: Flag.sequential });
+  expect(new Reader(body).text()).toBe(`${root}/queue/item-0000000002`);
+  await client.closeSession();
+  expect(Object.keys(await syncedTree(port, root))).not.toContain(`${root}/ephemeral`);
+}
+
+describe.each(readdirSync(testdata))('release %s', (commit) => {
+  const pinned = (name) => JSON.parse(readFileSync(join(testdata, commit, `${name}.json`), 'utf8'));
+
+  function restored(names, onFinished = onTestFinished) {
+    const deployment = new Deployment(build.binary, names);
+    onFinished(() => deployment.dispose());
+    deployment.restore(commit);
+    return deployment;
+  }
+
+  test('exports, members, commands, flags and keys are still accepted', async () => {
+    const surface = pinned('surface');
+    expect(breakingChanges(surface, await surfaceOf(build, surface))).toEqual([]);
+  });
+
+  test.each(Object.keys(layouts))('%s: every znode, stat and session is kept', async (layout) => {
+    const ports = await restored(layouts[layout]).start();
+    for (const port of ports) expect(await syncedTree(port)).toEqual(pinned(`${layout}-tree`));
+    for (const [root, session] of Object.entries(pinned(`${layout}-sessions`))) {
+      await expectUsable(ports.at(-1), root, session);
+    }
+  });
+
+  // In a running ensemble, catch-up from a peer would hide a directory that opened incomplete.
+  const overlap = { concurrent: canOverlap };
+  test.for(layouts.ensemble)('%s recovers without peers', overlap, async (name, context) => {
+    const settings = { 'readonlymode.enabled': true };
+    const [port] = await restored([name], context.onTestFinished).start({ settings, wait: false });
+    const open = () => Connection.openReadOnly(port).catch(() => null);
+    const client = await eventually('read-only mode', open, 40_000);
+    expect(await readTree(client)).toEqual(pinned('ensemble-tree'));
+  });
+
+  test('expired TTL znodes and emptied containers are reaped', async () => {
+    const settings = { 'znode.container.checkIntervalMs': 50 };
+    const [port] = await restored(layouts.standalone).start({ settings });
+    const client = await Connection.open(port);
+    for (const root of Object.keys(pinned('standalone-sessions'))) {
+      await client.write({ kind: 'delete', path: `${root}/container/child`, version: -1 });
+      for (const path of [`${root}/ttl-short`, `${root}/container`]) {
+        await eventually(`${path} is reaped`, async () => (await client.getData(path)) === null);
+      }
+      expect(await client.getData(`${root}/ttl-long`)).not.toBeNull();
+    }
+  });
+
+  test('quoll check finds no corruption', async () => {
+    const directory = restored(layouts.standalone).dataDirectory('standalone');
+    expect(await quoll(build, 'check', directory)).toMatchObject({ code: 0 });
+  });
+});
+
+test('exit codes keep their meaning', async () => {
+  const listener = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  onTestFinished(() => listener.close());
+  await once(listener, 'listening');
+  const taken = `127.0.0.1:${listener.address().port}`;
+  const directory = join(build.root, 'exit-codes');
+  const config = writeConfig(directory, await freePort(), {
+    standaloneEnabled: false,
+    electionPortBindRetry: 1,
+    'server.1': `${taken}:${await freePort()}`,
+  });
+  writeFileSync(join(directory, 'data/myid'), '1\n');
+  expect(await quoll(build, 'members', '--server', taken)).toMatchObject({ code: 1 });
+  expect(await quoll(build, 'config', '--no-such-flag')).toMatchObject({ code: 2 });
+  expect(await quoll(build, 'config', '--tick-time', 'soon')).toMatchObject({ code: 2 });
+  expect(await quoll(build, 'check', join(directory, 'data'))).toMatchObject({ code: 3 });
+  expect(await quoll(build, 'serve', config)).toMatchObject({ code: 14 });
+  expect(ExitCode.diverged).toBe(20);
+});
+
+test('the surface may grow but not shrink', () => {
+  const small = { a: { min: 1, max: 2, words: ['x'] } };
+  const large = { a: { min: 0, max: 3, words: ['x', 'y'] }, b: {} };
+  expect(breakingChanges(small, large)).toEqual([]);
+  expect(breakingChanges(large, small)).toEqual([
+    'a: min changed from 0 to 1',
+    'a: max changed from 3 to 2',
+    'a: words changed from x,y to x',
+    'b was removed',
+  ]);
+});

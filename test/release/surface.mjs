@@ -1,0 +1,103 @@
+// The public surface of a build as a flat table, and the rules by which it may change.
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { declarationsOf } from './declarations.mjs';
+
+/** Runs a `quoll` command to its end. Returns `{ code, stdout, stderr }`. */
+export function quoll({ root, binary }, ...args) {
+  return new Promise((done) => {
+    const options = { cwd: root, env: {}, timeout: 50_000, killSignal: 'SIGKILL' };
+    execFile(process.execPath, [binary, ...args], options, (error, stdout, stderr) =>
+      done({ code: error === null ? 0 : error.code, stdout, stderr }),
+    );
+  });
+}
+
+function valuesOf(name, value) {
+  if (typeof value === 'function') return [[name, { type: 'function' }]];
+  if (value === null || typeof value !== 'object') return [[name, { value: String(value) }]];
+  const fields = Object.entries(value).flatMap(([key, field]) => valuesOf(`${name}.${key}`, field));
+  return [[name, { type: 'object' }], ...fields];
+}
+
+async function exportsOf({ root }) {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const rows = [];
+  for (const [path, target] of Object.entries({ ...exports, browser: exports['.'].browser })) {
+    if (target?.types === undefined) continue;
+    const entry = path.replace('.', 'quoll');
+    const source = join(root, target.types.replace('dist/types/', '').replace('.d.ts', '.ts'));
+    for (const [name, row] of declarationsOf(source)) {
+      // The main entry re-exports the browser entry, so its rows cover the members.
+      if (entry !== 'browser' || /^\w+$/.test(name)) rows.push([`type ${entry} ${name}`, row]);
+    }
+    const values = await import(pathToFileURL(join(root, target.default)).href);
+    for (const [name, value] of Object.entries(values)) {
+      rows.push(...valuesOf(`export ${entry} ${name}`, value));
+    }
+  }
+  return rows;
+}
+
+function commandRows(command, help) {
+  const operands = help.split('\n')[0].match(/<|\[(?!options])/g) ?? [];
+  const min = operands.filter((bracket) => bracket === '<').length;
+  const rows = [[`command ${command}`, { min, max: operands.length }]];
+  for (const [, flags, bracket] of help.matchAll(/^ {2}(-[\w-]+(?:, -[\w-]+)?)(?: ([<[]))?/gm)) {
+    const values = { min: Number(bracket === '<'), max: Number(bracket !== undefined) };
+    for (const flag of flags.split(', ')) rows.push([`flag ${command} ${flag}`, values]);
+  }
+  return rows;
+}
+
+async function commandsOf(build, isWanted) {
+  const { stdout } = await quoll(build, '--help');
+  const rows = commandRows('quoll', stdout);
+  for (const [, name] of stdout.matchAll(/^ {2}(?!quoll|help)([a-z][\w-]*)/gm)) {
+    if (isWanted(name)) rows.push(...commandRows(name, (await quoll(build, 'help', name)).stdout));
+  }
+  return rows;
+}
+
+async function keysOf(build) {
+  const sections = JSON.parse((await quoll(build, 'config', '--keys', '--json')).stdout);
+  return sections
+    .flatMap((section) => section.keys)
+    .map(({ name, property, status, type: { kind, min, max, words } }) => {
+      // A key may gain support but never lose it.
+      const levels = ['refused', 'accepted', 'honoured'];
+      const support = levels.slice(1, levels.indexOf(status) + 1);
+      const values = status === 'refused' ? {} : { kind, min, max, words };
+      return [
+        `key ${name.replace(/<.*/, '*')}`,
+        { property: property?.replace(/<.*/, '*'), support, ...values },
+      ];
+    });
+}
+
+/** With `pinned`, skips the commands that it lacks: each command costs a process start. */
+export async function surfaceOf(build, pinned) {
+  const isWanted = (command) => pinned === undefined || `command ${command}` in pinned;
+  const parts = await Promise.all([commandsOf(build, isWanted), keysOf(build), exportsOf(build)]);
+  return Object.fromEntries(parts.flat());
+}
+
+function isCompatible(field, before, now) {
+  if (field === 'min') return now <= before;
+  if (field === 'max') return now >= before;
+  if (Array.isArray(before)) return now === null || before.every((item) => now?.includes(item));
+  return now === before;
+}
+
+/** Rows may be added, and ranges and lists may grow. Returns every other change. */
+export function breakingChanges(pinned, current) {
+  return Object.entries(pinned).flatMap(([name, before]) => {
+    const now = current[name];
+    if (now === undefined) return [`${name} was removed`];
+    return Object.keys(before)
+      .filter((field) => !isCompatible(field, before[field], now[field]))
+      .map((field) => `${name}: ${field} changed from ${before[field]} to ${now[field]}`);
+  });
+}

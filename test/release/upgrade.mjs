@@ -1,0 +1,87 @@
+// A rolling upgrade from the released commit to dist/ under writes. No acknowledged write, session
+// or watch event may be lost.
+//   node test/release/upgrade.mjs [--only leader-last,leader-first] [--seed N] [--binary FILE]
+import assert from 'node:assert/strict';
+import { parseArgs } from 'node:util';
+import { Report } from '../disk/lib/report.mjs';
+import { Random } from '../durability/lib/random.mjs';
+import { withCrowd } from '../ensemble/lib/scenario.mjs';
+import { buildRelease, releasedCommit } from '../lib/builds.mjs';
+import { stableSettings } from './deployment.mjs';
+import { populate, resume, syncedTree } from './tree.mjs';
+
+const observers = [4, 5];
+const options = {
+  kind: 'released',
+  size: 4,
+  observers: [4],
+  joined: 1,
+  sealed: true,
+  settings: stableSettings,
+  // Progress is checked by each client being answered; speed is not the subject here.
+  rateFloor: 0,
+};
+
+function restart(scenario, title, id, kind, signal = 'SIGTERM') {
+  const { ensemble } = scenario;
+  return scenario.fault(`${title} ${id}`, {
+    async strike() {
+      assert.equal(await ensemble.kill(id, signal), signal === 'SIGTERM' ? 'code 0' : signal);
+    },
+    mend: () => ensemble.start(id, { kind }),
+    untouched: [],
+  });
+}
+
+const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id, 'quoll');
+
+const orders = {
+  /** A released leader serves upgraded observers and followers. */
+  async 'leader-last'(scenario, leader, followers) {
+    for (const id of observers) await upgrade(scenario, 'observer', id);
+    for (const id of followers) await upgrade(scenario, 'follower', id);
+    await upgrade(scenario, 'leader', leader);
+  },
+
+  /** An upgraded leader serves a released voter, which also catches up, and released observers. */
+  async 'leader-first'(scenario, leader, [second, last]) {
+    await upgrade(scenario, 'leader', leader);
+    await upgrade(scenario, 'voter', second);
+    await restart(scenario, 'crash and restart released voter', last, 'released', 'SIGKILL');
+    await upgrade(scenario, 'voter', last);
+    for (const id of observers) await upgrade(scenario, 'observer', id);
+  },
+};
+
+async function run(scenario, order) {
+  const { ensemble, report } = scenario;
+  const session = await populate(ensemble.port(1), '/before');
+  const before = await syncedTree(ensemble.port(1), '/before');
+  await order(scenario, await ensemble.leader(), await ensemble.followers());
+  await restart(scenario, 'crash and restart leader', await ensemble.leader(), 'quoll', 'SIGKILL');
+  const tree = await syncedTree(ensemble.port(1));
+  for (const id of ensemble.ids) assert.deepEqual(await syncedTree(ensemble.port(id)), tree);
+  assert.deepEqual(await syncedTree(ensemble.port(1), '/before'), before);
+  assert.equal(String((await resume(ensemble.port(2), session)).sessionId), session.id);
+  report.note(`all servers agree after ${scenario.crowd.ackedCount} acknowledged writes`);
+}
+
+const { values } = parseArgs({
+  options: {
+    only: { type: 'string', default: Object.keys(orders).join(',') },
+    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    binary: { type: 'string', default: 'dist/quoll.cjs' },
+  },
+});
+const report = new Report();
+report.progress(`upgrading from ${releasedCommit}, seed ${values.seed}`);
+buildRelease();
+report.endWithin(600);
+for (const name of values.only.split(',')) {
+  assert(name in orders, `unknown order "${name}"; use ${Object.keys(orders).join(' or ')}`);
+  const context = { report, binary: values.binary, random: new Random(Number(values.seed)) };
+  await report.part(name, () =>
+    withCrowd(context, name, options, (scenario) => run(scenario, orders[name])),
+  );
+}
+process.exit(report.end());
