@@ -45,7 +45,7 @@ export function configurationIn(membership: Membership): Configuration {
 }
 
 /** What the founders of an ensemble have to agree on, as one text. */
-export function foundingText(ensemble: EnsembleConfig): string {
+export function bootstrapText(ensemble: EnsembleConfig): string {
   const { servers, hierarchical, electionQuorumSize, writeQuorumSize } = ensemble;
   const sizes = `${electionQuorumSize}/${writeQuorumSize}`;
   return `${printEnsemble({ servers, hierarchical }, 0)}\nsizes=${sizes}`;

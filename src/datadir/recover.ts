@@ -39,7 +39,7 @@ export interface RecoverOptions {
   /** It is one of an ensemble, whose other voters bring back what its log has lost. */
   readonly isMember?: boolean;
   /** Sees what is replayed. */
-  readonly observer?: ReplicaHooks;
+  readonly hooks?: ReplicaHooks;
 }
 
 /** The newest snapshot and the decided part of the log behind it, made into a state. */
@@ -65,7 +65,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   if (base === null) options.prepare?.(state);
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
-  options.observer?.onRecovering(start.slot);
+  options.hooks?.onRecovering(start.slot);
   const log = await replayDecided(options, state, start);
   return {
     state,
@@ -104,8 +104,8 @@ async function replayDecided(
     const last = decided[decided.length - 1];
     if (last === undefined) continue;
     applied = { slot: last.slot, hash: last.hash.slice() };
-    for (const entry of decided) options.observer?.onDecided(entry);
-    options.observer?.onApplied(last.slot, state.digestHigh, state.digestLow);
+    for (const entry of decided) options.hooks?.onDecided(entry);
+    options.hooks?.onApplied(last.slot, state.digestHigh, state.digestLow);
   }
   // The bodies are views of large blocks that were read: those must not stay for a few entries.
   const undecided = waiting.map((entry) => ({ ...entry, body: entry.body.slice() }));

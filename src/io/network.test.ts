@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { sealedBy } from '../cluster/transport/encrypted-network.test-helper.ts';
+import { encryptedWith } from '../cluster/transport/encrypted-network.test-helper.ts';
 import { NetworkWorld, SimNetwork } from './memory/network.ts';
 import { SimProcess } from './memory/process.ts';
 import { World } from './memory/world.ts';
@@ -61,8 +61,11 @@ afterEach(() => {
 describe.each([
   ['the network of Node.js', () => new NodeNetwork()],
   ['the simulated network', newSimNetwork],
-  ['a sealed network', () => sealedBy([new Uint8Array(32)], new NodeNetwork())],
-  ['a sealed network without a key yet', () => sealedBy([new Uint8Array(0)], new NodeNetwork())],
+  ['a sealed network', () => encryptedWith([new Uint8Array(32)], new NodeNetwork())],
+  [
+    'a sealed network without a key yet',
+    () => encryptedWith([new Uint8Array(0)], new NodeNetwork()),
+  ],
 ])('%s', (_name, newNetwork) => {
   test('carries bytes both ways, in order', async () => {
     const network = newNetwork();

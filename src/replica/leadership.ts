@@ -58,7 +58,7 @@ export class Leadership {
   private readonly peers: PeerPort;
   private readonly tickTimeMs: number;
   private readonly serverId: number;
-  private readonly founding: Uint8Array | null;
+  private readonly conversionCommand: Uint8Array | null;
   private readonly reports: Report[] = [];
   private readonly questions: Question[] = [];
   /** Asked before this replica had opened: only then it knows what is decided. */
@@ -87,7 +87,7 @@ export class Leadership {
     /** Differs from life to life, as for the outbox: marks of an earlier one mean nothing. */
     firstNumber: number;
     /** What founds an ensemble of this replica, if its log has not done so. */
-    founding?: Uint8Array | null;
+    conversionCommand?: Uint8Array | null;
   }) {
     this.state = options.state;
     this.paxos = options.paxos;
@@ -96,7 +96,7 @@ export class Leadership {
     this.peers = options.peers;
     this.tickTimeMs = options.tickTimeMs;
     this.serverId = options.serverId;
-    this.founding = options.founding ?? null;
+    this.conversionCommand = options.conversionCommand ?? null;
     this.lastMark = this.passedMark = options.firstNumber;
     this.expiry = this.startSessionTimers();
   }
@@ -262,9 +262,9 @@ export class Leadership {
 
   /** Its log began when it was alone; others may join now, and look there for who is a member. */
   private found(): void {
-    const { founding, state, proposals } = this;
-    if (founding === null || state.membership !== null) return;
-    proposals.begin(CommandKind.genesis, 0, 0, 0).raw(founding);
+    const { conversionCommand, state, proposals } = this;
+    if (conversionCommand === null || state.membership !== null) return;
+    proposals.begin(CommandKind.genesis, 0, 0, 0).raw(conversionCommand);
     proposals.end();
   }
 

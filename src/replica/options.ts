@@ -30,7 +30,7 @@ export interface ReplicaOptions {
   /** Of replicas that follow and are no members. */
   readonly identityOf: IdentityOf;
   /** See `Leadership`. */
-  readonly founding?: Uint8Array | null;
+  readonly conversionCommand?: Uint8Array | null;
   /** The log can no longer be trusted: the process has to stop and recover from disk. */
   readonly onFatal: (error: Error) => void;
   /** Replicas differ and no majority is right, from this slot on; null: that is over. */

@@ -37,7 +37,7 @@ class Bench {
   readonly client: Client;
   readonly configuration: Configuration;
   readonly progress: Progress[] = [];
-  readonly strangers: Map<number, Uint8Array> = new Map();
+  readonly nonMembers: Map<number, Uint8Array> = new Map();
   private readonly silent = new Set<number>();
 
   constructor(sizes = { electionSize: 0, writeSize: 0 }) {
@@ -91,7 +91,7 @@ class Bench {
     });
     const writer = new Writer();
     writer.buffer(command);
-    const identityFor = (id: number): Uint8Array | undefined => this.strangers.get(id);
+    const identityFor = (id: number): Uint8Array | undefined => this.nonMembers.get(id);
     return proposalFor(writer.written().slice(), this.h.state, this, 1, identityFor);
   }
 
@@ -129,7 +129,7 @@ describe('a reconfig becomes', () => {
 
   it('one with the identity of the replica that joins, as it has shown itself', () => {
     const bench = new Bench();
-    bench.strangers.set(5, identityOf(55));
+    bench.nonMembers.set(5, identityOf(55));
     bench.follows(5);
     const proposal = bench.propose({ joining: NEWCOMER });
     expect(votersOf(proposal)).toEqual([1, 2, 3, 5]);
@@ -163,7 +163,7 @@ describe('a reconfig becomes', () => {
 
   it('a refusal while those who are here could decide, and elect nobody who lets them', () => {
     const bench = new Bench({ electionSize: 3, writeSize: 1 });
-    bench.strangers.set(3, identityOf(33));
+    bench.nonMembers.set(3, identityOf(33));
     const moved = 'server.2=elsewhere:2888:3888:participant;0.0.0.0:2181';
     expect(bench.propose({ joining: moved }).kind).toBe(EntryKind.configuration);
     bench.isGone(3);
@@ -174,7 +174,7 @@ describe('a reconfig becomes', () => {
 
   it('a refusal while only the one that is to be replaced, and runs on, makes a quorum', () => {
     const bench = new Bench();
-    bench.strangers.set(3, identityOf(33));
+    bench.nonMembers.set(3, identityOf(33));
     bench.isGone(2);
     expect(bench.propose({ joining: 'replace.3' }).kind).toBe(EntryKind.batch);
   });
@@ -192,7 +192,7 @@ describe('a reconfig becomes', () => {
   it('no stop-sign when it was applied before and came again to another leader', () => {
     const bench = new Bench();
     expect(bench.apply(bench.propose({ leaving: '3', sequence: 1 }))[0]).toBe(Err.ok);
-    bench.strangers.set(3, identityOf(3));
+    bench.nonMembers.set(3, identityOf(3));
     const back = bench.propose({ joining: 'server.3=zk3:2888:3888:participant;0.0.0.0:2181' });
     expect(bench.apply(back)[0]).toBe(Err.ok);
     const repeat = bench.propose({ leaving: '3', sequence: 1 });
@@ -206,7 +206,7 @@ describe('a reconfig becomes', () => {
   it('another identity under the same id, when a member is replaced', () => {
     const bench = new Bench();
     bench.isGone(3);
-    bench.strangers.set(3, identityOf(33));
+    bench.nonMembers.set(3, identityOf(33));
     const proposal = bench.propose({ joining: 'replace.3' });
     expect(votersOf(proposal)).toEqual([1, 2, 3]);
     expect(bench.apply(proposal)[0]).toBe(Err.ok);

@@ -130,7 +130,7 @@ export class Replica {
   }
 
   /** So much is on its way to the disk that no more should come. */
-  get isBehindDisk(): boolean {
+  get hasDiskBacklog(): boolean {
     return this.writes.pendingBytes > WRITES_BYTES_MAX;
   }
 

@@ -35,7 +35,7 @@ export interface Io {
   readonly stopped?: AbortSignal;
   /** Who shows it is on this machine (`local-access.ts`); absent: nobody can. */
   readonly localToken?: string;
-  readonly observer?: ReplicaHooks;
+  readonly hooks?: ReplicaHooks;
   /** Sizes of files; absent: the usual ones. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;
   /** Sizes of messages between replicas; absent: the usual ones. */

@@ -90,7 +90,7 @@ export class ServerProcess implements RunningServer {
   }
 
   async reload(): Promise<void> {
-    await this.io.keyFile?.look();
+    await this.io.keyFile?.reload();
   }
 
   expireSession(high: number, low: number): Expiring {

@@ -48,7 +48,7 @@ export function recordReadProgress(caller: Caller, nowMs: number): void {
 export function isMute({ attachment, context, phase }: Caller): boolean {
   if (attachment === null || phase === 'leaving') return false;
   const { freshness, turn } = context.replica;
-  return !freshness.mayTell(attachment, turn.nowMs);
+  return !freshness.maySend(attachment, turn.nowMs);
 }
 
 const OPCODE_AT = 4;

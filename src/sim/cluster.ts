@@ -79,7 +79,7 @@ export class Cluster {
         clockRate: options.clockRates[id - 1] ?? 1,
         forgetfulDisk: options.forgetfulDisks,
         setup: options.setup,
-        observer: this.observerOf(id),
+        hooks: this.hooksOf(id),
         onExit: (server, error) => this.exited(server, error),
       });
     const all: SimServer[] = Array.from({ length: size + spares }, (_, i) => {
@@ -188,7 +188,7 @@ export class Cluster {
     for (const task of tasks) task();
   }
 
-  private observerOf(id: number): ReplicaHooks {
+  private hooksOf(id: number): ReplicaHooks {
     const { world } = this.surroundings;
     return {
       onGossipFailed: (error) => {

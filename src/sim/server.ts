@@ -44,7 +44,7 @@ export interface ServerOptions {
   readonly forgetfulDisk: boolean;
   readonly setup: ServerSetup;
   /** Told of what this server decides and applies, whichever process it runs in. */
-  readonly observer: ReplicaHooks;
+  readonly hooks: ReplicaHooks;
   /** The process has ended without being told to: with an error, or null for a clean end. */
   readonly onExit: (server: SimServer, error: unknown) => void;
 }
@@ -117,7 +117,7 @@ export class SimServer {
       secrets: new SimSecrets(this.prng.fork(), hashes),
       checksums,
       logger: this.logger(process),
-      observer: this.options.observer,
+      hooks: this.options.hooks,
       storageSizes: STORAGE_SIZES,
       levelSupported: this.level,
       ...this.options.setup,

@@ -75,7 +75,7 @@ export class Member {
         secrets: world.secrets,
         checksums: world.checksums,
         logger: loggerTo(log, `server ${id}`),
-        observer: this.observer(),
+        hooks: this.hooks(),
         storageSizes: store.sizes,
       },
     );
@@ -139,7 +139,7 @@ export class Member {
     });
   }
 
-  private observer(): ReplicaHooks {
+  private hooks(): ReplicaHooks {
     return {
       onRecovering: () => {},
       onDecided: () => {},

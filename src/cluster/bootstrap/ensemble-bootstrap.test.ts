@@ -117,10 +117,10 @@ describe('blank replicas', () => {
   it('found an ensemble when all are there; the lowest id does it, with all identities', async () => {
     const [one, two] = await twoBlanks();
     void two.bootstrap([one]).enter();
-    const entrance = await one.bootstrap([two]).enter();
-    expect(entrance.kind).toBe('found');
-    if (entrance.kind !== 'found') return;
-    expect([...entrance.identities]).toEqual([
+    const result = await one.bootstrap([two]).enter();
+    expect(result.kind).toBe('create');
+    if (result.kind !== 'create') return;
+    expect([...result.identities]).toEqual([
       [1, identityOf(1)],
       [2, identityOf(2)],
     ]);
@@ -161,10 +161,10 @@ describe('blank replicas', () => {
   it('ask at once whoever asks them, and not only when their next round comes', async () => {
     const [one, two] = await twoBlanks();
     one.clock.every = () => () => {};
-    const entrance = one.bootstrap([two]).enter();
+    const result = one.bootstrap([two]).enter();
     await expect.poll(() => two.said.length).toBe(1);
     void two.bootstrap([one]).enter();
-    expect((await entrance).kind).toBe('found');
+    expect((await result).kind).toBe('create');
   });
 
   it('ask again a server that took a question, hung, and lost its power before it answered', () => {

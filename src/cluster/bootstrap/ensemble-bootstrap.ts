@@ -54,8 +54,8 @@ export interface Ensemble {
 
 /** How a blank replica comes to its ensemble. */
 export type BootstrapResult =
-  /** It found one: itself included, these are the founders. */
-  | { readonly kind: 'found'; readonly identities: ReadonlyMap<number, Uint8Array> }
+  /** It creates the ensemble with these voters, itself included. */
+  | { readonly kind: 'create'; readonly identities: ReadonlyMap<number, Uint8Array> }
   | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
 
 /** Another replica bears this one's id: its disk was wiped, or its myid is wrong. */
@@ -276,7 +276,7 @@ export class EnsembleBootstrap {
       if (note.ensemble !== null || note.text !== text) return;
       identities.set(id, note.identity);
     }
-    this.settle({ kind: 'found', identities });
+    this.settle({ kind: 'create', identities });
   }
 }
 

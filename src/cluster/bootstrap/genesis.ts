@@ -31,7 +31,7 @@ export function genesisBody(
   const header = new CommandHeader();
   header.kind = CommandKind.genesis;
   header.encode(writer, Identities.none.encoded);
-  putFounding(writer, ensemble, clusterId, identities);
+  putGenesis(writer, ensemble, clusterId, identities);
   writer.patchI32(at, writer.at - at - 4);
   return writer.written().slice();
 }
@@ -47,21 +47,18 @@ export function membershipIn(genesis: Entry): Membership {
 }
 
 /** The same command for a log that began on a standalone server, which is now the only voter. */
-export function foundingOf(
+export function conversionCommandOf(
   { config, identity }: { readonly config: EnsembleConfig; readonly identity: Uint8Array },
   clusterId: Uint8Array,
 ): Uint8Array {
   const writer = new Writer(1_024);
-  putFounding(writer, config, clusterId, new Map([[config.serverId, identity]]));
+  putGenesis(writer, config, clusterId, new Map([[config.serverId, identity]]));
   return writer.written().slice();
 }
 
-type EnsembleBootstrap = Parameters<typeof genesisBody>;
+type GenesisArguments = Parameters<typeof genesisBody>;
 
-function putFounding(
-  writer: Writer,
-  ...[ensemble, clusterId, identities]: EnsembleBootstrap
-): void {
+function putGenesis(writer: Writer, ...[ensemble, clusterId, identities]: GenesisArguments): void {
   writer.raw(clusterId);
   // Observers vote for nothing, so whichever replica bears their id may be one.
   const anyone = new Uint8Array(ID_BYTES);

@@ -39,7 +39,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
     target: {
       learnFrom: { slot: 41, hash: new Uint8Array(32) },
       learn: () => false,
-      isBehindDisk: false,
+      hasDiskBacklog: false,
       beginInstall: async () => sink,
     },
   });

@@ -29,7 +29,7 @@ export interface FetchTarget {
   /** False if the entries do not fit. */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean;
   /** True while so much waits for the disk that no more should come. */
-  readonly isBehindDisk: boolean;
+  readonly hasDiskBacklog: boolean;
   beginInstall(announced: Anchor & { zxid: number; bytes: number }): Promise<SnapshotSink | null>;
 }
 
@@ -64,7 +64,7 @@ export class Fetcher {
 
   /** Begins with `from`; not while a transfer is under way, or the disk has enough to do. */
   start(from: number): void {
-    if (this.current !== null || this.options.target.isBehindDisk) return;
+    if (this.current !== null || this.options.target.hasDiskBacklog) return;
     const { io } = this.options;
     const peers = this.options.peers();
     const preferred = peers.findIndex(({ serverId }) => serverId === from);
@@ -183,7 +183,7 @@ class Transfer implements FrameHandler {
       return;
     }
     this.helped = true;
-    if (this.options.target.isBehindDisk) this.frames?.stream.pause();
+    if (this.options.target.hasDiskBacklog) this.frames?.stream.pause();
   }
 
   private takeSnapshot(payload: Reader): void {
@@ -229,7 +229,7 @@ class Transfer implements FrameHandler {
   private watch(): void {
     const { frames } = this;
     if (frames === null) return;
-    if (this.sink === null && !this.options.target.isBehindDisk) frames.stream.resume();
+    if (this.sink === null && !this.options.target.hasDiskBacklog) frames.stream.resume();
     const nowMs = this.options.io.nowMs();
     // Who is not listened to while the disk here is slow is not silent.
     if (this.tasksLeft > 0) frames.heardMs = nowMs;

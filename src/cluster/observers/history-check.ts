@@ -20,7 +20,7 @@ export class HistoryCheck {
     if (theirs.slot !== ours.slot) return false;
     if (equalBytes(theirs.hash, 0, ours.hash, 0, ours.hash.length)) return false;
     this.digestCheck.own([digestOf(ours)]);
-    this.digestCheck.told(voter, [digestOf(theirs)]);
+    this.digestCheck.record(voter, [digestOf(theirs)]);
     return this.digestCheck.judge(voters) !== null;
   }
 

@@ -14,10 +14,10 @@ export class ObserverDigestCheck {
 
   /** Of the state here. */
   own(digests: readonly StateDigest[]): void {
-    this.told(SELF, digests);
+    this.record(SELF, digests);
   }
 
-  told(voter: number, digests: readonly StateDigest[]): void {
+  record(voter: number, digests: readonly StateDigest[]): void {
     for (const digest of digests) this.votes.note(voter, digest);
   }
 

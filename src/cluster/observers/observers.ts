@@ -40,7 +40,7 @@ export class Observers {
   private lastCheckMs = 0;
   private unreachedChecks = 0;
   /** Why observers are better off elsewhere: they get what is durable here, and nothing comes. */
-  private trouble: string | null = null;
+  private unavailableReason: string | null = null;
 
   constructor(options: ObserversOptions) {
     this.options = options;
@@ -104,7 +104,7 @@ export class Observers {
   private refuse(hello: Greeting, level: number): string | null {
     if (hello.level < level)
       return 'observer runs an older version than the ensemble requires; upgrade it';
-    if (this.trouble !== null) return this.trouble;
+    if (this.unavailableReason !== null) return this.unavailableReason;
     const present = this.links.get(hello.serverId);
     if (present === undefined) {
       return this.links.size < OBSERVERS_MAX ? null : 'observer limit reached on this server';
@@ -121,9 +121,9 @@ export class Observers {
     const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
     // The disk's answer, too, may lie ready.
-    if (!wasStalled) this.trouble = this.refusalReason(replica);
+    if (!wasStalled) this.unavailableReason = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
-      if (this.trouble !== null) link.close();
+      if (this.unavailableReason !== null) link.close();
       else link.check(nowMs, wasStalled);
     }
   }

@@ -97,7 +97,7 @@ export class TestObserver {
     onDigestMismatch: ({ slot }) => this.told.push(`wrong at ${slot}`),
     onOtherLog: (slot) => this.told.push(`alone with slot ${slot}`),
   };
-  isBehindDisk = false;
+  hasDiskBacklog = false;
   leaderId: number | null = null;
 
   constructor(world: TestWorld, number: number, identity: number = number) {

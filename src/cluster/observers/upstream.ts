@@ -196,7 +196,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (link !== this.current || replica === null) return;
     switch (type) {
       case FrameType.voterDigests:
-        this.digestCheck.told(link.member.serverId, takeDigests(payload));
+        this.digestCheck.record(link.member.serverId, takeDigests(payload));
         this.compare();
         return;
       case FrameType.entries:
@@ -268,7 +268,7 @@ export class Upstream implements PeerPort, UpstreamListener {
       link.isFed = false;
       this.refused(link.member.serverId, after);
     }
-    if (!replica.isBehindDisk) return;
+    if (!replica.hasDiskBacklog) return;
     this.isPaused = true;
     link.frames?.stream.pause();
   }
@@ -358,7 +358,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private readsOn({ frames }: UpstreamLink, replica: Replica, nowMs: number): boolean {
-    if (replica.isBehindDisk || frames === null) return false;
+    if (replica.hasDiskBacklog || frames === null) return false;
     this.isPaused = false;
     // What was not read could not be heard.
     frames.heardMs = nowMs;

@@ -6,7 +6,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
 
 /** The network of a server whose file has these keys. */
-export function sealedBy(
+export function encryptedWith(
   keys: readonly Uint8Array[],
   network: Network,
   logger: Logger = silentLogger,

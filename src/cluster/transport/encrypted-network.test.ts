@@ -3,7 +3,7 @@ import { type Logger, silentLogger } from '../../io/logger.ts';
 import type { Listener } from '../../io/network.ts';
 import { End } from '../../io/network-end.test-helper.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
-import { sealedBy } from './encrypted-network.test-helper.ts';
+import { encryptedWith } from './encrypted-network.test-helper.ts';
 import type { EncryptedNetwork } from './encrypted-network.ts';
 
 const [OLD, NEW] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
@@ -35,9 +35,9 @@ function dial(network: EncryptedNetwork): Promise<End> {
 }
 
 it('ends the connections that hang on a key which is no more in the file, and no others', async () => {
-  const server = sealedBy([NEW, OLD], new NodeNetwork());
+  const server = encryptedWith([NEW, OLD], new NodeNetwork());
   const ends = await listen(server);
-  const [old, fresh] = [await dial(sealedBy([OLD], new NodeNetwork())), await dial(server)];
+  const [old, fresh] = [await dial(encryptedWith([OLD], new NodeNetwork())), await dial(server)];
   await expect.poll(() => ends.map(({ text }) => text)).toEqual(['hello', 'hello']);
   server.setKeys([NEW]);
   await old.until(() => old.closed > 0);
@@ -47,8 +47,8 @@ it('ends the connections that hang on a key which is no more in the file, and no
 });
 
 it('seals with the key of when it opens, not of when it was dialled', async () => {
-  const ends = await listen(sealedBy([NEW], new NodeNetwork()));
-  const network = sealedBy([OLD, NEW], new NodeNetwork());
+  const ends = await listen(encryptedWith([NEW], new NodeNetwork()));
+  const network = encryptedWith([OLD, NEW], new NodeNetwork());
   const dialled = dial(network);
   network.setKeys([NEW]);
   await dialled;
@@ -58,9 +58,9 @@ it('seals with the key of when it opens, not of when it was dialled', async () =
 it('tells of strangers once in a while, however many come', async () => {
   const logged: string[] = [];
   const logger: Logger = { ...silentLogger, warn: (_fields, message) => logged.push(message) };
-  await listen(sealedBy([NEW], new NodeNetwork(), logger));
+  await listen(encryptedWith([NEW], new NodeNetwork(), logger));
   for (let i = 0; i < 3; i++) {
-    const stranger = await dial(sealedBy([OLD], new NodeNetwork()));
+    const stranger = await dial(encryptedWith([OLD], new NodeNetwork()));
     await stranger.until(() => stranger.closed > 0);
   }
   expect(logged).toEqual(['rejected connection: peer has a different gossip.keyFile']);

@@ -59,7 +59,7 @@ export class EncryptedNetwork implements Network {
       secrets,
       keys: () => this.keys,
       refusal: refusalFrame(checksums, REFUSAL),
-      onFailure: (trouble, stream) => this.logFailure(trouble, stream),
+      onFailure: (failure, stream) => this.logFailure(failure, stream),
       onClose: (stream) => this.streams.delete(stream),
     };
   }
@@ -103,11 +103,11 @@ export class EncryptedNetwork implements Network {
     return this.options.network.connect(peer, begin, failed);
   }
 
-  private logFailure(trouble: EncryptionFailure, { remoteAddress, remotePort }: Stream): void {
+  private logFailure(failure: EncryptionFailure, { remoteAddress, remotePort }: Stream): void {
     const nowMs = this.options.nowMs();
-    if (nowMs < (this.quietUntilMs.get(trouble) ?? 0)) return;
-    this.quietUntilMs.set(trouble, nowMs + SILENCE_MS);
-    this.options.logger.warn({ from: remoteAddress, port: remotePort }, FAILURE_MESSAGES[trouble]);
+    if (nowMs < (this.quietUntilMs.get(failure) ?? 0)) return;
+    this.quietUntilMs.set(failure, nowMs + SILENCE_MS);
+    this.options.logger.warn({ from: remoteAddress, port: remotePort }, FAILURE_MESSAGES[failure]);
   }
 }
 

@@ -31,7 +31,7 @@ export interface EncryptionContext {
   readonly keys: () => readonly Uint8Array[];
   /** What one who can't read anything sealed is told, before the connection ends. */
   readonly refusal: Uint8Array;
-  readonly onFailure: (trouble: EncryptionFailure, stream: Stream) => void;
+  readonly onFailure: (failure: EncryptionFailure, stream: Stream) => void;
   readonly onClose: (stream: EncryptedStream) => void;
 }
 
@@ -247,17 +247,17 @@ export class EncryptedStream implements Stream, StreamHandler {
   }
 
   /** In plain, because whoever has no key of ours could not read anything else. */
-  private refuse(trouble: EncryptionFailure): void {
+  private refuse(failure: EncryptionFailure): void {
     this.isOver = true;
-    this.context.onFailure(trouble, this.stream);
+    this.context.onFailure(failure, this.stream);
     this.stream.write(this.context.refusal);
     this.stream.end();
   }
 
-  private fail(trouble: EncryptionFailure): void {
+  private fail(failure: EncryptionFailure): void {
     this.isOver = true;
     // Later it is the connection that is broken, not what the two have in common.
-    if (!this.hasOpened) this.context.onFailure(trouble, this.stream);
+    if (!this.hasOpened) this.context.onFailure(failure, this.stream);
     this.stream.destroy();
   }
 }

@@ -42,10 +42,10 @@ describe('the file of keys', () => {
     await write(line(1));
     await file.begin();
     expect(firstBytes(file.keys)).toEqual([1]);
-    await file.look();
+    await file.reload();
     expect(told).toEqual([]);
     await write(line(2) + line(1));
-    await file.look();
+    await file.reload();
     expect(told).toEqual([[2, 1]]);
   });
 
@@ -67,14 +67,14 @@ describe('the file of keys', () => {
     await write(line(1));
     await file.begin();
     await write('nonsense');
-    await file.look();
-    await file.look();
+    await file.reload();
+    await file.reload();
     expect(errors).toEqual([expect.stringContaining('line 1 is not a valid key')]);
     await disk.remove(PATH);
-    await file.look();
+    await file.reload();
     expect(errors).toHaveLength(2);
     await write(line(4));
-    await file.look();
+    await file.reload();
     expect(told).toEqual([[4]]);
   });
 

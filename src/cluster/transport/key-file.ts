@@ -43,7 +43,7 @@ export class KeyFile {
     this.text = text;
     this.keys = keys;
     this.warn(keys);
-    this.stopPolling = clock.every(POLL_EVERY_MS, () => void this.look());
+    this.stopPolling = clock.every(POLL_EVERY_MS, () => void this.reload());
   }
 
   /** `listener` hears of other keys than those before, until the result is called. */
@@ -57,7 +57,7 @@ export class KeyFile {
   }
 
   /** Reads the file again. One that is bad changes nothing. */
-  async look(): Promise<void> {
+  async reload(): Promise<void> {
     if (this.isReading || this.text === null) return;
     this.isReading = true;
     try {

@@ -46,7 +46,7 @@ export class PeerListener {
   private readonly io: PeerIo;
   private readonly serverId: number;
   private readonly acceptances = new Map<number, Acceptance>();
-  private readonly strangers = new Set<FrameStream>();
+  private readonly unidentified = new Set<FrameStream>();
   private readonly known = new Set<FrameStream>();
   private readonly lots = new Prng(1);
   /** What has been said lately. */
@@ -81,13 +81,13 @@ export class PeerListener {
   /** Ends connections that did not greet in time; call it now and then. */
   sweep(): void {
     const nowMs = this.io.nowMs();
-    for (const frames of this.strangers) {
+    for (const frames of this.unidentified) {
       if (nowMs - frames.heardMs > GREETING_MS_MAX) frames.destroy();
     }
   }
 
   async close(): Promise<void> {
-    for (const frames of [...this.strangers, ...this.known]) frames.destroy();
+    for (const frames of [...this.unidentified, ...this.known]) frames.destroy();
     await this.listener?.close();
   }
 
@@ -95,12 +95,12 @@ export class PeerListener {
     this.sweep();
     // One goes, so that those who say nothing can't keep out those who would. Not the oldest: when
     // a thousand observers far away come again and again, nobody would have the time to greet.
-    if (this.strangers.size >= STRANGERS_MAX) this.lots.pick([...this.strangers]).destroy();
+    if (this.unidentified.size >= STRANGERS_MAX) this.lots.pick([...this.unidentified]).destroy();
     const frames: FrameStream = new FrameStream(stream, this.io, {
       onFrame: (type, payload) => this.greet(frames, type, payload),
-      onClose: () => this.strangers.delete(frames),
+      onClose: () => this.unidentified.delete(frames),
     });
-    this.strangers.add(frames);
+    this.unidentified.add(frames);
     return frames;
   }
 
@@ -116,12 +116,12 @@ export class PeerListener {
       frames.finish();
       frames.handler = {
         onFrame: () => frames.destroy(),
-        onClose: () => this.strangers.delete(frames),
+        onClose: () => this.unidentified.delete(frames),
       };
       return;
     }
     if (typeof accepted !== 'string') {
-      this.strangers.delete(frames);
+      this.unidentified.delete(frames);
       this.known.add(frames);
       frames.trust();
       frames.handler = {

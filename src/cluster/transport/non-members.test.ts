@@ -15,20 +15,20 @@ function hello(identity: Uint8Array): Hello {
 
 describe('strangers', () => {
   it('are known by the id that they bear, the latest of them', () => {
-    const strangers = new NonMembers();
-    expect(strangers.identityOf(1, lost)).toBeUndefined();
-    strangers.note(hello(first));
-    expect(strangers.identityOf(1, lost)).toBe(first);
-    expect(strangers.identityOf(1, null)).toBe(first);
-    strangers.note(hello(second));
-    expect(strangers.identityOf(1, lost)).toBe(second);
+    const nonMembers = new NonMembers();
+    expect(nonMembers.identityOf(1, lost)).toBeUndefined();
+    nonMembers.note(hello(first));
+    expect(nonMembers.identityOf(1, lost)).toBe(first);
+    expect(nonMembers.identityOf(1, null)).toBe(first);
+    nonMembers.note(hello(second));
+    expect(nonMembers.identityOf(1, lost)).toBe(second);
   });
 
   it('are none any more once they are members: the next replica has yet to show up', () => {
-    const strangers = new NonMembers();
-    strangers.note(hello(first));
-    expect(strangers.identityOf(1, first)).toBeUndefined();
-    strangers.note(hello(second));
-    expect(strangers.identityOf(1, first)).toBe(second);
+    const nonMembers = new NonMembers();
+    nonMembers.note(hello(first));
+    expect(nonMembers.identityOf(1, first)).toBeUndefined();
+    nonMembers.note(hello(second));
+    expect(nonMembers.identityOf(1, first)).toBe(second);
   });
 });

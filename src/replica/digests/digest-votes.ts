@@ -128,9 +128,10 @@ function majorityOf(
   votes: ReadonlyMap<number, StateDigest>,
   voters: readonly number[],
 ): StateDigest | null {
-  const told = votesOf(votes, voters);
+  const reported = votesOf(votes, voters);
   return (
-    told.find((one) => 2 * told.filter((d) => sameDigest(d, one)).length > voters.length) ?? null
+    reported.find((one) => 2 * reported.filter((d) => sameDigest(d, one)).length > voters.length) ??
+    null
   );
 }
 

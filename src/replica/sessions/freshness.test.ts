@@ -100,7 +100,7 @@ describe('a session is answered', () => {
               freshness.confirmed(due.number, nowMs);
             }
           }
-          if (freshness.mayTell(one, nowMs)) toldMs = nowMs;
+          if (freshness.maySend(one, nowMs)) toldMs = nowMs;
           if (nowMs % everyMs !== 0) continue;
           if (freshness.mayAnswer(one, nowMs)) answeredMs = nowMs;
           one.lease.heardMs = nowMs;

@@ -60,7 +60,7 @@ export class Freshness {
   }
 
   /** The same for what the client has not just asked for: outcomes of its writes, and events. */
-  mayTell({ timeoutMs, client }: Attachment, nowMs: number): boolean {
+  maySend({ timeoutMs, client }: Attachment, nowMs: number): boolean {
     if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;
     this.wait(client, false);
     return false;
@@ -76,9 +76,9 @@ export class Freshness {
       everyMs = Math.min(everyMs, againMs);
       if (nowMs - lease.heardMs > timeoutMs * ALIVE_SHARE) continue;
       // Who has died is not kept alive by being named again.
-      const isTold = lease.heardMs <= reportedMs || nowMs - reportedMs < againMs;
+      const isReported = lease.heardMs <= reportedMs || nowMs - reportedMs < againMs;
       // But a leader that has yet to begin ignores reports, and who waits has to be heard of.
-      if (isTold && !this.waiting.has(client)) continue;
+      if (isReported && !this.waiting.has(client)) continue;
       attachment.reportedMs = nowMs;
       sessions.push(attachment);
     }

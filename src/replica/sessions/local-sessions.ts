@@ -43,7 +43,7 @@ export class LocalSessions {
    */
   private readonly unsent = new Map<number, () => void>();
   /** Those that have been submitted, and whose outcome is not known here. */
-  private readonly underWay = new Set<number>();
+  private readonly inFlight = new Set<number>();
   private hasLeader = false;
   private lastNumber: number;
 
@@ -98,7 +98,7 @@ export class LocalSessions {
 
   /** A session has been opened or attached, by whatever replica, at about `nowMs`. */
   deliverAttachment(outcome: Outcome, lease: Lease | null, nowMs: number): void {
-    if (this.underWay.delete(outcome.sequence)) this.sendWaiting(nowMs);
+    if (this.inFlight.delete(outcome.sequence)) this.sendWaiting(nowMs);
     // One that was sent again to a new leader has been delivered: its second session is nobody's.
     const opening = this.openings.get(outcome.sequence);
     this.openings.delete(outcome.sequence);
@@ -193,12 +193,12 @@ export class LocalSessions {
 
   private sendWaiting(nowMs: number): void {
     for (const [number, send] of this.unsent) {
-      if (!this.hasLeader || this.underWay.size >= OPENINGS_UNDER_WAY_MAX) return;
+      if (!this.hasLeader || this.inFlight.size >= OPENINGS_UNDER_WAY_MAX) return;
       // However long it has waited: no leader can have begun to count before it is told.
       const opening = this.openings.get(number);
       if (opening !== undefined) opening.askedMs = nowMs;
       this.unsent.delete(number);
-      this.underWay.add(number);
+      this.inFlight.add(number);
       send();
     }
   }

@@ -50,7 +50,7 @@ export class DataDirectory {
 
   async recover(storage: Storage): Promise<Recovered> {
     const { config, io, role } = this;
-    const { clock, secrets, logger, observer, prepare, levelSupported } = io;
+    const { clock, secrets, logger, hooks, prepare, levelSupported } = io;
     const recovered = await recover({
       storage,
       clock,
@@ -58,7 +58,7 @@ export class DataDirectory {
       serverId: role.serverId,
       maxTreeBytes: config.maxTreeBytes,
       isMember: role.isReplicated,
-      ...(observer === undefined ? {} : { observer }),
+      ...(hooks === undefined ? {} : { hooks }),
       ...(prepare === undefined ? {} : { prepare }),
       ...(levelSupported === undefined ? {} : { levelSupported }),
       firstConfiguration: role.initialConfiguration,

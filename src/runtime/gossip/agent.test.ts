@@ -60,7 +60,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
       debug: (fields, message) => log(fields, `debug ${message}`),
       ...{ info: log, warn: log, error: log },
     },
-    observer: {
+    hooks: {
       onRecovering: () => {},
       onDecided: () => {},
       onApplied: () => {},

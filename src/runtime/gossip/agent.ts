@@ -277,13 +277,13 @@ export class GossipAgent {
   private failed(error: unknown): void {
     this.driver = null;
     if (this.isStopped) return;
-    const { clock, logger, observer } = this.options.io;
+    const { clock, logger, hooks } = this.options.io;
     const lastError = String(error);
     if (lastError !== this.lastError) {
       logger.error({ error }, 'gossip: it can not go on, and begins anew in a while');
     }
     this.lastError = lastError;
-    if (!(error instanceof DiskError)) observer?.onGossipFailed?.(error);
+    if (!(error instanceof DiskError)) hooks?.onGossipFailed?.(error);
     this.cancelRetry = clock.after(RETRY_MS, () => void this.begin());
   }
 }

@@ -38,7 +38,7 @@ export function createReplica(
 ): Replica {
   const { config, io, storage, recovered, role } = inputs;
   const isIncomplete = role.needsCatchUp(recovered);
-  const { clock, checksums, logger, observer, secrets } = io;
+  const { clock, checksums, logger, hooks, secrets } = io;
   const { state } = recovered;
   const sizes = io.messageSizes ?? MESSAGE_SIZES;
   const quotaWarnings = new QuotaWarnings(clock, logger);
@@ -64,7 +64,7 @@ export function createReplica(
     store: new ReplicaStore({ storage, clock, logger }),
     peers: peering.peers,
     identityOf: (id) => peering.identityOf(id),
-    founding: role.conversionCommand(storage.identity.clusterId),
+    conversionCommand: role.conversionCommand(storage.identity.clusterId),
     firstNumber: firstNumberOf(secrets),
     clock,
     turn: role.turn(),
@@ -87,8 +87,8 @@ export function createReplica(
     },
     onDecided: (entries) => peering.decided(entries),
     onApplied: (entry) => {
-      observer?.onDecided(entry);
-      observer?.onApplied(entry.slot, state.digestHigh, state.digestLow);
+      hooks?.onDecided(entry);
+      hooks?.onApplied(entry.slot, state.digestHigh, state.digestLow);
       events.onApplied(entry);
     },
   });

@@ -291,8 +291,8 @@ export class ReplicaInstance {
 
   /** What an operator looks for first when clients complain. */
   private onLeader(leader: number | null): void {
-    const { logger, observer } = this.options.io;
-    observer?.onLeader(leader);
+    const { logger, hooks } = this.options.io;
+    hooks?.onLeader(leader);
     if (leader === null) logger.info({}, 'no leader: writes wait');
     else logger.info({ leader }, 'a server leads');
     this.gossip?.refresh();

@@ -18,8 +18,8 @@ export class ReplicaTarget implements FetchTarget {
     return this.replica?.paxos.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
   }
 
-  get isBehindDisk(): boolean {
-    return this.replica?.isBehindDisk ?? false;
+  get hasDiskBacklog(): boolean {
+    return this.replica?.hasDiskBacklog ?? false;
   }
 
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {

@@ -4,7 +4,7 @@ import {
   serveBootstrap,
 } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import {
-  foundingOf,
+  conversionCommandOf,
   genesisBody,
   genesisEntry,
   membershipIn,
@@ -12,9 +12,9 @@ import {
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
 import { NonMembers } from '../../cluster/transport/non-members.ts';
 import {
+  bootstrapText,
   configurationIn,
   configurationOf,
-  foundingText,
   lineOf,
   peerAddresses,
 } from '../../cluster/voters.ts';
@@ -53,7 +53,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
     super(io, config, identity, dataDir);
     this.line = lineOf(config.servers, config.serverId);
-    this.text = foundingText(config);
+    this.text = bootstrapText(config);
   }
 
   get hasPeers(): boolean {
@@ -94,7 +94,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   conversionCommand(clusterId: Uint8Array): Uint8Array | null {
-    return this.hasPeers ? null : foundingOf(this, clusterId);
+    return this.hasPeers ? null : conversionCommandOf(this, clusterId);
   }
 
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
@@ -105,15 +105,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const voters = servers.filter(({ role }) => role === 'participant').map(({ id }) => id);
     const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
     this.bootstrapper = new EnsembleBootstrap({ ...options, voters, others });
-    const entrance = await this.bootstrapper.enter();
+    const result = await this.bootstrapper.enter();
     const chain = chainHash(io.checksums);
-    if (entrance.kind === 'found') {
+    if (result.kind === 'create') {
       const id = clusterId ?? io.secrets.randomBytes(16);
-      const body = genesisBody(config, id, entrance.identities);
+      const body = genesisBody(config, id, result.identities);
       const configuration = configurationOf(config);
       return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
     }
-    const { clusterId: id, genesis, founder, configuration } = entrance.ensemble;
+    const { clusterId: id, genesis, founder, configuration } = result.ensemble;
     const first = genesis === null ? null : genesisEntry(chain, founder, genesis);
     return { clusterId: id, genesis: first, configuration };
   }

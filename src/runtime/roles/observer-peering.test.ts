@@ -43,7 +43,7 @@ function observer(
     role,
   } as never);
   const replica = {
-    isBehindDisk: false,
+    hasDiskBacklog: false,
     tick: () => {},
     reportTouches: () => {},
     paxos: { learnFrom: { slot: 0 } },
@@ -66,9 +66,9 @@ it('an observer whose disk is behind takes nothing by gossip until its voter has
   const { peering, replica, deliver } = observer();
   deliver();
   expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, true]);
-  replica.isBehindDisk = true;
+  replica.hasDiskBacklog = true;
   deliver();
-  replica.isBehindDisk = false;
+  replica.hasDiskBacklog = false;
   deliver();
   expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, false]);
   replica.paxos.learnFrom.slot = 3;

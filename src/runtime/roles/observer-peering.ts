@@ -182,7 +182,8 @@ export class ObserverPeering implements Peering {
     gossip.onDeliveries = (entries, after) => {
       const hash = entries[entries.length - 1]?.hash;
       // The tree can't be told to wait. The voter can, and feeds this one until nothing is missing.
-      if (hash !== undefined && !this.target.isBehindDisk) this.target.learn(after, entries, hash);
+      if (hash !== undefined && !this.target.hasDiskBacklog)
+        this.target.learn(after, entries, hash);
     };
     gossip.onFetchFrom = ({ meta }) => this.fetch(meta.serverId);
   }

@@ -56,7 +56,7 @@ class Scene {
         ...{ id, name: `s${machine}`, clockRate: 1, forgetfulDisk: false },
         config: simulatedConfig(lines, id, new Map()),
         setup: { messageSizes: SIZES },
-        observer: {
+        hooks: {
           onRecovering: () => {},
           onDecided: () => {},
           onApplied: (slot) => this.reached.set(machine, slot),
