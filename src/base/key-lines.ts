@@ -9,7 +9,7 @@ const NO_KEY = 'plain';
 
 /**
  * Keys of 32 bytes, one a line in base64; empty lines and those that begin with `#` say nothing, and
- * `plain` is a key of no bytes. A text is what is wrong, and never holds anything of a key (rule 53).
+ * `plain` is a key of no bytes. A text is what is wrong, and never holds anything of a key.
  */
 export function parseKeyLines(text: string): Uint8Array[] | string {
   const keys: Uint8Array[] = [];

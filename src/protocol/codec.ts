@@ -100,7 +100,7 @@ function decodeVector(reader: Reader, element: CompiledField): unknown[] | null 
   if (count === -1) return null;
   // No element is shorter than a length, so a greater count is a lie; refusing it here keeps a
   // frame of a few bytes from claiming two thousand million elements.
-  if (count > reader.remaining / 4) throw new DecodeError(`vector of ${count} elements`);
+  if (count > reader.remaining / 4) throw new DecodeError(`vector of ${count} elements exceeds the input`);
   const elements: unknown[] = [];
   for (let i = 0; i < count; i++) elements.push(element.decode(reader));
   return elements;
@@ -117,7 +117,7 @@ function encodeVector(
 
 function decodeLong(reader: Reader): number {
   const value = reader.i64();
-  if (!Number.isSafeInteger(value)) throw new DecodeError('a long that no number holds exactly');
+  if (!Number.isSafeInteger(value)) throw new DecodeError('long is outside the safe integer range');
   return value;
 }
 

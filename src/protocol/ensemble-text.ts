@@ -79,8 +79,8 @@ function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | n
     parts.weights.set(id, Number(value));
     return null;
   }
-  if (id < 1 || id > SERVER_ID_MAX) return faultOf(key, `ids go from 1 to ${SERVER_ID_MAX}`);
-  if (parts.lines.has(id)) return faultOf(key, `there is another line for server ${id}`);
+  if (id < 1 || id > SERVER_ID_MAX) return faultOf(key, `server id must be from 1 to ${SERVER_ID_MAX}`);
+  if (parts.lines.has(id)) return faultOf(key, `duplicate line for server ${id}`);
   const line = parseServerLine(value);
   if (typeof line === 'string') return faultOf(key, line);
   parts.lines.set(id, line);
@@ -88,7 +88,7 @@ function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | n
 }
 
 function parseGroup(key: string, group: number, value: string, parts: Parts): EnsembleFault | null {
-  if (group < 1) return faultOf(key, 'groups count from 1');
+  if (group < 1) return faultOf(key, 'group id must be at least 1');
   for (const text of value.split(':')) {
     if (!/^\d{1,15}$/.test(text.trim()))
       return notANumber(key, 'must be server ids separated by ":"');

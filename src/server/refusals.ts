@@ -5,11 +5,11 @@ import { Seldom } from '../io/seldom.ts';
 /** Clients that come again and again must not fill the disk with lines. */
 const LOG_EVERY_MS = 60_000;
 
-const TOO_LONG = 'closed a connection: its request is longer than allowed';
-const TOO_LARGE = 'closed a connection: too many large requests wait';
-const NOT_A_REQUEST = 'closed a connection: what it sends is no request of ZooKeeper’s protocol';
-const TLS = 'closed a connection: it speaks TLS, and this port does not';
-const HTTP = 'closed a connection: it speaks HTTP, and this is no web server';
+const TOO_LONG = 'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer';
+const TOO_LARGE = 'connection closed: too many large requests in flight; raise largeRequestMaxBytes';
+const NOT_A_REQUEST = 'connection closed: invalid frame length, not a ZooKeeper request';
+const TLS = 'connection closed: TLS handshake on the plaintext client port; check the TLS setting of the client';
+const HTTP = 'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol';
 
 /** The first two bytes of whoever wants to speak TLS. */
 const TLS_HANDSHAKE = 0x1603;

@@ -2,8 +2,8 @@ import type { Listener, ListenOptions, Network, Stream } from '../io/network.ts'
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 
-const FULL = 'refused a client: there are as many connections as allowed';
-const ADDRESS_FULL = 'refused a client: its address has as many connections as allowed';
+const FULL = 'connection rejected: too many connections; raise maxCnxns or ulimit -n';
+const ADDRESS_FULL = 'connection rejected: too many connections from this address; raise maxClientCnxns';
 
 /** How often connections without a session are looked at. */
 const HANDSHAKE_SWEEP_MS = 1_000;

@@ -117,7 +117,7 @@ function matchesAny(entry: AclEntry, identities: Identities, flags: number): boo
   );
 }
 
-/** What getACL shows: password hashes only to those who may change the ACL (10.8). */
+/** What getACL shows: password hashes only to those who may change the ACL. */
 export function visibleEntries(
   acl: Acl,
   identities: Identities,

@@ -83,7 +83,7 @@ export function decodeAcl(
 /** Decodes what `encodeAcl` wrote. */
 export function decodeStoredAcl(encoded: Uint8Array): Acl {
   const entries = decodeAcl(encoded, 0, encoded.length).map(({ perms, scheme, id }) => {
-    if (scheme === null || id === null) throw new DecodeError('a stored ACL with a null part');
+    if (scheme === null || id === null) throw new DecodeError('stored ACL has a null scheme or id');
     return { perms, scheme, id };
   });
   return new Acl(entries);
@@ -206,10 +206,10 @@ export class AclTable {
   /** Puts an ACL of an image back under its id. The open one is known already. */
   restore({ acl, id, uses }: AclUse): void {
     if (id <= 0 || id > ACL_IDS_MAX || uses < 0 || (uses === 0 && !acl.open))
-      throw new DecodeError('an unused ACL');
+      throw new DecodeError('stored ACL is unused');
     let stored = acl;
     if (acl.open) {
-      if (id !== this.open.id) throw new DecodeError('the open ACL under another id');
+      if (id !== this.open.id) throw new DecodeError('the open ACL has an unexpected id');
       stored = this.open;
     } else {
       if (this.byKey.has(acl.key) || this.byId[id]) throw new DecodeError('an ACL twice');

@@ -50,7 +50,7 @@ export function applyCommand(c: Context, command: Reader): Outcome {
       c.outcome.verdict = Verdict.applied;
       break;
     default:
-      throw new AssertionError(`a command of unknown kind ${c.header.kind}`);
+      throw new AssertionError(`unknown command kind ${c.header.kind}`);
   }
   c.tree.settle();
   return c.outcome;

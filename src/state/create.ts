@@ -13,7 +13,7 @@ import {
 import { insertNode } from './nodes.ts';
 import type { Row } from './tree/layout.ts';
 
-/** create, create2, createContainer and createTTL: the checks in the order of protocol 5.3. */
+/** create, create2, createContainer and createTTL: the checks in ZooKeeper's order. */
 export function create(c: Context): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to } = request;

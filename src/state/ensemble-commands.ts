@@ -66,7 +66,7 @@ export function openEpoch(c: Context, body: Reader): void {
 export function sessionAges(c: Context, body: Reader): void {
   c.outcome.verdict = Verdict.applied;
   const count = body.i32();
-  if (body.remaining !== count * AGE_BYTES) throw new DecodeError(`no ${count} ages`);
+  if (body.remaining !== count * AGE_BYTES) throw new DecodeError(`command length does not match ${count} idle times`);
   for (let i = 0; i < count; i++) {
     const session = c.sessions.get(body.i32(), body.i32());
     const generation = body.i32();
@@ -199,7 +199,7 @@ export function leaderCommand(
   try {
     run(c, body);
   } catch (error) {
-    // One bad entry must not take down every voter in turn (rule 59).
+    // One bad entry must not take down every voter in turn.
     if (!(error instanceof DecodeError)) throw error;
     c.outcome.verdict = Verdict.refused;
     c.outcome.error = Err.marshallingError;

@@ -14,8 +14,8 @@ export class BehaviourLevelError extends Error {
 
   constructor(level: number, supported: number) {
     super(
-      `this replica is too old: its ensemble works at behaviour level ${level}, this version of ` +
-        `Quoll knows ${supported}. Install the version that the other servers run`,
+      `this replica is too old: the ensemble uses feature level ${level}, but this version of ` +
+        `Quoll supports up to ${supported}. Install the version that the other servers run`,
     );
   }
 }

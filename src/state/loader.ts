@@ -47,13 +47,13 @@ export class StateLoader {
     if (this.head === null) this.acceptHead(reader);
     else if (this.aclsLeft > 0) this.acceptAcls(reader);
     else this.acceptSessions(reader);
-    if (reader.remaining > 0) throw new DecodeError('a slice longer than its content');
+    if (reader.remaining > 0) throw new DecodeError('snapshot slice has trailing bytes');
   }
 
   private acceptHead(reader: Reader): void {
-    if (reader.i32() !== MAGIC) throw new DecodeError('no image of a state');
+    if (reader.i32() !== MAGIC) throw new DecodeError('state snapshot has a bad magic number');
     const format = reader.i32();
-    if (format !== FORMAT) throw new DecodeError(`an image of format ${format}`);
+    if (format !== FORMAT) throw new DecodeError(`unsupported state snapshot format ${format}`);
     this.head = {
       zxid: reader.f64(),
       timeMs: reader.f64(),
@@ -71,7 +71,7 @@ export class StateLoader {
     const { zxid, timeMs, slot } = this.head;
     const whole = [zxid, timeMs, slot].every((value) => Number.isSafeInteger(value) && value >= 0);
     if (!whole || this.aclsLeft < 1 || this.sessionsLeft < 0) {
-      throw new DecodeError('an image with a wrong head');
+      throw new DecodeError('state snapshot has an invalid header');
     }
   }
 
@@ -98,10 +98,10 @@ export class StateLoader {
   finish(): State {
     const { head } = this;
     if (head === null || this.aclsLeft > 0 || this.sessionsLeft > 0) {
-      throw new DecodeError('an image that ends early');
+      throw new DecodeError('state snapshot is truncated');
     }
     const tree = this.tree.finish();
-    if (this.aclUses !== tree.count) throw new DecodeError('ACLs that do not fit the znodes');
+    if (this.aclUses !== tree.count) throw new DecodeError('ACL reference counts do not match the znodes');
     this.acls.finishRestore();
     const lists = { containers: head.containers, ttls: head.ttls };
     const context = new Context(tree, lists, this.acls, this.sessions, this.ensemble);

@@ -12,7 +12,7 @@ import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
 /** Bytes of a replica's identity and of a cluster's id. */
 export const ID_BYTES = 16;
 
-/** A server of the ensemble. Another identity under the same id is another replica (rule 22). */
+/** A server of the ensemble. Another identity under the same id is another replica. */
 export interface Member extends NamedServer {
   readonly identity: Uint8Array;
 }
@@ -60,7 +60,7 @@ export function decodeMembership(reader: Reader): Membership {
   const writeSize = reader.i32();
   const hierarchical = reader.bool();
   const count = reader.i32();
-  if (count < 1 || count > SERVER_ID_MAX) throw new DecodeError(`${count} members`);
+  if (count < 1 || count > SERVER_ID_MAX) throw new DecodeError(`invalid member count ${count}`);
   const members: Member[] = [];
   for (let i = 0; i < count; i++) members.push(decodeMember(reader));
   return { number, version, members, hierarchical, electionSize, writeSize };

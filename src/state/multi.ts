@@ -65,7 +65,7 @@ function reserveRooms(c: Context, body: Reader): void {
 function writeFailure(c: Context, count: number, failure: number): void {
   const { body } = c.outcome;
   const { failedIndex } = c;
-  assert(failedIndex < count, 'an operation failed that the multi does not have');
+  assert(failedIndex < count, 'index of the failed multi operation is out of range');
   body.clear();
   for (let index = 0; index < count; index++) {
     const before = index < failedIndex;

@@ -64,7 +64,7 @@ export class Changes {
   }
 }
 
-/** What became of a command with a session: rule 6 of exactly-once writes. */
+/** What became of a command with a session: its sequence number makes it apply at most once. */
 export const Verdict = {
   /** Applied here for the first time; `error` tells success or failure. */
   applied: 1,

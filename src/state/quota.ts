@@ -40,7 +40,7 @@ export class Quota {
     this.tree = tree;
     this.exceeded = exceeded;
     this.top = tree.find(ROOT_OF_QUOTAS, 0, ROOT_OF_QUOTAS.length);
-    if (this.top === 0) throw new DecodeError('a tree without /zookeeper/quota');
+    if (this.top === 0) throw new DecodeError('the tree has no /zookeeper/quota');
   }
 
   /** True if some quota may exist; false saves the walk. */

@@ -47,7 +47,7 @@ export function decodeIdentities(body: Reader): Map<number, Uint8Array> {
   const identities = new Map<number, Uint8Array>();
   if (body.remaining === 0) return identities;
   const count = body.i32();
-  if (count < 0 || count > SERVER_ID_MAX) throw new DecodeError(`${count} identities`);
+  if (count < 0 || count > SERVER_ID_MAX) throw new DecodeError(`invalid identity count ${count}`);
   for (let i = 0; i < count; i++) identities.set(body.i32(), decodeId(body));
   return identities;
 }

@@ -133,7 +133,7 @@ export class Sessions {
 
   /** One at a time; its slices hold the sessions as they are now. */
   beginImage(): SessionsImage {
-    assert(this.image === null, 'a second image of the sessions at the same time');
+    assert(this.image === null, 'a session snapshot is already in progress');
     this.images++;
     this.image = new SessionsImage(this.images, [...this.byId.values()], () => {
       this.image = null;
@@ -150,7 +150,7 @@ export class Sessions {
     const sequence = reader.f64();
     const age = reader.u8();
     const hash = reader.buffer();
-    if (hash === null || this.byId.has(high, low)) throw new DecodeError('a session twice');
+    if (hash === null || this.byId.has(high, low)) throw new DecodeError('duplicate or invalid session');
     const session = new StoredSession(high, low, timeoutMs, hash, list);
     session.generation = generation;
     session.sequence = sequence;

@@ -48,7 +48,7 @@ export class WriteRequest {
         this.version = reader.i32();
         return;
       default:
-        throw new DecodeError(`operation ${opcode} is no write`);
+        throw new DecodeError(`operation ${opcode} is not a write`);
     }
   }
 

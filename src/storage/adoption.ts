@@ -114,7 +114,7 @@ export async function* readStaged(
   }
   if (pending.lastSlot < pending.fromSlot) return;
   if (!(await listIfThere(disk, place.directory)).includes(hex16(pending.staged) + EXTENSION)) {
-    throw damage(-1, pending.fromSlot, 'the file is missing, yet its entries were accepted');
+    throw damage(-1, pending.fromSlot, 'a file with accepted entries is missing');
   }
   const file = await disk.open(path, 'read');
   try {
@@ -127,7 +127,7 @@ export async function* readStaged(
     for (let found = await scan.next(); found !== null; found = await scan.next()) yield found;
     const last = scan.tail?.slot ?? 0;
     if (scan.end?.kind !== 'clean' || last !== pending.lastSlot) {
-      throw damage(scan.offset, last + 1, 'accepted entries are damaged or missing');
+      throw damage(scan.offset, last + 1, 'accepted entries are corrupt or missing');
     }
   } finally {
     await file.close();

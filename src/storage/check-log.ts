@@ -69,7 +69,7 @@ class LogCheck implements LogReport {
     const { dataDir } = context;
     // An old copy would make a voter forget what it has promised, and so would an accepted loss.
     this.advice =
-      'A member of an ensemble is repaired by the others: just start it. For a server alone restore ' +
+      'Start an ensemble member to repair it from its peers. For a standalone server, restore ' +
       `a backup, or run "quoll check --accept-loss ${dataDir}".`;
   }
 
@@ -86,7 +86,7 @@ class LogCheck implements LogReport {
     for (const [index, { segment, bad }] of this.found.entries()) {
       this.isCovered = index <= needed;
       if (segment.sequence !== sequence) {
-        this.fatal(segment.path, -1, `segment ${sequence.toString(16)} is missing before it`);
+        this.fatal(segment.path, -1, `the preceding segment ${sequence.toString(16)} is missing`);
         this.previous = null;
       }
       sequence = segment.sequence + 1;
@@ -121,8 +121,8 @@ class LogCheck implements LogReport {
     if (end.kind === 'torn' && this.isCovered) {
       this.noteCovered(segment.path, scan.offset, 'a record is incomplete');
     } else if (end.kind === 'torn') {
-      const what = 'an append that a crash interrupted; it had not been acknowledged';
-      this.torn = { ...note(segment.path, what, 'The next start cuts it.'), offset: scan.offset };
+      const what = 'torn write after a crash; the write had not been acknowledged';
+      this.torn = { ...note(segment.path, what, 'The next start truncates it.'), offset: scan.offset };
     }
     this.previous = end.kind === 'damage' ? null : (scan.tail ?? this.previous);
   }
@@ -147,7 +147,7 @@ class LogCheck implements LogReport {
   }
 
   private noteCovered(file: string, offset: number, what: string): void {
-    const advice = `Nobody needs it: ${this.newest?.file} covers it.`;
+    const advice = `The record is not needed: ${this.newest?.file} covers it.`;
     this.problems.push({ ...note(file, what, advice), offset });
   }
 
@@ -157,7 +157,7 @@ class LogCheck implements LogReport {
     this.lastSlot = entry.slot;
     for (const { slot, hash, file } of this.context.snapshots) {
       if (slot !== entry.slot || equalBytes(hash, 0, entry.hash, 0, 32)) continue;
-      this.fatal(path, -1, `slot ${slot} is not the entry that ${file} has`);
+      this.fatal(path, -1, `slot ${slot} does not match the last entry of ${file}`);
     }
   }
 
@@ -170,9 +170,9 @@ class LogCheck implements LogReport {
   private checkEnds(): void {
     const newest = this.found[this.found.length - 1]?.segment;
     if (newest === undefined) {
-      this.fatal(this.place.directory, -1, 'there is no segment of the log');
+      this.fatal(this.place.directory, -1, 'the directory contains no log segment');
     } else if (newest.firstSlot > 0) {
-      this.fatal(newest.path, -1, 'the segment behind it is missing');
+      this.fatal(newest.path, -1, 'the next segment is missing');
     }
   }
 
@@ -186,7 +186,7 @@ class LogCheck implements LogReport {
       const isAsMade =
         this.found[0]?.segment.sequence === logStart.segment && slot === logStart.slot;
       const isKnown = isAsMade || isDamaged;
-      if (!isKnown) this.fatal(directory, -1, 'the log has no entries, and had some');
+      if (!isKnown) this.fatal(directory, -1, 'the log is empty, but previously had entries');
       return;
     }
     if (this.firstSlot > slot + 1) {

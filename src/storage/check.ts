@@ -84,16 +84,16 @@ function notesOf(
 ): Problem[] {
   const problems: Problem[] = [];
   if (block?.isDamaged === true) {
-    const what = 'entries that were acknowledged may be missing; this member does not vote';
-    const advice = 'It votes again once a leader has brought them back, or after --accept-loss.';
+    const what = 'acknowledged entries may be missing; this member does not vote';
+    const advice = 'The member votes again once a leader has restored them, or after --accept-loss.';
     problems.push(note(own, what, advice));
   }
   if (block !== null && block.adoption !== null) {
-    const what = `a change of the log from slot ${block.adoption.fromSlot} on is under way`;
+    const what = `a log rewrite from slot ${block.adoption.fromSlot} is in progress`;
     problems.push(note(own, what, 'The next start finishes it.'));
   }
   if (block !== null && isInstalling(block, snapshots)) {
-    const what = `the snapshot of slot ${block.installSlot} takes the place of the log`;
+    const what = `installation of the snapshot at slot ${block.installSlot} is in progress`;
     problems.push(note(own, what, 'The next start finishes it.'));
   }
   return problems;
@@ -115,7 +115,7 @@ async function checkSnapshots(
         await withFile(disk, path, (file) => verifySnapshot(file, options.checksums, clusterId)),
       );
     } catch (error) {
-      const advice = 'The start falls back to the one before; remove the file once it runs.';
+      const advice = 'The server falls back to the previous snapshot; remove this file after it starts.';
       if (error instanceof StorageError) {
         problems.push({ ...note(path, error.what, advice), offset: error.offset });
       } else if (isDiskError(error, 'EIO')) {

@@ -86,7 +86,7 @@ test('a superblock of format 1 is read as one with nothing under way', () => {
   view.setUint32(60, 0);
   view.setUint32(0, checksums.crc32(bytes, 4, 64, 0));
   expect(decodeSuperblock(checksums, bytes)).toEqual(block);
-  expect(decodeSuperblock(checksums, bytes.subarray(0, 100))).toBe('it ends short');
+  expect(decodeSuperblock(checksums, bytes.subarray(0, 100))).toBe('the file is truncated');
 });
 
 test('a record header decodes to what was encoded, or not at all', () => {

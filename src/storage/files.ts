@@ -72,7 +72,7 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 }
 
 /**
- * Makes a file that is either complete or not there, whenever the crash comes (rule 27): written
+ * Makes a file that is either complete or not there, whenever the crash comes: written
  * beside, synced, renamed, and the directory synced.
  */
 export async function createWhole(

@@ -27,7 +27,7 @@ export async function format(
   await refuseOrphans(disk, options, paths, copies);
   const identity = options.identityIfBlank;
   if (identity === null) {
-    const what = 'it holds no data of Quoll';
+    const what = 'the directory contains no Quoll data';
     throw new StorageError('blank', paths.own, -1, -1, what);
   }
   for (const name of await listIfThere(disk, paths.log)) {
@@ -63,7 +63,7 @@ async function refuseOrphans(
   if (orphan === null) return;
   const what = copies.found
     ? `no copy of the superblock can be read (${copies.problems.join('; ')})`
-    : `there is data (${orphan}) but no superblock`;
+    : `the directory contains data (${orphan}) but no superblock`;
   const advice = 'Restore the superblock files from a backup, or replace this replica.';
   throw new StorageError('damage', paths.own, -1, -1, what, advice);
 }
@@ -81,12 +81,12 @@ export async function refuseForeignFiles(
     const names = await listIfThere(disk, `${directory}/version-2`);
     const file = names.find((name) => ZOOKEEPER_FILE.test(name));
     if (file === undefined) continue;
-    const what = 'it is a file of ZooKeeper, and there is no data of Quoll yet';
+    const what = 'found a ZooKeeper data file and no Quoll data';
     const advice =
-      `"quoll import ${dataDir}" will take the data over in a later release; ` +
-      'until then give Quoll an empty dataDir, and copy them as ' +
+      `"quoll import ${dataDir}" will convert the data in a later release; ` +
+      'until then give Quoll an empty dataDir, and copy the znodes as ' +
       'docs/migrating/from-zookeeper.md shows. ' +
-      'It never starts empty on data that is not its own.';
+      'Quoll does not start with an empty tree in a ZooKeeper data directory.';
     throw new StorageError('foreign', `${directory}/version-2/${file}`, -1, -1, what, advice);
   }
 }

@@ -50,9 +50,9 @@ export async function loadOrCreateIdentity(
 
 function agreed(formattedFor: Uint8Array, noted: Uint8Array | null, path: string): Uint8Array {
   if (noted === null || equalBytes(noted, 0, formattedFor, 0, ID_BYTES)) return formattedFor;
-  const what = 'it names another replica than the superblock beside it';
+  const what = 'the identity file and the superblock name different replicas';
   const advice =
-    'Files of two servers are mixed here. If everything else in this directory is this ' +
+    'The directory mixes files of two servers. If all other files are this ' +
     "server's own, remove this file; if not, empty the directory and run quoll replace.";
   throw new StorageError('foreign', path, -1, -1, what, advice);
 }

@@ -65,7 +65,7 @@ export class SnapshotInstall {
    * may be written again once there is room.
    */
   write(bytes: Uint8Array): Promise<void> {
-    assert(this.isOpen && !this.isBusy, 'one write at a time, until it is finished or aborted');
+    assert(this.isOpen && !this.isBusy, 'the snapshot transfer is closed, or a write is in flight');
     const writing = this.append(bytes);
     this.writing = writing.catch(() => {});
     return writing;
@@ -75,7 +75,7 @@ export class SnapshotInstall {
     this.isBusy = true;
     try {
       const end = this.received + bytes.length;
-      if (end > this.options.announced.bytes) throw this.unexpected('it is longer than announced');
+      if (end > this.options.announced.bytes) throw this.unexpected('the snapshot is longer than announced');
       await writeAll(this.file, [bytes], this.received);
       const hasHeader = this.received >= SNAPSHOT_HEADER_BYTES;
       if (!hasHeader && end >= SNAPSHOT_HEADER_BYTES) await this.checkHeader();
@@ -100,7 +100,7 @@ export class SnapshotInstall {
     const { slot, hash, zxid } = this.options.announced;
     const isSame = header.slot === slot && equalBytes(header.hash, 0, hash, 0, 32);
     if (isSame && header.zxid === zxid) return;
-    throw this.unexpected(`it is of slot ${header.slot}, not the one announced`);
+    throw this.unexpected(`the snapshot at slot ${header.slot} is not the one announced`);
   }
 
   /**
@@ -108,7 +108,7 @@ export class SnapshotInstall {
    * announced. Appends may go on meanwhile.
    */
   verify(): Promise<void> {
-    assert(this.isOpen && !this.isBusy, 'a write is under way, or it has ended');
+    assert(this.isOpen && !this.isBusy, 'the snapshot transfer is closed, or a write is in flight');
     const verifying = this.check();
     this.writing = verifying.catch(() => {});
     return verifying;
@@ -117,12 +117,12 @@ export class SnapshotInstall {
   private async check(): Promise<void> {
     this.isBusy = true;
     try {
-      if (this.received < this.options.announced.bytes) throw this.unexpected('it ends short');
+      if (this.received < this.options.announced.bytes) throw this.unexpected('the file is truncated');
       await this.file.sync();
       const { checksums, clusterId, announced } = this.options;
       const info = await verifySnapshot(this.file, checksums, clusterId);
       this.compare(info);
-      if (info.bytes !== announced.bytes) throw this.unexpected('its size is another');
+      if (info.bytes !== announced.bytes) throw this.unexpected('the snapshot size differs from the announced size');
       this.isVerified = true;
     } finally {
       this.isBusy = false;
@@ -134,7 +134,7 @@ export class SnapshotInstall {
    * append may be under way.
    */
   async finish(): Promise<SnapshotInfo> {
-    assert(this.isOpen && this.isVerified, 'it has to be verified first');
+    assert(this.isOpen && this.isVerified, 'the snapshot is not verified');
     await this.end();
     return this.options.complete(this.path);
   }

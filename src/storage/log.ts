@@ -33,7 +33,7 @@ export interface LogContent {
 /**
  * The one writer of the log. One append is under way at a time; whoever calls gathers the next
  * batch meanwhile. After the first failed write nothing is written any more: what the device holds
- * is unknown then, and a second try could report success for pages that were dropped (rule 26).
+ * is unknown then, and a second try could report success for pages that were dropped.
  */
 export class Log {
   private readonly options: LogOptions;
@@ -120,12 +120,12 @@ export class Log {
    * `decidedSlot` are decided is noted along with them, for the next start.
    */
   append(entries: readonly LogEntry[], decidedSlot: number, done: AppendDone): void {
-    assert(this.done === null, 'an append is under way already');
-    assert(!this.isChanging, 'the log is being cut');
+    assert(this.done === null, 'an append is already in flight');
+    assert(!this.isChanging, 'log truncation is in progress');
     const first = entries[0];
-    assert(first !== undefined && first.slot === this.last.slot + 1, 'the slot does not follow');
+    assert(first !== undefined && first.slot === this.last.slot + 1, 'the slot is not contiguous with the log');
     for (const { body } of entries) {
-      assert(body.length <= LOG_BODY_BYTES_MAX, 'the batch exceeds what a record may hold');
+      assert(body.length <= LOG_BODY_BYTES_MAX, 'the batch exceeds the record size limit');
     }
     const failure = this.failure;
     if (failure !== null) {
@@ -204,7 +204,7 @@ export class Log {
       this.goOn = () => this.writeBuffers();
       this.supply.noteFull();
     } else if (error !== null || written === 0) {
-      this.fail(error ?? new Error(`${this.current.path}: nothing could be written`));
+      this.fail(error ?? new Error(`${this.current.path}: write returned 0 bytes`));
     } else if (written < this.bytesLeft) {
       this.buffers = withoutFirst(this.buffers, written);
       this.writeAt += written;
@@ -330,13 +330,13 @@ export class Log {
   }
 
   /**
-   * Forgets everything behind the place (rule 11: the tail goes back with it). In place, and so in
+   * Forgets everything behind the place (the tail goes back with it). In place, and so in
    * no order: a crash may leave later records behind a hole. It must have been noted durably that
    * the log ends there, so that `eraseBehind` repeats it.
    */
   async cut(place: CutPlace): Promise<void> {
     const at = this.segments.findIndex((segment) => segment.sequence === place.segment);
-    assert(at >= 0 && this.done === null, 'the place is gone, or an append is under way');
+    assert(at >= 0 && this.done === null, 'the segment is gone, or an append is in flight');
     this.isChanging = true;
     const [holder, ...freed] = this.segments.splice(at) as [Segment, ...Segment[]];
     this.segments.push(holder);
@@ -387,7 +387,7 @@ export class Log {
    * sequence of the first segment.
    */
   async reset(anchor: Anchor): Promise<number> {
-    assert(this.done === null, 'an append is under way');
+    assert(this.done === null, 'an append is in flight');
     this.isChanging = true;
     return this.inTurn(async () => {
       const old = [...this.segments, ...(await this.supply.drain())];
@@ -425,7 +425,7 @@ export class Log {
 
   /** Call it only when no append is under way. */
   async close(): Promise<void> {
-    assert(this.done === null || this.goOn !== null, 'an append is under way');
+    assert(this.done === null || this.goOn !== null, 'an append is in flight');
     this.reader.close();
     await this.supply.close();
     await this.sync();

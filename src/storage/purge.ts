@@ -3,7 +3,7 @@ import { removeIfThere } from './files.ts';
 import type { Log } from './log.ts';
 import type { Snapshots } from './snapshots.ts';
 
-/** Fewer would leave nothing to fall back on when the newest turns out to be damaged (rule 28). */
+/** Fewer would leave nothing to fall back on when the newest turns out to be damaged. */
 export const SNAPSHOTS_KEPT_MIN = 2;
 
 /**

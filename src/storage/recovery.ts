@@ -60,7 +60,7 @@ export interface RecoveredLog {
 
 /** What is wrong with a log that comes back when another one has taken its place. */
 export const GIVEN_UP =
-  'it belongs to a log that was given up, and lacks what came since (was its disk not mounted?)';
+  'the segment belongs to an abandoned log and lacks later entries (was its disk not mounted?)';
 
 /**
  * Whether a log that ends with the segment `newest` is another one than the superblock names. While
@@ -148,7 +148,7 @@ export class LogRecovery {
   }
 
   private withoutSegments(): Break {
-    const what = 'it holds no segment of the log (is dataLogDir mounted?)';
+    const what = 'the directory contains no log segment (is dataLogDir mounted?)';
     return this.fileBreak(0, this.options.place.directory, this.anchor.slot + 1, what);
   }
 
@@ -217,7 +217,7 @@ export class LogRecovery {
   private compareWithSnapshot(segment: Segment, entry: LogEntry): void {
     if (equalBytes(entry.hash, 0, this.anchor.hash, 0, 32)) return;
     const snapshot = this.base?.file ?? 'the snapshot';
-    const what = `the entry is not the one that ${snapshot} was taken at`;
+    const what = `the log entry does not match the last entry of ${snapshot}`;
     this.mismatch = this.damage(segment.path, -1, entry.slot, what);
   }
 
@@ -227,7 +227,7 @@ export class LogRecovery {
     const at = await placeBehindCovered(place, file, scan, segment.bytes, this.anchor);
     if (at >= 0) {
       const where = `${segment.path}, byte ${scan.offset}`;
-      report.warnings.push(`${where}: damaged, in entries that ${this.base?.file} covers`);
+      report.warnings.push(`${where}: skipped corrupt entries that ${this.base?.file} covers`);
     }
     return at;
   }
@@ -246,7 +246,7 @@ export class LogRecovery {
       return { ...place, error: this.damage(segment.path, scan.offset, slot, end.reason) };
     }
     if (await this.isAnyUsedBehind(index)) {
-      const what = 'the record is incomplete, yet a later segment holds others';
+      const what = 'the record is incomplete, but a later segment contains records';
       return { ...place, error: this.damage(segment.path, scan.offset, slot, what) };
     }
     await this.cutTorn(segment, place.offset, place.to);
@@ -266,8 +266,8 @@ export class LogRecovery {
     await this.options.erase(segment, from, to, this.tail.slot);
     report.tornBytes += to - from;
     report.warnings.push(
-      `${segment.path}, byte ${from}: cut ${to - from} bytes of an append that a crash ` +
-        'interrupted; it had not been acknowledged',
+      `${segment.path}, byte ${from}: truncated ${to - from} bytes of a torn write ` +
+        'after a crash; the write had not been acknowledged',
     );
   }
 
@@ -297,7 +297,7 @@ export class LogRecovery {
     const isAsMade =
       this.segmentAt(0).sequence === logStart.segment && this.anchor.slot === logStart.slot;
     if (isAsMade) return null;
-    const what = 'the log has no entries, and had some';
+    const what = 'the log is empty, but previously had entries';
     return this.fileBreak(this.found.length, place.directory, this.anchor.slot + 1, what);
   }
 
@@ -306,7 +306,7 @@ export class LogRecovery {
     const { acceptLoss, repair, place, report, reserve } = this.options;
     if (!acceptLoss && !repair) throw broken.error;
     const { slot, message, finding } = broken.error;
-    const fate = acceptLoss ? 'accepted loss' : 'to be repaired by the other servers';
+    const fate = acceptLoss ? 'accepted loss' : 'log corruption will be repaired from peers';
     report.warnings.push(`${fate}: ${finding}`);
     if (!acceptLoss) report.damage = { slot, message };
     const isPart = broken.offset > SEGMENT_HEADER_BYTES;
@@ -371,7 +371,7 @@ export class LogRecovery {
   }
 
   private stale(segment: Segment, slot: number): StorageError {
-    const what = `the log begins here, behind slot ${slot}, which ${this.baseName()} needs next`;
+    const what = `the log begins after slot ${slot}, which ${this.baseName()} needs next`;
     return new StorageError('stale', segment.path, -1, slot, what, this.advice());
   }
 
@@ -388,9 +388,9 @@ export class LogRecovery {
 
   private advice(): string {
     return (
-      'Entries that were acknowledged may be affected. Restore the directory from a backup, or ' +
-      `run "quoll check --accept-loss ${this.options.dataDir}" to keep what stands before and ` +
-      'give up the rest.'
+      'Acknowledged entries may be affected. Restore the directory from a backup, or ' +
+      `run "quoll check --accept-loss ${this.options.dataDir}" to keep the earlier entries and ` +
+      'discard the rest.'
     );
   }
 }

@@ -5,7 +5,7 @@ const NAME = 'reserve';
 
 /**
  * Space put by for the day the disk is full: the way out, a snapshot behind which the log can be
- * trimmed, needs space itself (rule 29). There is some in each directory, for the log may have a
+ * trimmed, needs space itself. There is some in each directory, for the log may have a
  * disk of its own.
  */
 export class Reserve {

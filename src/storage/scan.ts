@@ -22,7 +22,7 @@ export type ScanEnd =
   | { readonly kind: 'clean' }
   /**
    * A write that a crash interrupted: sectors of it never reached the device, and no later write
-   * did. Since one write is under way at a time, nothing in it was acknowledged (rule 24).
+   * did. Since one write is under way at a time, nothing in it was acknowledged.
    */
   | { readonly kind: 'torn'; readonly to: number }
   /** Anything else: it may have been acknowledged. */
@@ -138,9 +138,9 @@ export class SegmentScan {
   /** Why a valid header does not belong here, or null. */
   private misfit(at: number): string | null {
     const { header, previous } = this;
-    if (header.version !== RECORD_VERSION) return `a record of format ${header.version}`;
+    if (header.version !== RECORD_VERSION) return `unsupported record format ${header.version}`;
     if (!equalBytes(clusterIdAt(this.block, at), 0, this.options.clusterId, 0, 16)) {
-      return 'a record of another cluster';
+      return 'the record belongs to another cluster';
     }
     const previousHash = previousHashAt(this.block, at);
     if (previous === null) {
@@ -148,7 +148,7 @@ export class SegmentScan {
       return null;
     }
     if (header.slot !== previous.slot + 1) {
-      return `slot ${header.slot} where slot ${previous.slot + 1} belongs`;
+      return `found slot ${header.slot}, expected slot ${previous.slot + 1}`;
     }
     if (!equalBytes(previousHash, 0, previous.hash, 0, 32)) {
       return `slot ${header.slot} does not follow the entry before it (hash chain)`;
@@ -180,7 +180,7 @@ export class SegmentScan {
     const to = Math.max(rest.end, first.end);
     if (first.kind === 'zeros' && rest.end <= at) this.end = { kind: 'clean' };
     else if (rest.laterWrite >= 0) {
-      const reason = `${first.reason}, with whole records behind it (at ${rest.laterWrite})`;
+      const reason = `${first.reason}, followed by intact records (at byte ${rest.laterWrite})`;
       this.end = { kind: 'damage', reason, to };
     } else if (first.kind === 'bad') this.end = { kind: 'damage', reason: first.reason, to };
     else this.end = { kind: 'torn', to };
@@ -201,20 +201,20 @@ export class SegmentScan {
     const inBlock = at - this.blockAt;
     if (!header.decode(this.options.checksums, view, block, inBlock)) {
       const zeros = isZero(block, inBlock, inBlock + RECORD_HEADER_BYTES);
-      const reason = zeros ? 'zeros instead of a record' : 'a damaged record header';
+      const reason = zeros ? 'zeros instead of a record' : 'corrupt record header';
       return { kind: zeros ? 'zeros' : 'bad', reason, restAt: at, end: at };
     }
     const end = at + RECORD_HEADER_BYTES + header.bodyLength;
     const misfit = this.misfit(inBlock);
     if (misfit !== null) return { kind: 'bad', reason: misfit, restAt: end, end };
     if (end > to) {
-      return { kind: 'unwritten', reason: 'a record that ends short', restAt: to, end: to };
+      return { kind: 'unwritten', reason: 'truncated record', restAt: to, end: to };
     }
     const body = block.subarray(inBlock + RECORD_HEADER_BYTES, inBlock + end - at);
     const isUnwritten = zeroSectors(body, 0, body.length, at) > header.zeroSectors;
     return {
       kind: isUnwritten ? 'unwritten' : 'bad',
-      reason: isUnwritten ? 'a record with missing sectors' : 'a record with a wrong checksum',
+      reason: isUnwritten ? 'record with missing sectors' : 'record checksum mismatch',
       restAt: end,
       end,
     };

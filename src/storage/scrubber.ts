@@ -25,7 +25,7 @@ const BLOCK_BYTES = 262_144;
 
 /**
  * Reads closed segments and snapshots again, a little each second, so that damage is found while
- * peers or older snapshots can still repair it (rule 31). It holds nothing that others wait for:
+ * peers or older snapshots can still repair it. It holds nothing that others wait for:
  * what is trimmed, cut or purged meanwhile it just stops reading.
  */
 export class Scrubber {

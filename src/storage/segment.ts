@@ -95,15 +95,15 @@ export function checkSegmentHeader(
   if (bytes.length < SEGMENT_HEADER_BYTES) return damage('the file is too short for its header');
   const crc = checksums.crc32(bytes, 4, SEGMENT_HEADER_BYTES, 0);
   if (view.getUint32(4) !== MAGIC || view.getUint32(0) !== crc) {
-    return damage('the header of the segment is damaged');
+    return damage('the segment header is corrupt');
   }
   if (view.getUint32(8) !== VERSION) {
-    const what = `it was written by a later version of Quoll (format ${view.getUint32(8)})`;
+    const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
     return new StorageError('version', path, 8, -1, what);
   }
-  if (getU64(view, 12) !== sequence) return damage('the file was renamed: its header disagrees');
+  if (getU64(view, 12) !== sequence) return damage('the file was renamed: its name does not match the sequence number in its header');
   if (!equalBytes(bytes, 20, clusterId, 0, 16)) {
-    const what = 'it belongs to another cluster; remove it or restore the right one';
+    const what = 'the file belongs to another cluster; remove it or restore the right one';
     return new StorageError('foreign', path, 20, -1, what);
   }
   return null;

@@ -136,7 +136,7 @@ export async function readSnapshotInfo(
   const { path } = file;
   const size = await file.size();
   if (size < SNAPSHOT_HEADER_BYTES + FOOTER_BYTES)
-    throw snapshotDamage(path, size, 'it ends short');
+    throw snapshotDamage(path, size, 'the file is truncated');
   const header = new Uint8Array(SNAPSHOT_HEADER_BYTES);
   await readAround(file, header, 0);
   const info = decodeSnapshotHeader(checksums, header, path, clusterId);
@@ -155,14 +155,14 @@ export function decodeSnapshotHeader(
   const view = viewOf(bytes);
   const crc = checksums.crc32(bytes, 4, SNAPSHOT_HEADER_BYTES, 0);
   if (view.getUint32(4) !== HEADER_MAGIC || view.getUint32(0) !== crc) {
-    throw snapshotDamage(path, 0, 'the header is damaged');
+    throw snapshotDamage(path, 0, 'the snapshot header is corrupt');
   }
   if (view.getUint32(8) !== VERSION) {
-    const what = `it was written by a later version of Quoll (format ${view.getUint32(8)})`;
+    const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
     throw new StorageError('version', path, 8, -1, what);
   }
   if (clusterId !== null && !equalBytes(bytes, 32, clusterId, 0, 16)) {
-    throw new StorageError('foreign', path, 32, -1, 'it belongs to another cluster');
+    throw new StorageError('foreign', path, 32, -1, 'the file belongs to another cluster');
   }
   return {
     slot: getU64(view, 16),
@@ -176,10 +176,10 @@ function checkFooter(checksums: Checksums, footer: Uint8Array, path: string, siz
   const at = size - FOOTER_BYTES;
   const crc = checksums.crc32(footer, 4, FOOTER_BYTES, 0);
   if (view.getUint32(4) !== FOOTER_MAGIC || view.getUint32(0) !== crc) {
-    throw snapshotDamage(path, at, 'the footer is missing or damaged');
+    throw snapshotDamage(path, at, 'the snapshot footer is missing or corrupt');
   }
   const content = getU64(view, 16) + getU64(view, 8) * CHUNK_HEADER_BYTES;
   if (content !== size - SNAPSHOT_HEADER_BYTES - FOOTER_BYTES) {
-    throw snapshotDamage(path, at, 'the size of the file does not fit its footer');
+    throw snapshotDamage(path, at, 'the file size does not match the snapshot footer');
   }
 }

@@ -43,21 +43,21 @@ export async function* readSlices(
       const at = blocks.position;
       const { bytes, view } = blocks;
       const length = decodeChunkHeader(checksums, bytes, view, blocks.at);
-      if (length < 0) throw snapshotDamage(file.path, at, 'a chunk header is damaged');
+      if (length < 0) throw snapshotDamage(file.path, at, 'a chunk header is corrupt');
       const crc = view.getUint32(blocks.at + 12);
       if (!(await blocks.ensure(CHUNK_HEADER_BYTES + length))) {
-        throw snapshotDamage(file.path, at, 'the last chunk ends short');
+        throw snapshotDamage(file.path, at, 'the last chunk is truncated');
       }
       const from = blocks.at + CHUNK_HEADER_BYTES;
       if (checksums.crc32(blocks.bytes, from, from + length, 0) !== crc) {
-        throw snapshotDamage(file.path, at, 'a chunk has a wrong checksum');
+        throw snapshotDamage(file.path, at, 'chunk checksum mismatch');
       }
       tally.add(crc, length);
       blocks.at = from + length;
       yield blocks.bytes.subarray(from, from + length);
     }
     if (blocks.left > 0 || !equalBytes(tally.footer(), 0, footer, 0, FOOTER_BYTES)) {
-      throw snapshotDamage(file.path, size - FOOTER_BYTES, 'the footer does not fit the chunks');
+      throw snapshotDamage(file.path, size - FOOTER_BYTES, 'the footer does not match the chunks');
     }
   } finally {
     await blocks.stop();

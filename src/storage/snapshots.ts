@@ -71,7 +71,7 @@ export class Snapshots {
         );
       } catch (error) {
         if (!this.isLost(slot, error)) throw error;
-        onWarning(`snapshot left aside: ${error.message}`);
+        onWarning(`skipping unreadable snapshot: ${error.message}`);
       }
     }
     this.known.sort((a, b) => a.slot - b.slot);
@@ -180,7 +180,7 @@ export class Snapshots {
 
   /**
    * Writes a snapshot, syncs it, reads it back and checks it, and only then gives it its name
-   * (rule 28). The loop is free between slices. ENOSPC first takes the reserve, then is thrown,
+   *. The loop is free between slices. ENOSPC first takes the reserve, then is thrown,
    * and nothing is left behind. `beforeNaming` makes durable what the snapshot must not outlive.
    */
   async write(

@@ -305,7 +305,7 @@ describe('snapshots', () => {
     await storage.close();
     const later = await openStorage(disk, storageOptions({ repair: true }));
     const read = later.loadSnapshot(async () => {
-      throw new DecodeError('an image of format 9');
+      throw new DecodeError('unsupported state snapshot format 9');
     });
     await expect(read).rejects.toMatchObject({ kind: 'version', what: /format 9/ });
     await later.close();

@@ -36,7 +36,7 @@ const SNAPSHOTS_KEPT_DEFAULT = 3;
 const RESERVE_BYTES = 16_777_216;
 const SCRUB_BYTES_PER_SECOND = 1_048_576;
 const UNREADABLE_ADVICE =
-  'Start the version that wrote it. If this one did, keep a copy of the data directory and report it';
+  'Start the version that wrote it. If this version wrote it, keep a copy of the data directory and report a bug';
 
 /**
  * Opens the data directory of one replica, formatting it if it is blank. Then, in this order:
@@ -181,7 +181,7 @@ export class Storage {
 
   /** Saves the state of the consensus protocol: durable once `done` runs. One at a time. */
   saveState(state: Uint8Array, done: (error: Error | null) => void): void {
-    assert(!this.saving, 'the state is being saved already');
+    assert(!this.saving, 'a superblock write is already in progress');
     this.saving = true;
     tell(this.superblock.update({ state: state.slice() }), (error) => {
       this.saving = false;
@@ -196,9 +196,9 @@ export class Storage {
    */
   adopt(adoption: Adoption, done: (error: Error | null) => void): void {
     const { fromSlot, entries } = adoption;
-    assert(!this.saving && !this.changing && this.log.isIdle, 'something is being written');
-    assert(fromSlot > 0 && fromSlot <= this.log.tail.slot + 1, 'the slot does not follow');
-    assert(fromSlot > this.snapshots.newestSlot, 'the snapshot holds what would be cut');
+    assert(!this.saving && !this.changing && this.log.isIdle, 'a storage write is in progress');
+    assert(fromSlot > 0 && fromSlot <= this.log.tail.slot + 1, 'the slot is not contiguous with the log');
+    assert(fromSlot > this.snapshots.newestSlot, 'cannot truncate entries that a snapshot covers');
     entries.forEach(({ slot }, i) => {
       assert(slot === fromSlot + i, 'the entries have a gap');
     });
@@ -212,12 +212,12 @@ export class Storage {
 
   /**
    * Hands the newest good snapshot to `use`. If damage shows while it is read, `use` is called
-   * again with the one before, and must begin anew (rule 31). Null if there is none. One that is as
+   * again with the one before, and must begin anew. Null if there is none. One that is as
    * it was written and still makes no sense to `use` ends the start: the others would not either,
    * and without them the log would be taken for damaged, and be cut.
    */
   async loadSnapshot<T>(use: (snapshot: SnapshotContent) => Promise<T>): Promise<T | null> {
-    assert(this.base === undefined, 'the snapshot has been loaded already');
+    assert(this.base === undefined, 'the snapshot is already loaded');
     for (const info of [...this.snapshots.list()].reverse()) {
       try {
         const loaded = await this.snapshots.read(info, use);
@@ -242,7 +242,7 @@ export class Storage {
     } catch (error) {
       return error;
     }
-    const what = `it is whole, but this version of Quoll can't read it (${message})`;
+    const what = `the snapshot is intact, but this version of Quoll cannot decode it (${message})`;
     return new StorageError('version', info.file, -1, info.slot, what, UNREADABLE_ADVICE);
   }
 
@@ -252,7 +252,7 @@ export class Storage {
    */
   async *entries(hasPeers = false): AsyncGenerator<LogEntry[], void, undefined> {
     const { base } = this;
-    assert(base !== undefined && this.opened === null, 'load the snapshot first, and read once');
+    assert(base !== undefined && this.opened === null, 'the log must be read once, after loading the snapshot');
     const mayRepair = hasPeers || this.options.repair === true;
     const repair = mayRepair && this.whyNoSnapshot === null;
     const options = { ...this.options, repair };
@@ -294,7 +294,7 @@ export class Storage {
   }
 
   get log(): Log {
-    assert(this.opened !== null, 'the log opens once its entries have been read');
+    assert(this.opened !== null, 'the log is not open until recovery has read it');
     return this.opened;
   }
 
@@ -305,7 +305,7 @@ export class Storage {
 
   /**
    * Writes a snapshot, then removes what it makes superfluous. ENOSPC leaves everything as it was,
-   * and may be tried again; any other error ends the process (rule 26).
+   * and may be tried again; any other error ends the process.
    */
   async writeSnapshot(header: SnapshotHeader, source: SliceSource): Promise<SnapshotInfo> {
     const begunAt = this.log.bytesAppended;
@@ -326,7 +326,7 @@ export class Storage {
    * one that is to be thrown away.
    */
   async beginWith(header: SnapshotHeader, source: SliceSource): Promise<void> {
-    assert(this.snapshots.newestSlot === 0, 'it has a beginning');
+    assert(this.snapshots.newestSlot === 0, 'the initial snapshot already exists');
     await this.superblock.update({ installSlot: header.slot });
     await this.snapshots.write(header, source);
     await resetLog(this.superblock, this.log, header);
@@ -344,7 +344,7 @@ export class Storage {
     } catch (error) {
       // A file may go, too: a directory entry that the disk has lost, or somebody short of space.
       if (!(error instanceof StorageError) && !isDiskError(error, 'ENOENT')) throw error;
-      this.options.logger.warn({ error }, 'the log is damaged: a snapshot takes its place');
+      this.options.logger.warn({ error }, 'transaction log is corrupt; replacing it with a snapshot');
       return null;
     }
   }
@@ -356,8 +356,8 @@ export class Storage {
 
   /** Begins to take over a peer's snapshot, newer than any here. One at a time. */
   async beginInstall(announced: AnnouncedSnapshot): Promise<SnapshotInstall> {
-    assert(this.install === null, 'a snapshot is being installed already');
-    assert(announced.slot > this.snapshots.newestSlot, 'there is a newer snapshot');
+    assert(this.install === null, 'a snapshot installation is already in progress');
+    assert(announced.slot > this.snapshots.newestSlot, 'a newer snapshot exists');
     const { disk, options, paths } = this;
     this.install = await SnapshotInstall.begin({
       disk,
@@ -383,10 +383,10 @@ export class Storage {
     temporary: string,
   ): Promise<SnapshotInfo> {
     const { slot, hash } = announced;
-    assert(!this.changing && this.log.isIdle, 'something is being written');
+    assert(!this.changing && this.log.isIdle, 'a storage write is in progress');
     if (slot <= this.snapshots.newestSlot) {
       await removeIfThere(this.disk, temporary);
-      throw new StorageError('stale', temporary, -1, slot, 'a newer snapshot was written here');
+      throw new StorageError('stale', temporary, -1, slot, 'a newer local snapshot exists');
     }
     this.changing = true;
     try {
@@ -412,7 +412,7 @@ export class Storage {
     onDamage: (damage: ScrubbedDamage) => void,
     bytesPerSecond: number = SCRUB_BYTES_PER_SECOND,
   ): void {
-    assert(this.scrubber === null, 'it is being scrubbed already');
+    assert(this.scrubber === null, 'the scrubber is already running');
     this.scrubber = new Scrubber({
       place: this.logPlace(),
       log: this.log,

@@ -8,7 +8,7 @@ import { getU64, setU64 } from './record.ts';
 import type { Identity } from './types.ts';
 
 /**
- * What peers can't restore (rule 25): who this is, what it promised, and which change of its files
+ * What peers can't restore: who this is, what it promised, and which change of its files
  * is under way. Three files with the same content; the newest valid one counts.
  *
  * ```
@@ -86,7 +86,7 @@ export function superblockName(copy: number): string {
 export function encodeSuperblock(checksums: Checksums, block: Superblock): Uint8Array {
   const { state, adoption } = block;
   if (state.length > SUPERBLOCK_STATE_BYTES_MAX) {
-    throw new RangeError(`${state.length} bytes do not fit a superblock`);
+    throw new RangeError(`state of ${state.length} bytes exceeds the superblock size`);
   }
   const bytes = new Uint8Array(HEADER_BYTES + state.length);
   const view = viewOf(bytes);
@@ -115,18 +115,18 @@ export function encodeSuperblock(checksums: Checksums, block: Superblock): Uint8
 
 /** The superblock, or what is wrong with the bytes. */
 export function decodeSuperblock(checksums: Checksums, bytes: Uint8Array): Superblock | string {
-  if (bytes.length < HEADER_BYTES_1) return 'it is too short';
+  if (bytes.length < HEADER_BYTES_1) return 'the file is too short';
   const view = viewOf(bytes);
-  if (view.getUint32(4) !== MAGIC) return 'it is no superblock';
+  if (view.getUint32(4) !== MAGIC) return 'the file is not a superblock';
   const version = view.getUint32(8);
   const headerBytes = version === 1 ? HEADER_BYTES_1 : HEADER_BYTES;
-  if (bytes.length < headerBytes) return 'it is too short';
+  if (bytes.length < headerBytes) return 'the file is too short';
   if (view.getUint32(0) !== checksums.crc32(bytes, 4, headerBytes, 0)) return 'bad checksum';
-  if (version < 1 || version > VERSION) return `it has format ${version}, of a later version`;
+  if (version < 1 || version > VERSION) return `unsupported format ${version}, written by a later version of Quoll`;
   const stateEnd = headerBytes + view.getUint32(12);
-  if (stateEnd > bytes.length) return 'it ends short';
+  if (stateEnd > bytes.length) return 'the file is truncated';
   const crc = checksums.crc32(bytes, headerBytes, stateEnd, 0);
-  if (crc !== view.getUint32(56)) return 'bad checksum of the state';
+  if (crc !== view.getUint32(56)) return 'bad checksum in the state section';
   return {
     sequence: getU64(view, 16),
     clusterId: bytes.slice(24, 40),
@@ -178,7 +178,7 @@ export async function readSuperblocks(
     found ||= bytes !== null;
     const block =
       bytes === null || typeof bytes === 'string'
-        ? (bytes ?? 'it is missing')
+        ? (bytes ?? 'the file is missing')
         : decodeSuperblock(checksums, bytes);
     if (typeof block === 'string') problems.push(`${path}: ${block}`);
     blocks.push(typeof block === 'string' ? null : block);

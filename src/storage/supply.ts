@@ -255,7 +255,7 @@ export class SegmentSupply {
 
   private add(ready: readonly OpenSegment[]): void {
     const newest = ready[ready.length - 1];
-    assert(newest !== undefined, 'the segment that is written has no successor');
+    assert(newest !== undefined, 'the active segment has no successor');
     this.ready.push(...ready);
     this.nextSequence = newest.segment.sequence + 1;
   }

@@ -70,7 +70,7 @@ export interface StorageOptions {
   /** Cut at damage, after the cut bytes were kept in a file beside. */
   readonly acceptLoss?: boolean;
   /**
-   * There are peers to repair damage of the log from (rule 24): the start goes on with what stands
+   * There are peers to repair damage of the log from: the start goes on with what stands
    * before it, and `isDamaged` says that this replica must not vote.
    */
   readonly repair?: boolean;

@@ -24,7 +24,7 @@ export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<voi
   if (!(await listIfThere(disk, own)).includes(NAME)) return;
   const names = await listIfThere(disk, snapshots);
   if (names.some((name) => name.endsWith(SNAPSHOT_EXTENSION))) return;
-  const what = 'the "quoll rescue" that was to fill it has not come to its end';
+  const what = '"quoll rescue" did not finish writing this directory';
   const advice = 'Run it again, into this directory or another one';
   throw new StorageError('foreign', dataDir, -1, -1, what, advice);
 }

@@ -46,7 +46,7 @@ export class SimClock implements Clock {
   /** Runs turns of the loop until nothing is left to do in this instant. */
   settle(): void {
     for (let turns = 0; this.tasks.length > 0; turns++) {
-      if (turns > 100_000) throw new Error('the loop never comes to rest');
+      if (turns > 100_000) throw new Error('the event loop is still busy after 100,000 turns');
       const tasks = this.tasks;
       this.tasks = [];
       for (const task of tasks) task();

@@ -32,7 +32,7 @@ export class SimDatagrams implements Datagrams {
     const { host, process } = this;
     const port = wanted === 0 ? host.nextPort++ : wanted;
     if (host.sockets.has(port)) {
-      return Promise.reject(new Error(`EADDRINUSE: ${host.name}:${port} is taken`));
+      return Promise.reject(new Error(`EADDRINUSE: ${host.name}:${port} is already in use`));
     }
     const socket = new Socket(process, host, port, receive);
     host.sockets.set(port, socket);

@@ -338,7 +338,7 @@ export class SimDisk implements Disk {
 
   private inodeOf(path: string): SimInode {
     const inode = this.entries.get(path);
-    if (inode === undefined) throw failure('ENOENT', 'look at', path);
+    if (inode === undefined) throw failure('ENOENT', 'stat', path);
     return inode;
   }
 }

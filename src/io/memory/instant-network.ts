@@ -32,7 +32,7 @@ export class InstantNetwork implements Network {
   ): () => void {
     let wanted = true;
     queueMicrotask(() => {
-      if (wanted) failed(new Error(`nobody listens at ${peer.host}:${peer.port}`));
+      if (wanted) failed(new Error(`connection refused by ${peer.host}:${peer.port}`));
     });
     return () => {
       wanted = false;

@@ -41,7 +41,7 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
   writeDurable: O_RDWR | (O_DSYNC ?? 0),
 };
 
-/** Files of the operating system by `node:fs`, with its callbacks: promises cost more (rule 33). */
+/** Files of the operating system by `node:fs`, with its callbacks: promises cost more. */
 export class NodeDisk implements Disk {
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await call<number>(path, 'open', (done) => open(path, FLAGS[mode], 0o600, done));

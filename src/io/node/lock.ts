@@ -30,7 +30,7 @@ function locked(directory: string, pid: string): DiskError {
   return new DiskError(
     'ELOCKED',
     directory,
-    `${directory} is being served by process ${pid}. Stop it, or give this server a data ` +
+    `${directory} is locked by process ${pid}. Stop it, or give this server a data ` +
       'directory of its own.',
   );
 }
@@ -66,7 +66,7 @@ async function makeClaim(directory: string, name: string): Promise<DirectoryLock
 }
 
 async function makeSocketClaim(directory: string, name: string): Promise<DirectoryLock> {
-  if (process.platform === 'win32') throw new Error('no sockets in directories');
+  if (process.platform === 'win32') throw new Error('Unix domain sockets are not available on Windows');
   const opened = await openForSockets(directory);
   const server = createServer((socket) => socket.destroy());
   try {

@@ -44,8 +44,8 @@ export class Claims {
     check((word & KNOWN_BITS) === word, 'unknown flags');
     const short = word >>> NAME_SHIFT;
     const long = this.rows.extras.get(row, LONG_NAME);
-    check((long !== 0) === (short === NAME_IS_LONG), 'long name of a short one');
-    check(long === 0 || long >= NAME_IS_LONG, 'short name of a long one');
+    check((long !== 0) === (short === NAME_IS_LONG), 'name length fields disagree');
+    check(long === 0 || long >= NAME_IS_LONG, 'extended name length is too small');
     const nameLength = long === 0 ? short : long;
     const dataLength = ints[at + DATA_LENGTH] as number;
     check(dataLength >= -1, 'negative length');
@@ -58,17 +58,17 @@ export class Claims {
 
   private mark(chunk: number, offset: number, bytes: number): void {
     const { arena, used } = this;
-    check(chunk > 0 && chunk < arena.chunks.length, 'blob in no chunk');
+    check(chunk > 0 && chunk < arena.chunks.length, 'blob refers to a missing chunk');
     const top = arena.topOf(chunk);
     const sizeClassOfChunk = arena.classOf(chunk);
-    check(top > 0, 'blob in no chunk');
-    check(sizeClassOfChunk === sizeClass(bytes), 'blob of another size class');
+    check(top > 0, 'blob refers to a missing chunk');
+    check(sizeClassOfChunk === sizeClass(bytes), 'blob size class mismatch');
     if (sizeClassOfChunk === LARGE) {
-      check(offset === 0 && top === largeBytes(bytes), 'large blob of another size');
+      check(offset === 0 && top === largeBytes(bytes), 'large blob size mismatch');
       check(used[chunk] === 0, 'blob with two owners');
     } else {
       const slot = offset / slotBytes(sizeClassOfChunk);
-      check(Number.isInteger(slot) && offset < top, 'blob between slots');
+      check(Number.isInteger(slot) && offset < top, 'misaligned blob');
       const bits = this.bits[chunk] as Int32Array;
       const word = bits[slot >>> 5] as number;
       check(((word >>> (slot & 31)) & 1) === 0, 'blob with two owners');

@@ -72,8 +72,8 @@ export class TreeImage {
 
   /** No more than `movableBytes` are moved: until their old chunks are written, they lie there too. */
   constructor(parts: Parts, totals: Totals, movableBytes: number) {
-    assert(parts.digest.isSettled, 'image begun inside a command');
-    assert(!parts.rows.undoing, 'image begun inside a transaction');
+    assert(parts.digest.isSettled, 'snapshot started inside a command');
+    assert(!parts.rows.undoing, 'snapshot started inside a transaction');
     this.parts = parts;
     this.rowsEnd = parts.rows.end;
     this.chunksEnd = parts.arena.chunks.length;
@@ -88,7 +88,7 @@ export class TreeImage {
   next(maxBytes: number): Uint8Array | null {
     assert(maxBytes >= SLICE_BYTES_MIN, 'slice too small');
     if (this.isOver) return null;
-    assert(!this.parts.rows.undoing, 'image written inside a transaction');
+    assert(!this.parts.rows.undoing, 'snapshot written inside a transaction');
     this.setCapacity(maxBytes & ~7);
     this.at = 0;
     this.isFull = false;

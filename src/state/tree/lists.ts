@@ -47,7 +47,7 @@ export class Lists {
 
   drop(list: number): void {
     assert(!this.rows.undoing, 'list dropped inside a transaction');
-    assert(this.size(list) === 0, 'list dropped that is not empty');
+    assert(this.size(list) === 0, 'dropped list is not empty');
     this.markUnused(list);
   }
 
@@ -81,7 +81,7 @@ export class Lists {
 
   add(list: number, row: Row): void {
     const rows = this.rows;
-    assert(this.isList(list), 'row added to no list');
+    assert(this.isList(list), 'row added to a missing list');
     assert(rows.extras.get(row, LIST) === 0, 'row is on a list already');
     const last = this.last(list);
     this.saveHead(list);

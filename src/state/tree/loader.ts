@@ -94,7 +94,7 @@ export class TreeLoader {
     this.slice = slice;
     this.at = 0;
     while (this.at < slice.length) {
-      check(this.phase !== Item.end, 'bytes behind the end');
+      check(this.phase !== Item.end, 'trailing bytes');
       const count = Math.min(this.missing, slice.length - this.at);
       this.target.set(slice.subarray(this.at, this.at + count), this.targetAt);
       this.at += count;
@@ -120,7 +120,7 @@ export class TreeLoader {
 
   /** The tree, once all of it has been checked; throws a DecodeError if it is not one. */
   finish(): Tree {
-    check(this.phase === Item.end, 'image is cut short');
+    check(this.phase === Item.end, 'data is truncated');
     const { rows, arena, names, lists, digest } = this.get();
     // Not before the rows are here, so that an announced number alone reserves no memory.
     const expected = Math.min(this.header[H_COUNT] as number, rows.end - rows.first);
@@ -148,7 +148,7 @@ export class TreeLoader {
 
   private startPayload(): void {
     const [kind, a, b, c, bytes] = this.head as unknown as [number, number, number, number, number];
-    check(bytes >= 0 && (bytes & 3) === 0, 'item of a strange length');
+    check(bytes >= 0 && (bytes & 3) === 0, 'invalid item length');
     check((kind === Item.header) === (this.phase === 0), 'header out of place');
     // Sides follow the rows they belong to, and so come between rows.
     const order = kind === Item.sides ? Item.rows : kind;
@@ -162,7 +162,7 @@ export class TreeLoader {
 
   private startBuffered(kind: number, bytes: number): void {
     check(bytes <= BUFFERED_BYTES_MAX, 'item too long');
-    check(kind !== Item.header || bytes === HEADER_WORDS * 4, 'header of a strange length');
+    check(kind !== Item.header || bytes === HEADER_WORDS * 4, 'invalid header length');
     this.payload = new Int32Array(bytes >>> 2);
     this.expect(true, new Uint8Array(this.payload.buffer), 0, bytes);
   }
@@ -172,7 +172,7 @@ export class TreeLoader {
     const count = bytes / ROW_BYTES;
     const inChunk = first & ROW_IN_CHUNK;
     check(first === rows.end && count >= 1 && Number.isInteger(count), 'rows out of order');
-    check(inChunk + count <= ROWS_PER_CHUNK, 'rows of two chunks');
+    check(inChunk + count <= ROWS_PER_CHUNK, 'rows span two chunks');
     check(first + count <= (this.header[H_ROWS_END] as number), 'more rows than announced');
     const chunk = first >>> ROWS_PER_CHUNK_LOG2;
     const kept = count === ROWS_PER_CHUNK ? this.kept(bytes) : null;
@@ -199,7 +199,7 @@ export class TreeLoader {
       const length = sizeClass === LARGE ? top : CHUNK_BYTES;
       arena.adopt(chunk, sizeClass, top, new Uint8Array(length));
     }
-    check(chunk === this.chunk && top === this.chunkTop, 'chunk is cut short');
+    check(chunk === this.chunk && top === this.chunkTop, 'chunk is truncated');
     check(sizeClass === arena.classOf(chunk), 'chunk of two classes');
     check(this.chunkDone + bytes <= top, 'chunk too long');
     this.expect(true, arena.chunks[chunk] as Uint8Array, this.chunkDone, bytes);
@@ -210,7 +210,7 @@ export class TreeLoader {
     check(bytes === 0, 'end with a payload');
     check(rows.end === this.header[H_ROWS_END], 'fewer rows than announced');
     check(lists.end === this.header[H_LISTS_END], 'fewer lists than announced');
-    check(this.chunkDone === this.chunkTop, 'chunk is cut short');
+    check(this.chunkDone === this.chunkTop, 'chunk is truncated');
   }
 
   private endPayload(): void {
@@ -225,21 +225,21 @@ export class TreeLoader {
   }
 
   private get(): Omit<Parts, 'index'> {
-    if (this.parts === null) throw new DecodeError('image without a header');
+    if (this.parts === null) throw new DecodeError('tree snapshot has no header');
     return this.parts;
   }
 
   private makeParts(): void {
     const header = this.payload;
-    check(header[H_MAGIC] === MAGIC, 'not an image of a tree');
-    check(header[H_BYTE_ORDER] === BYTE_ORDER, 'image of the other byte order');
-    check(header[H_VERSION] === FORMAT_VERSION, 'image of an unknown version');
-    check(header[H_ROW_WORDS] === ROW_WORDS, 'rows of a strange length');
+    check(header[H_MAGIC] === MAGIC, 'bad magic number');
+    check(header[H_BYTE_ORDER] === BYTE_ORDER, 'unsupported byte order');
+    check(header[H_VERSION] === FORMAT_VERSION, 'unknown version');
+    check(header[H_ROW_WORDS] === ROW_WORDS, 'invalid row length');
     const first = header[H_ROWS_FIRST] as number;
     const end = header[H_ROWS_END] as number;
-    check(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'impossible row numbers');
+    check(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'invalid row numbers');
     const chunksEnd = header[H_CHUNKS_END] as number;
-    check(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'impossible chunk numbers');
+    check(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'invalid chunk numbers');
     const rows = new Rows(first);
     const arena = new Arena();
     const names = new Names(rows, arena);
@@ -270,13 +270,13 @@ export class TreeLoader {
   private addSides(): void {
     const { rows } = this.get();
     const sides = this.payload;
-    check(sides.length % SIDE_ITEM_WORDS === 0, 'sides of a strange length');
+    check(sides.length % SIDE_ITEM_WORDS === 0, 'invalid side table length');
     for (let at = 0; at < sides.length; at += SIDE_ITEM_WORDS) {
       const row = sides[at] as number;
-      check(rows.isLive(row) && row > this.sideRow, 'side of no row');
+      check(rows.isLive(row) && row > this.sideRow, 'side table entry refers to an invalid row');
       rows.writeSides(row, sides, at + 1);
       if (rows.extras.get(row, LIST) !== 0) this.listed++;
-      else check(isUnlinked(rows, row), 'links of no list');
+      else check(isUnlinked(rows, row), 'unlisted row has list links');
       this.sideRow = row;
     }
   }
@@ -290,10 +290,10 @@ function checkTop(sizeClass: number, top: number): void {
   if (sizeClass === LARGE) {
     check(
       top > SLAB_MAX_BYTES && top <= LARGE_MAX_BYTES && (top & 7) === 0,
-      'impossible large blob',
+      'invalid large blob',
     );
     return;
   }
   check(sizeClass >= 1 && sizeClass <= SLAB_CLASSES, 'unknown size class');
-  check(top > 0 && top <= CHUNK_BYTES && top % slotBytes(sizeClass) === 0, 'impossible chunk');
+  check(top > 0 && top <= CHUNK_BYTES && top % slotBytes(sizeClass) === 0, 'invalid chunk');
 }

@@ -235,7 +235,7 @@ export class Tree extends Znodes implements Parts {
     if (nameLength >= NAME_IS_LONG) rows.extras.set(row, LONG_NAME, nameLength);
     ints[at + DATA_LENGTH] = dataLength;
     this.digest.touchContent(row);
-    assert(this.index.insert(hash, row), 'znode is there already');
+    assert(this.index.insert(hash, row), 'znode already exists');
     return row;
   }
 
@@ -275,7 +275,7 @@ export class Tree extends Znodes implements Parts {
   /** Removes a leaf that is on no list; the parent's pzxid is the caller's. */
   remove(row: Row): void {
     const rows = this.rows;
-    assert(row !== this.root && rows.isLive(row), 'removed what is not there');
+    assert(row !== this.root && rows.isLive(row), 'removed the root or a missing znode');
     assert(rows.families.get(row, FIRST_CHILD) === 0, 'removed a znode that has children');
     assert(rows.extras.get(row, LIST) === 0, 'removed a row that is on a list');
     const parent = rows.int(row, PARENT);
@@ -454,7 +454,7 @@ export class Tree extends Znodes implements Parts {
 
   /** The tree as it is now, to be written in slices while it changes. One at a time. */
   beginImage(): TreeImage {
-    assert(this.image === null || this.image.isOver, 'image begun while another is written');
+    assert(this.image === null || this.image.isOver, 'a snapshot is already in progress');
     this.digest.settle();
     // What the image moves takes memory twice for a while: that must not make the tree full. If it
     // is, or nearly, a little is moved all the same, or it would stay so.

@@ -87,7 +87,7 @@ export class Undo {
     const { rows, index } = this.parts;
     if (!rows.isLive(row)) return;
     const isNew = index.insert(rows.int(row, PATH_HASH), row);
-    assert(isNew, 'path is there twice after a rollback');
+    assert(isNew, 'duplicate path after a rollback');
   }
 
   private end(): void {

@@ -42,7 +42,7 @@ import { isSystemParent } from './system.ts';
 const TWO_32 = 4_294_967_296;
 const ZNODE_FLOATS = 5;
 const SLASH = 0x2f;
-const TWINS = 'two znodes of one name';
+const TWINS = 'duplicate znode name';
 
 export interface VerifyOptions {
   readonly seed: readonly [number, number];
@@ -66,7 +66,7 @@ export function verify(
   check(freeRows(parts.rows, count) === count, 'znodes outside the tree');
   const expected =
     (header[H_DATA_BYTES_HIGH] as number) * TWO_32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
-  check(dataBytes === expected, 'wrong size of data');
+  check(dataBytes === expected, 'data size mismatch');
   const { digest } = parts;
   const isDigest =
     digest.high === (header[H_DIGEST_HIGH] as number) >>> 0 &&
@@ -147,7 +147,7 @@ class Walk {
     const isAlone = ints[at + NEXT_SIBLING] === 0 && ints[at + PREVIOUS_SIBLING] === 0;
     const nameLength = this.claims.claim(root, ints, at);
     const isPlain = ((ints[at + BLOB] as number) & FLAG_SYSTEM) === 0;
-    check(isAlone && nameLength === 0 && isPlain, 'strange root');
+    check(isAlone && nameLength === 0 && isPlain, 'invalid root');
     ints[at + PATH_HASH] = ROOT_HASH;
     index.gather(ROOT_HASH, root);
     this.met = 1;
@@ -235,14 +235,14 @@ class Walk {
     const floats = rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
     const at = (row & ROW_IN_CHUNK) * ROW_FLOATS;
     for (let i = 0; i < ZNODE_FLOATS; i++) {
-      check(Number.isSafeInteger(floats[at + i]), 'zxid or time is no integer');
+      check(Number.isSafeInteger(floats[at + i]), 'zxid or time is not an integer');
     }
     const bytes = names.bytes(row);
     const from = names.offset(row);
     const to = from + rows.nameLength(row);
     for (let i = from; i < to; i++) check(bytes[i] !== SLASH, 'slash in a name');
     const expected = prefix === null ? 0 : digest.behindPrefix(row, prefix);
-    check(rows.int(row, DIGEST) === expected, 'digest of another znode');
+    check(rows.int(row, DIGEST) === expected, 'znode digest mismatch');
   }
 }
 
@@ -262,5 +262,5 @@ function verifyLists(parts: Parts, listed: number): void {
     check(lists.size(list) === size && lists.last(list) === previous, 'wrong size of a list');
     met += size;
   }
-  check(met === listed, 'row of no list');
+  check(met === listed, 'row refers to a missing list');
 }
