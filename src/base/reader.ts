@@ -39,7 +39,8 @@ export class Reader {
 
   private take(count: number): number {
     const from = this.at;
-    if (count > this.end - from) throw new DecodeError(`truncated input: need ${count} bytes at offset ${from}`);
+    if (count > this.end - from)
+      throw new DecodeError(`truncated input: need ${count} bytes at offset ${from}`);
     this.at = from + count;
     return from;
   }

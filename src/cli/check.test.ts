@@ -171,7 +171,7 @@ it('leaves a directory alone that a server is using', async () => {
   );
   await storage.close();
   expect(failure?.code).toBe(3);
-  expect(failure?.message).toContain('is being served');
+  expect(failure?.message).toContain('is locked by process');
 });
 
 it('tells a directory without a superblock from a whole one', async () => {

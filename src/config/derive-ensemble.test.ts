@@ -122,9 +122,9 @@ describe('the server lines of an ensemble', () => {
       'zoo.cfg:5: server.2: duplicate of line 3; remove one',
     ]);
     expect(errors([...THREE, 'server.02=d:1:2'])[0]).toContain(
-      'zoo.cfg:5: server.02: there is another line for server 2',
+      'zoo.cfg:5: server.02: duplicate line for server 2',
     );
-    expect(errors(['server.300=d:1:2'])[0]).toContain('ids go from 1 to 254');
+    expect(errors(['server.300=d:1:2'])[0]).toContain('server id must be from 1 to 254');
   });
 
   it.each([

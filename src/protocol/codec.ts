@@ -100,7 +100,8 @@ function decodeVector(reader: Reader, element: CompiledField): unknown[] | null 
   if (count === -1) return null;
   // No element is shorter than a length, so a greater count is a lie; refusing it here keeps a
   // frame of a few bytes from claiming two thousand million elements.
-  if (count > reader.remaining / 4) throw new DecodeError(`vector of ${count} elements exceeds the input`);
+  if (count > reader.remaining / 4)
+    throw new DecodeError(`vector of ${count} elements exceeds the input`);
   const elements: unknown[] = [];
   for (let i = 0; i < count; i++) elements.push(element.decode(reader));
   return elements;

@@ -52,13 +52,13 @@ describe('the text of an ensemble', () => {
   });
 
   it.each([
-    [['server.1=a:1:2', 'server.01=b:1:2'], 'server.01', 'another line'],
+    [['server.1=a:1:2', 'server.01=b:1:2'], 'server.01', 'duplicate line'],
     [['server.0=a:1:2'], 'server.0', '1 to 254'],
     [['server.255=a:1:2'], 'server.255', '1 to 254'],
     [['server.1=a:1'], 'server.1', 'host:port:port'],
     [['server.1=a:1:2', 'group.1=1', 'group.2=1'], 'group.2', 'in two groups'],
     [['server.1=a:1:2', 'weight.1=2'], 'server.1', 'in no group'],
-    [['group.0=1'], 'group.0', 'count from 1'],
+    [['group.0=1'], 'group.0', 'at least 1'],
   ])('of %j is refused for %s', (lines, key, message) => {
     const fault = parseEnsemble(entries(...lines));
     expect(fault).toMatchObject({ key, notANumber: false });

@@ -79,7 +79,8 @@ function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | n
     parts.weights.set(id, Number(value));
     return null;
   }
-  if (id < 1 || id > SERVER_ID_MAX) return faultOf(key, `server id must be from 1 to ${SERVER_ID_MAX}`);
+  if (id < 1 || id > SERVER_ID_MAX)
+    return faultOf(key, `server id must be from 1 to ${SERVER_ID_MAX}`);
   if (parts.lines.has(id)) return faultOf(key, `duplicate line for server ${id}`);
   const line = parseServerLine(value);
   if (typeof line === 'string') return faultOf(key, line);

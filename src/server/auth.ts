@@ -44,7 +44,8 @@ export class Authenticator {
   /** `user:base64(hash("user:password"))`, as ACLs store it. */
   private digestId(credentials: string): string {
     const hash = this.secrets.digest(this.options.digestAlgorithm, utf8Encode(credentials));
-    if (hash === null) throw new Error(`unsupported digest algorithm: ${this.options.digestAlgorithm}`);
+    if (hash === null)
+      throw new Error(`unsupported digest algorithm: ${this.options.digestAlgorithm}`);
     const user = credentials.split(':', 1)[0] ?? '';
     return `${user}:${base64(hash)}`;
   }

@@ -49,10 +49,10 @@ it('requests that are too long, TLS and HTTP are told apart', () => {
   }
   expect(said).toMatchObject(
     [
-      { message: /longer/, bytes: 2_049, limit: 1_000, key: 'jute.maxbuffer' },
+      { message: /size limit/, bytes: 2_049, limit: 1_000, key: 'jute.maxbuffer' },
       { message: /TLS/ },
       { message: /HTTP/ },
-      { message: /no request/ },
+      { message: /not a ZooKeeper request/ },
     ].map(({ message, ...fields }) => ({ message: expect.stringMatching(message), ...fields })),
   );
 });

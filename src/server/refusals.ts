@@ -5,11 +5,15 @@ import { Seldom } from '../io/seldom.ts';
 /** Clients that come again and again must not fill the disk with lines. */
 const LOG_EVERY_MS = 60_000;
 
-const TOO_LONG = 'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer';
-const TOO_LARGE = 'connection closed: too many large requests in flight; raise largeRequestMaxBytes';
+const TOO_LONG =
+  'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer';
+const TOO_LARGE =
+  'connection closed: too many large requests in flight; raise largeRequestMaxBytes';
 const NOT_A_REQUEST = 'connection closed: invalid frame length, not a ZooKeeper request';
-const TLS = 'connection closed: TLS handshake on the plaintext client port; check the TLS setting of the client';
-const HTTP = 'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol';
+const TLS =
+  'connection closed: TLS handshake on the plaintext client port; check the TLS setting of the client';
+const HTTP =
+  'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol';
 
 /** The first two bytes of whoever wants to speak TLS. */
 const TLS_HANDSHAKE = 0x1603;

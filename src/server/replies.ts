@@ -9,7 +9,8 @@ import { Traffic } from './stats.ts';
 
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const REPLY_HEADER_BYTES = 20;
-const SLOW = 'connection closed: output buffer limit exceeded because the client is not reading its replies';
+const SLOW =
+  'connection closed: output buffer limit exceeded because the client is not reading its replies';
 /** The length itself is not counted into the length of a frame. */
 const LENGTH_BYTES = 4;
 

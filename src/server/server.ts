@@ -3,7 +3,8 @@ import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 
 const FULL = 'connection rejected: too many connections; raise maxCnxns or ulimit -n';
-const ADDRESS_FULL = 'connection rejected: too many connections from this address; raise maxClientCnxns';
+const ADDRESS_FULL =
+  'connection rejected: too many connections from this address; raise maxClientCnxns';
 
 /** How often connections without a session are looked at. */
 const HANDSHAKE_SWEEP_MS = 1_000;

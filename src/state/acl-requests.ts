@@ -1,9 +1,18 @@
 import { equalBytes } from '../base/bytes.ts';
 import { AUTH_ENTRIES_BYTES_MAX } from '../base/limits.ts';
-import { type Acl, decodeAcl } from './acl.ts';
+import { type Acl, type AclTable, decodeAcl } from './acl.ts';
 import { expandAcl } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
-import type { Context } from './context.ts';
+import type { Identities } from './identities.ts';
+
+/** The parts of the command being applied that determine its ACL. */
+interface AclSource {
+  readonly bytes: Uint8Array;
+  readonly header: { readonly flags: number; readonly identitiesLength: number };
+  readonly request: { readonly aclFrom: number; readonly aclTo: number };
+  readonly acls: AclTable;
+  identities(): Identities;
+}
 
 const LASTING_MAX = 16;
 const LASTING_BYTES_MAX = 1_024;
@@ -34,7 +43,7 @@ export class AclRequests {
   }
 
   /** The ACL that the request of `c` asks for, validated and expanded; null: InvalidACL. */
-  read(c: Context): Acl | null {
+  read(c: AclSource): Acl | null {
     const { bytes, acls } = c;
     const { aclFrom: from, aclTo: to } = c.request;
     if (acls.open.isEncodedAs(bytes, from, to)) return acls.open;
@@ -46,7 +55,7 @@ export class AclRequests {
     return acl !== null && acls.hasRoomFor(acl) ? acl : null;
   }
 
-  private expand(c: Context, flags: number): Acl | null {
+  private expand(c: AclSource, flags: number): Acl | null {
     const { aclFrom: from, aclTo: to } = c.request;
     const claims = decodeAcl(c.bytes, from, to);
     const auths = claims.filter(({ scheme }) => scheme === 'auth').length;

@@ -66,7 +66,8 @@ export function openEpoch(c: Context, body: Reader): void {
 export function sessionAges(c: Context, body: Reader): void {
   c.outcome.verdict = Verdict.applied;
   const count = body.i32();
-  if (body.remaining !== count * AGE_BYTES) throw new DecodeError(`command length does not match ${count} idle times`);
+  if (body.remaining !== count * AGE_BYTES)
+    throw new DecodeError(`command length does not match ${count} idle times`);
   for (let i = 0; i < count; i++) {
     const session = c.sessions.get(body.i32(), body.i32());
     const generation = body.i32();

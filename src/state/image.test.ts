@@ -95,7 +95,7 @@ describe('an image of many slices', () => {
   it('can’t be begun while another is written', () => {
     const { state } = new Harness();
     state.beginImage();
-    expect(() => state.beginImage()).toThrow('at the same time');
+    expect(() => state.beginImage()).toThrow('already in progress');
   });
 });
 

@@ -101,7 +101,8 @@ export class StateLoader {
       throw new DecodeError('state snapshot is truncated');
     }
     const tree = this.tree.finish();
-    if (this.aclUses !== tree.count) throw new DecodeError('ACL reference counts do not match the znodes');
+    if (this.aclUses !== tree.count)
+      throw new DecodeError('ACL reference counts do not match the znodes');
     this.acls.finishRestore();
     const lists = { containers: head.containers, ttls: head.ttls };
     const context = new Context(tree, lists, this.acls, this.sessions, this.ensemble);

@@ -142,7 +142,8 @@ export class Query {
     const done = body.bool();
     body.i32();
     if (done) return false;
-    if (out.at - begin > MULTI_READ_BYTES_MAX) throw new DecodeError('multiRead reply exceeds the size limit');
+    if (out.at - begin > MULTI_READ_BYTES_MAX)
+      throw new DecodeError('multiRead reply exceeds the size limit');
     if (type !== Op.getData && type !== Op.getChildren) {
       throw new DecodeError(`operation ${type} inside a multiRead`);
     }

@@ -235,8 +235,8 @@ describe('writes run exactly once', () => {
 
   it('a command that can’t be a command stops the replica', () => {
     const { h } = start();
-    expect(() => h.command({ kind: 99 })).toThrow('unknown kind');
-    expect(() => h.apply(new Uint8Array(10))).toThrow('bytes wanted');
+    expect(() => h.command({ kind: 99 })).toThrow('unknown command kind');
+    expect(() => h.apply(new Uint8Array(10))).toThrow('truncated input');
   });
 });
 

@@ -150,7 +150,8 @@ export class Sessions {
     const sequence = reader.f64();
     const age = reader.u8();
     const hash = reader.buffer();
-    if (hash === null || this.byId.has(high, low)) throw new DecodeError('duplicate or invalid session');
+    if (hash === null || this.byId.has(high, low))
+      throw new DecodeError('duplicate or invalid session');
     const session = new StoredSession(high, low, timeoutMs, hash, list);
     session.generation = generation;
     session.sequence = sequence;

@@ -137,18 +137,18 @@ describe('an adoption', () => {
       const adoption = { fromSlot, entries: wrong, state: STATE, decidedSlot: 0 };
       expect(() => storage.adopt(adoption, () => {})).toThrow(why);
     };
-    refused(5, suffix(entries, 4, 2).slice(1), /does not follow/);
+    refused(5, suffix(entries, 4, 2).slice(1), /not contiguous/);
     refused(4, [...one, ...one], /gap/);
     const writing = append(storage, [body(9)]);
-    refused(4, one, /being written/);
+    refused(4, one, /write is in progress/);
     await writing;
     await snapshotAtTail(storage, body(100));
     refused(4, one, /snapshot/);
     const saving = new Promise((resolve) => storage.saveState(STATE, resolve));
-    refused(5, [], /being written/);
+    refused(5, [], /write is in progress/);
     await saving;
     const cutting = adopt(storage, { fromSlot: 5, entries: [], state: STATE, decidedSlot: 0 });
-    refused(5, [], /being written/);
+    refused(5, [], /write is in progress/);
     await cutting;
   });
 
@@ -167,7 +167,9 @@ describe('an adoption', () => {
     const pending = disk.copy();
     expect(pending.paths().filter(sought)).toHaveLength(1);
     const report = await check(pending.copy(), { checksums, dataDir: DATA_DIR });
-    expect(report.problems).toMatchObject([{ isFatal: false, what: /from slot 3 on/ }]);
+    expect(report.problems).toMatchObject([
+      { isFatal: false, what: expect.stringMatching(/from slot 3 on/) },
+    ]);
     const damaged = pending.copy();
     damaged.flipBit(damaged.paths().find(sought) as string, 12_000);
     const second = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });

@@ -122,7 +122,10 @@ class LogCheck implements LogReport {
       this.noteCovered(segment.path, scan.offset, 'a record is incomplete');
     } else if (end.kind === 'torn') {
       const what = 'torn write after a crash; the write had not been acknowledged';
-      this.torn = { ...note(segment.path, what, 'The next start truncates it.'), offset: scan.offset };
+      this.torn = {
+        ...note(segment.path, what, 'The next start truncates it.'),
+        offset: scan.offset,
+      };
     }
     this.previous = end.kind === 'damage' ? null : (scan.tail ?? this.previous);
   }

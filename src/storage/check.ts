@@ -85,7 +85,8 @@ function notesOf(
   const problems: Problem[] = [];
   if (block?.isDamaged === true) {
     const what = 'acknowledged entries may be missing; this member does not vote';
-    const advice = 'The member votes again once a leader has restored them, or after --accept-loss.';
+    const advice =
+      'The member votes again once a leader has restored them, or after --accept-loss.';
     problems.push(note(own, what, advice));
   }
   if (block !== null && block.adoption !== null) {
@@ -115,7 +116,8 @@ async function checkSnapshots(
         await withFile(disk, path, (file) => verifySnapshot(file, options.checksums, clusterId)),
       );
     } catch (error) {
-      const advice = 'The server falls back to the previous snapshot; remove this file after it starts.';
+      const advice =
+        'The server falls back to the previous snapshot; remove this file after it starts.';
       if (error instanceof StorageError) {
         problems.push({ ...note(path, error.what, advice), offset: error.offset });
       } else if (isDiskError(error, 'EIO')) {

@@ -50,9 +50,7 @@ describe('damage in entries that a snapshot covers', () => {
       expect(problems).toMatchObject([{ isFatal: false, advice: expect.stringMatching('covers') }]);
       const { storage, entries } = await recover(damaged, SIZES);
       expect(entries.map(({ slot }) => slot)).toEqual([21, 22, 23]);
-      expect(storage.report.warnings).toEqual([
-        expect.stringMatching(/damaged, in entries that .*/),
-      ]);
+      expect(storage.report.warnings).toEqual([expect.stringMatching(/corrupt entries that .*/)]);
       await append(storage, [new Uint8Array(70)]);
       await storage.close();
       expect((await recover(damaged, SIZES)).entries).toHaveLength(4);

@@ -241,7 +241,9 @@ describe('a file of the log', () => {
     expect((await recover(machine.copy())).entries).toHaveLength(entries.length + 1);
     await mountLog(machine, disk);
     const { problems } = await check(machine, { checksums, dataDir: DATA_DIR });
-    expect(problems).toMatchObject([{ isFatal: true, what: /was given up/ }]);
+    expect(problems).toMatchObject([
+      { isFatal: true, what: expect.stringMatching(/abandoned log/) },
+    ]);
     expect((await outcomeOf(machine.copy())) as StorageError).toMatchObject({ kind: 'damage' });
     expect((await recover(machine, { repair: true })).storage.isDamaged).toBe(true);
   });
@@ -258,7 +260,9 @@ describe('a file of the log', () => {
     await mountLog(machine, disk);
     expectSame(await recover(machine.copy(), { repair: true }));
     const { problems } = await check(machine, { checksums, dataDir: DATA_DIR });
-    expect(problems).toMatchObject([{ isFatal: false, what: /may be missing/ }]);
+    expect(problems).toMatchObject([
+      { isFatal: false, what: expect.stringMatching(/may be missing/) },
+    ]);
     const found = await recover(machine, { acceptLoss: true });
     expectSame(found);
     expect([found.storage.isDamaged, found.storage.report.lossFiles]).toEqual([false, []]);
@@ -266,7 +270,9 @@ describe('a file of the log', () => {
     expectSame(await recover(machine.copy()));
     // What was begun without the disk counts no more.
     await mountLog(machine, without);
-    expect((await outcomeOf(machine)) as StorageError).toMatchObject({ what: /was given up/ });
+    expect((await outcomeOf(machine)) as StorageError).toMatchObject({
+      what: expect.stringMatching(/abandoned log/),
+    });
   });
 
   test('of another history than its predecessor breaks the chain', async () => {
@@ -334,7 +340,7 @@ describe('the superblock', () => {
     await expect(recover(flipped)).rejects.toThrow(/no copy of the superblock can be read/);
     const lost = disk.copy();
     for (const copy of [0, 1, 2]) lost.loseEntry(`/data/quoll/superblock.${copy}`);
-    await expect(recover(lost)).rejects.toThrow(/there is data .* but no superblock/);
+    await expect(recover(lost)).rejects.toThrow(/contains data .* but no superblock/);
   });
 
   test('of another replica beside ours is refused', async () => {
@@ -462,7 +468,9 @@ describe('snapshots and the log', () => {
     const { storage } = await recover(target);
     const header = { slot: 20, hash: new Uint8Array(32), zxid: 1 };
     await storage.writeSnapshot(header, { next: () => null });
-    await expect(recover(target.copy())).rejects.toThrow(/not the one that .*qsnap was taken at/);
+    await expect(recover(target.copy())).rejects.toThrow(
+      /does not match the last entry of .*qsnap/,
+    );
   });
 
   test('a peer gets a snapshot in the place of entries that were damaged since', async () => {
@@ -501,7 +509,9 @@ describe('snapshots and the log', () => {
     const hash = new Uint8Array(32).fill(4);
     await storage.writeSnapshot({ slot: 10, hash, zxid: 1 }, { next: () => null });
     await storage.close();
-    await expect(recover(target, sizes)).rejects.toThrow(/not the one that .*qsnap was taken at/);
+    await expect(recover(target, sizes)).rejects.toThrow(
+      /does not match the last entry of .*qsnap/,
+    );
     const cut = await recover(target, { ...sizes, acceptLoss: true });
     expect(cut.storage.log.tail).toMatchObject({ slot: 10, hash });
   });

@@ -57,7 +57,7 @@ test('a file that names another replica than the superblock is refused, with the
   await new Promise<void>((resolve) => file.write([bytes], 0, () => resolve()));
   const refused = identityOn(disk, ONE);
   await expect(refused).rejects.toMatchObject({ kind: 'foreign', file: PATH });
-  await expect(refused).rejects.toThrow(/another replica .* remove this file/);
+  await expect(refused).rejects.toThrow(/different replicas.* remove this file/);
 });
 
 test('nobody is drawn anew beside superblocks that cannot be read', async () => {

@@ -118,7 +118,7 @@ describe("a peer's snapshot", () => {
     const flipped = file.slice();
     flipped[2000] = 1;
     await expect(attempt(flipped)).rejects.toMatchObject({ kind: 'damage' });
-    await expect(attempt(file.subarray(0, 3000))).rejects.toThrow(/ends short/);
+    await expect(attempt(file.subarray(0, 3000))).rejects.toThrow(/truncated/);
     await expect(attempt(new Uint8Array([...file, 0]))).rejects.toThrow(/longer than announced/);
     await expect(attempt(file, { ...handle, slot: 11 })).rejects.toThrow(/not the one announced/);
     await expect(attempt(file, { ...handle, hash: body(32) })).rejects.toThrow(/not the one/);
@@ -164,7 +164,9 @@ describe("a peer's snapshot", () => {
     await settle();
     expect(disk.crashed).toBe(true);
     const report = await check(disk.copy(), { checksums, dataDir: DATA_DIR });
-    expect(report.problems).toMatchObject([{ isFatal: false, what: /takes the place/ }]);
+    expect(report.problems).toMatchObject([
+      { isFatal: false, what: expect.stringMatching(/installation of the snapshot/) },
+    ]);
     const found = await recover(disk.copy());
     expect(found.storage.log.tail.slot).toBe(10);
     expect(found.storage.report.warnings).toEqual([]);
@@ -211,7 +213,7 @@ describe('a log without entries', () => {
     await settle();
     const lost = disk.copy();
     lost.loseEntry(lost.paths().find((path) => path.endsWith('.qlog')) as string);
-    await expect(recover(lost.copy())).rejects.toThrow(/has no entries, and had some/);
+    await expect(recover(lost.copy())).rejects.toThrow(/is empty, but previously had entries/);
     const report = await check(lost, { checksums, dataDir: DATA_DIR });
     expect(report.problems).toMatchObject([{ isFatal: true }]);
   });

@@ -75,7 +75,8 @@ export class SnapshotInstall {
     this.isBusy = true;
     try {
       const end = this.received + bytes.length;
-      if (end > this.options.announced.bytes) throw this.unexpected('the snapshot is longer than announced');
+      if (end > this.options.announced.bytes)
+        throw this.unexpected('the snapshot is longer than announced');
       await writeAll(this.file, [bytes], this.received);
       const hasHeader = this.received >= SNAPSHOT_HEADER_BYTES;
       if (!hasHeader && end >= SNAPSHOT_HEADER_BYTES) await this.checkHeader();
@@ -117,12 +118,14 @@ export class SnapshotInstall {
   private async check(): Promise<void> {
     this.isBusy = true;
     try {
-      if (this.received < this.options.announced.bytes) throw this.unexpected('the file is truncated');
+      if (this.received < this.options.announced.bytes)
+        throw this.unexpected('the file is truncated');
       await this.file.sync();
       const { checksums, clusterId, announced } = this.options;
       const info = await verifySnapshot(this.file, checksums, clusterId);
       this.compare(info);
-      if (info.bytes !== announced.bytes) throw this.unexpected('the snapshot size differs from the announced size');
+      if (info.bytes !== announced.bytes)
+        throw this.unexpected('the snapshot size differs from the announced size');
       this.isVerified = true;
     } finally {
       this.isBusy = false;

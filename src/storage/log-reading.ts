@@ -44,7 +44,13 @@ export async function readEntry(
 }
 
 export function unreadable(segment: Segment, scan: SegmentScan, slot: number): StorageError {
-  return new StorageError('damage', segment.path, scan.offset, slot, "the record is no longer readable");
+  return new StorageError(
+    'damage',
+    segment.path,
+    scan.offset,
+    slot,
+    'the record is no longer readable',
+  );
 }
 
 /** Where to start reading to come to `slot`. */

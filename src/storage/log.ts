@@ -123,7 +123,10 @@ export class Log {
     assert(this.done === null, 'an append is already in flight');
     assert(!this.isChanging, 'log truncation is in progress');
     const first = entries[0];
-    assert(first !== undefined && first.slot === this.last.slot + 1, 'the slot is not contiguous with the log');
+    assert(
+      first !== undefined && first.slot === this.last.slot + 1,
+      'the slot is not contiguous with the log',
+    );
     for (const { body } of entries) {
       assert(body.length <= LOG_BODY_BYTES_MAX, 'the batch exceeds the record size limit');
     }

@@ -110,7 +110,9 @@ describe('a member with peers', () => {
       for (const path of found.storage.report.lossFiles) expect(damaged.paths()).toContain(path);
       const report = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });
       expect(report).toMatchObject({ isDamaged: true });
-      expect(report.problems).toMatchObject([{ isFatal: false, what: /may be missing/ }]);
+      expect(report.problems).toMatchObject([
+        { isFatal: false, what: expect.stringMatching(/may be missing/) },
+      ]);
       if (i % 8 === 0) await expectRepairable(damaged);
     }
     expect(damages).toBeGreaterThan(SAMPLES / 8);

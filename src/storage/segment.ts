@@ -101,7 +101,10 @@ export function checkSegmentHeader(
     const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
     return new StorageError('version', path, 8, -1, what);
   }
-  if (getU64(view, 12) !== sequence) return damage('the file was renamed: its name does not match the sequence number in its header');
+  if (getU64(view, 12) !== sequence)
+    return damage(
+      'the file was renamed: its name does not match the sequence number in its header',
+    );
   if (!equalBytes(bytes, 20, clusterId, 0, 16)) {
     const what = 'the file belongs to another cluster; remove it or restore the right one';
     return new StorageError('foreign', path, 20, -1, what);

@@ -193,7 +193,7 @@ describe('the log', () => {
     expect(() => storage.log.append([], 0, () => {})).toThrow(AssertionError);
     const running = append(storage, [body(1)]);
     const next = entriesBehind(storage.log.tail, [body(1)]);
-    expect(() => storage.log.append(next, 0, () => {})).toThrow(/under way/);
+    expect(() => storage.log.append(next, 0, () => {})).toThrow(/in flight/);
     await running;
     const huge = { ...next[0], slot: 2, body: { length: LOG_BODY_BYTES_MAX + 1 } };
     expect(() => storage.log.append([huge as never], 0, () => {})).toThrow(AssertionError);
@@ -307,14 +307,17 @@ describe('snapshots', () => {
     const read = later.loadSnapshot(async () => {
       throw new DecodeError('unsupported state snapshot format 9');
     });
-    await expect(read).rejects.toMatchObject({ kind: 'version', what: /format 9/ });
+    await expect(read).rejects.toMatchObject({
+      kind: 'version',
+      what: expect.stringMatching(/format 9/),
+    });
     await later.close();
     expect((await recover(disk)).snapshotSlot).toBe(2);
   });
 
   test('must be loaded before the log is read, and once', async () => {
     const storage = await openStorage(new SimDisk(), storageOptions());
-    await expect(storage.entries().next()).rejects.toThrow(/load the snapshot first/);
+    await expect(storage.entries().next()).rejects.toThrow(/after loading the snapshot/);
     expect(await storage.loadSnapshot(async () => 1)).toBeNull();
     await expect(storage.loadSnapshot(async () => 1)).rejects.toThrow(AssertionError);
     expect(() => storage.log).toThrow(AssertionError);

@@ -197,7 +197,10 @@ export class Storage {
   adopt(adoption: Adoption, done: (error: Error | null) => void): void {
     const { fromSlot, entries } = adoption;
     assert(!this.saving && !this.changing && this.log.isIdle, 'a storage write is in progress');
-    assert(fromSlot > 0 && fromSlot <= this.log.tail.slot + 1, 'the slot is not contiguous with the log');
+    assert(
+      fromSlot > 0 && fromSlot <= this.log.tail.slot + 1,
+      'the slot is not contiguous with the log',
+    );
     assert(fromSlot > this.snapshots.newestSlot, 'cannot truncate entries that a snapshot covers');
     entries.forEach(({ slot }, i) => {
       assert(slot === fromSlot + i, 'the entries have a gap');
@@ -252,7 +255,10 @@ export class Storage {
    */
   async *entries(hasPeers = false): AsyncGenerator<LogEntry[], void, undefined> {
     const { base } = this;
-    assert(base !== undefined && this.opened === null, 'the log must be read once, after loading the snapshot');
+    assert(
+      base !== undefined && this.opened === null,
+      'the log must be read once, after loading the snapshot',
+    );
     const mayRepair = hasPeers || this.options.repair === true;
     const repair = mayRepair && this.whyNoSnapshot === null;
     const options = { ...this.options, repair };
@@ -344,7 +350,10 @@ export class Storage {
     } catch (error) {
       // A file may go, too: a directory entry that the disk has lost, or somebody short of space.
       if (!(error instanceof StorageError) && !isDiskError(error, 'ENOENT')) throw error;
-      this.options.logger.warn({ error }, 'transaction log is corrupt; replacing it with a snapshot');
+      this.options.logger.warn(
+        { error },
+        'transaction log is corrupt; replacing it with a snapshot',
+      );
       return null;
     }
   }

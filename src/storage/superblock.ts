@@ -122,7 +122,8 @@ export function decodeSuperblock(checksums: Checksums, bytes: Uint8Array): Super
   const headerBytes = version === 1 ? HEADER_BYTES_1 : HEADER_BYTES;
   if (bytes.length < headerBytes) return 'the file is too short';
   if (view.getUint32(0) !== checksums.crc32(bytes, 4, headerBytes, 0)) return 'bad checksum';
-  if (version < 1 || version > VERSION) return `unsupported format ${version}, written by a later version of Quoll`;
+  if (version < 1 || version > VERSION)
+    return `unsupported format ${version}, written by a later version of Quoll`;
   const stateEnd = headerBytes + view.getUint32(12);
   if (stateEnd > bytes.length) return 'the file is truncated';
   const crc = checksums.crc32(bytes, headerBytes, stateEnd, 0);

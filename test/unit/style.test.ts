@@ -133,7 +133,7 @@ describe('style', () => {
     expect(wrong).toEqual([]);
   });
 
-  it.each(['base', 'io', 'protocol', 'server', 'storage'])(
+  it.each(['base', 'io', 'protocol', 'server', 'state', 'storage'])(
     'has no import cycle in %s',
     (folder) => {
       expect(importCycles(folder)).toEqual([]);

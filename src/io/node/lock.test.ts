@@ -60,7 +60,7 @@ test('a claim without a socket counts while its process lives in this boot', asy
   );
   const ticks = start.slice(start.lastIndexOf(')') + 2).split(' ')[19];
   writeFileSync(`${directory}/lock-${other.pid}-${ticks}${boot}`, '');
-  await expect(lockDirectory(directory)).rejects.toThrow(/being served/);
+  await expect(lockDirectory(directory)).rejects.toThrow(/locked by process/);
   for (const stale of [`lock-${other.pid}-7${boot}`, `lock-${other.pid}-${ticks}-0b00`]) {
     rmSync(`${directory}/lock-${other.pid}-${ticks}${boot}`, { force: true });
     writeFileSync(`${directory}/${stale}`, '');
@@ -93,7 +93,7 @@ test('of many that start at once at most one gets the directory', async () => {
 test('a path longer than a socket address can be locked', async () => {
   const directory = newDirectory(`quoll-${'x'.repeat(150)}-`);
   const lock = await lockDirectory(directory);
-  await expect(lockDirectory(directory)).rejects.toThrow(/being served/);
+  await expect(lockDirectory(directory)).rejects.toThrow(/locked by process/);
   await lock.release();
 });
 

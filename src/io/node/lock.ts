@@ -66,7 +66,8 @@ async function makeClaim(directory: string, name: string): Promise<DirectoryLock
 }
 
 async function makeSocketClaim(directory: string, name: string): Promise<DirectoryLock> {
-  if (process.platform === 'win32') throw new Error('Unix domain sockets are not available on Windows');
+  if (process.platform === 'win32')
+    throw new Error('Unix domain sockets are not available on Windows');
   const opened = await openForSockets(directory);
   const server = createServer((socket) => socket.destroy());
   try {

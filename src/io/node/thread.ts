@@ -43,7 +43,8 @@ export interface OwnThread {
 
 export function ownThread(): OwnThread {
   const port = parentPort;
-  if (port === null) throw new Error('this module must run in a worker thread created by startThread');
+  if (port === null)
+    throw new Error('this module must run in a worker thread created by startThread');
   return {
     data: workerData,
     send: (message) => port.postMessage(message),

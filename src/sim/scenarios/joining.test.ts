@@ -160,7 +160,7 @@ describe('an observer that joins when the log no longer reaches back', () => {
     observer.start();
     await scene.write(1);
     await scene.until(() => scene.hasJoined);
-    expect(scene.said.some((line) => line.includes('a record with a wrong checksum'))).toBe(true);
+    expect(scene.said.some((line) => line.includes('record checksum mismatch'))).toBe(true);
     expect(cluster.failures).toEqual([]);
   });
 });

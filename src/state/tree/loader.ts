@@ -288,10 +288,7 @@ function isUnlinked({ extras }: Rows, row: Row): boolean {
 
 function checkTop(sizeClass: number, top: number): void {
   if (sizeClass === LARGE) {
-    check(
-      top > SLAB_MAX_BYTES && top <= LARGE_MAX_BYTES && (top & 7) === 0,
-      'invalid large blob',
-    );
+    check(top > SLAB_MAX_BYTES && top <= LARGE_MAX_BYTES && (top & 7) === 0, 'invalid large blob');
     return;
   }
   check(sizeClass >= 1 && sizeClass <= SLAB_CLASSES, 'unknown size class');

@@ -83,7 +83,8 @@ export class Walker {
     const name = `${NAMES[b % NAMES.length]}${b % 5}`.replace('zookeeper0', 'zookeeper');
     const path = `${parent}/${name}`;
     const row = rowOf(this.tree, path);
-    if (this.model.nodes.has(path) !== (row !== 0)) throw new Error(`find disagrees with the model for ${path}`);
+    if (this.model.nodes.has(path) !== (row !== 0))
+      throw new Error(`find disagrees with the model for ${path}`);
     if (row !== 0) return;
     const length = DATA_LENGTHS[(b >>> 4) % DATA_LENGTHS.length] as number;
     this.add(parent, name, length < 0 ? null : new Uint8Array(length).fill(b), b);

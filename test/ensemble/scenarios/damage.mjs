@@ -57,7 +57,9 @@ async function damage(scenario, victim) {
   });
   const said = ensemble.member(victim).log.slice(before);
   report.check(`${victim} says that its log has to be repaired`, [
-    said.includes('to be repaired by the other servers: ') ? null : `nothing of it, for ${where}`,
+    said.includes('log corruption will be repaired from peers: ')
+      ? null
+      : `nothing of it, for ${where}`,
   ]);
   const isSame = await eventually('one digest', () => haveOneDigest(ensemble)).catch(() => false);
   report.check(`all servers have the same state after the repair of ${victim}`, [
