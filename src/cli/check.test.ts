@@ -88,7 +88,7 @@ it('names damage, its place and what to do, and exits with 3', async () => {
   expect(ran.code).toBe(3);
   expect(ran.out).toContain(': corrupt\n');
   expect(ran.out).toMatch(/corruption: \S+\.qlog, byte \d+: .*--accept-loss/);
-  expect(ran.out).toContain('A member of an ensemble is repaired by the others: just start it');
+  expect(ran.out).toContain('Start an ensemble member to repair it from its peers');
   const json: { whole: boolean; problems: unknown[] } = JSON.parse((await run({ json: true })).out);
   expect(json.whole).toBe(false);
   expect(json.problems).not.toEqual([]);

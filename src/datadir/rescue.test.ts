@@ -138,6 +138,8 @@ describe('what is left of an ensemble whose majority is lost', () => {
     const ensemble = await survivorOfThree();
     const data = `${ensemble.directory(1)}/data`;
     await expect(rescued(data, data)).rejects.toThrow('it holds data already');
-    await expect(rescued(`${ensemble.directory(2)}/data`, data)).rejects.toThrow('no Quoll data');
+    await expect(rescued(`${ensemble.directory(2)}/data`, data)).rejects.toThrow(
+      'no data of Quoll',
+    );
   });
 });

@@ -168,7 +168,7 @@ describe('an adoption', () => {
     expect(pending.paths().filter(sought)).toHaveLength(1);
     const report = await check(pending.copy(), { checksums, dataDir: DATA_DIR });
     expect(report.problems).toMatchObject([
-      { isFatal: false, what: expect.stringMatching(/from slot 3 on/) },
+      { isFatal: false, what: expect.stringMatching(/from slot 3 is in progress/) },
     ]);
     const damaged = pending.copy();
     damaged.flipBit(damaged.paths().find(sought) as string, 12_000);

@@ -179,8 +179,8 @@ export class Snapshots {
   }
 
   /**
-   * Writes a snapshot, syncs it, reads it back and checks it, and only then gives it its name
-   *. The loop is free between slices. ENOSPC first takes the reserve, then is thrown,
+   * Writes a snapshot, syncs it, reads it back and checks it, and only then gives it its name.
+   * The loop is free between slices. ENOSPC first takes the reserve, then is thrown,
    * and nothing is left behind. `beforeNaming` makes durable what the snapshot must not outlive.
    */
   async write(

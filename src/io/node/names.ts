@@ -17,8 +17,7 @@ export type Lookup = (name: string, done: (address: string | null) => void) => v
 
 /**
  * Addresses of names, asked for one at a time and behind the back of whoever sends: a look-up takes
- * a thread of the pool that the disk needs too, for as long as a name server keeps silent (rule
- * 34).
+ * a thread of the pool that the disk needs too, for as long as a name server keeps silent.
  */
 export class Names {
   private readonly lookup: Lookup;
