@@ -29,11 +29,14 @@ async function exportsOf({ root }) {
     if (target?.types === undefined) continue;
     const entry = path.replace('.', 'quoll');
     const source = join(root, target.types.replace('dist/types/', '').replace('.d.ts', '.ts'));
+    const values = await import(pathToFileURL(join(root, target.default)).href);
     for (const [name, row] of declarationsOf(source)) {
+      // A class exported only as a type has no reachable constructor or static member.
+      const className = /^(\w+)(\.|#constructor$)/.exec(name)?.[1];
+      if (className !== undefined && !(className in values)) continue;
       // The main entry re-exports the browser entry, so its rows cover the members.
       if (entry !== 'browser' || /^\w+$/.test(name)) rows.push([`type ${entry} ${name}`, row]);
     }
-    const values = await import(pathToFileURL(join(root, target.default)).href);
     for (const [name, value] of Object.entries(values)) {
       rows.push(...valuesOf(`export ${entry} ${name}`, value));
     }
