@@ -3,7 +3,7 @@ import { isVoter } from '../paxos/configuration.ts';
 import { printEnsemble } from '../protocol/ensemble-text.ts';
 import type { Replica } from '../replica/replica.ts';
 import { membershipText } from '../state/membership.ts';
-import type { EnsembleConf, EnsembleStatus, FollowerFacts, ServerMode } from './status.ts';
+import type { EnsembleConf, EnsembleStatus, FollowerStatus, ServerMode } from './status.ts';
 
 export interface EnsembleStatusOptions {
   readonly ensemble: EnsembleConfig;
@@ -64,7 +64,7 @@ function confOf({
   };
 }
 
-function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerFacts[] {
+function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerStatus[] {
   const { paxos } = replica;
   const { configuration } = paxos;
   return [...paxos.progress].map(({ id, isSynced, match }) => ({

@@ -25,10 +25,10 @@ describe('facts of gossip', () => {
   it('compare everyone with the furthest that lives, and this server as it is now', () => {
     const rows = [row(1, { appliedSlot: 5 }), row(2, { appliedSlot: 7 }), row(3, {}, 'suspect')];
     const gone = [row(4, { appliedSlot: 99 }, 'dead'), { ...row(5, {}, 'left'), meta: null }];
-    const facts = factsOf([...rows, ...gone], metaOf(1, { appliedSlot: 10 }));
-    expect(facts.map(({ lagSlots }) => lagSlots)).toEqual([0, 3, 10, 0, 0]);
-    expect(facts.map(({ isSelf }) => isSelf)).toEqual([true, false, false, false, false]);
-    expect(facts[0]?.meta?.appliedSlot).toBe(10);
+    const status = factsOf([...rows, ...gone], metaOf(1, { appliedSlot: 10 }));
+    expect(status.map(({ lagSlots }) => lagSlots)).toEqual([0, 3, 10, 0, 0]);
+    expect(status.map(({ isSelf }) => isSelf)).toEqual([true, false, false, false, false]);
+    expect(status[0]?.meta?.appliedSlot).toBe(10);
   });
 
   it('name the leader by the newest hint, if it lives', () => {
@@ -47,8 +47,8 @@ describe('facts of gossip', () => {
 
   it('are none before gossip has begun', () => {
     const agent = { driver: null } as unknown as GossipSource;
-    const facts = gossipStatus(agent);
-    expect(facts.members()).toEqual([]);
-    expect([facts.healthScore(), facts.streams(), facts.droppedPackets()]).toEqual([0, 0, []]);
+    const status = gossipStatus(agent);
+    expect(status.members()).toEqual([]);
+    expect([status.healthScore(), status.streams(), status.droppedPackets()]).toEqual([0, 0, []]);
   });
 });

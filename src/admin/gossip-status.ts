@@ -1,7 +1,7 @@
 import type { GossipDriver } from '../cluster/gossip/driver.ts';
 import type { Meta } from '../gossip/member.ts';
 import type { MemberRow } from '../gossip/output.ts';
-import type { GossipMemberFacts, GossipStatus } from './status.ts';
+import type { GossipMemberStatus, GossipStatus } from './status.ts';
 
 export interface GossipSource {
   /** Null while gossip is not running. */
@@ -25,7 +25,7 @@ export function gossipStatus(agent: GossipSource): GossipStatus {
   };
 }
 
-function membersOf(agent: GossipSource): GossipMemberFacts[] {
+function membersOf(agent: GossipSource): GossipMemberStatus[] {
   const [own, ...others] = agent.driver?.members() ?? [];
   if (own === undefined) return [];
   const self = { ...own, meta: agent.currentMeta };

@@ -9,19 +9,19 @@ import type { Storage } from '../storage/storage.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import {
-  type ConfFacts,
   type EnsembleStatus,
   type GossipStatus,
   type LoopDelay,
+  type ServerConf,
   type ServerMode,
   type ServerPhase,
   type ServerStatus,
-  type StorageFacts,
+  type StorageStatus,
   versionText,
 } from './status.ts';
 
 /** How old the sizes of the directories may be when somebody asks. */
-const SIZES_EVERY_MS = 5_000;
+const SAMPLE_INTERVAL_MS = 5_000;
 
 /** Bytes below a directory, sampled beside the loop. */
 export interface MeasuredDirectory {
@@ -30,7 +30,7 @@ export interface MeasuredDirectory {
 }
 
 /** What only the process can tell of itself and its machine. */
-export interface ProcessFacts {
+export interface ProcessProbe {
   measureDirectory(directory: string): MeasuredDirectory;
   /** Null where nobody measures it. */
   measureLoopDelay(): (LoopDelay & { stop(): void }) | null;
@@ -41,7 +41,7 @@ export interface ProcessFacts {
 }
 
 /** A process that tells nothing, as a simulated one. */
-const SILENT_PROCESS: ProcessFacts = {
+const NO_PROBE: ProcessProbe = {
   measureDirectory: () => ({ bytes: 0, sample: () => Promise.resolve() }),
   measureLoopDelay: () => null,
   environment: () => [],
@@ -70,31 +70,31 @@ export class ProcessStatus implements ServerStatus {
   readonly version: string = versionText(VERSION, BUILT_AT);
   readonly whitelist: readonly string[];
   readonly startedMs: number;
-  readonly loopDelay: ReturnType<ProcessFacts['measureLoopDelay']>;
+  readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   phase: ServerPhase = 'starting';
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;
-  storage: StorageFacts = unopenedStorage();
+  storage: StorageStatus = unopenedStorage();
   private instance: InstanceSource | null = null;
   private readonly config: ServerConfig;
-  private readonly process: ProcessFacts;
+  private readonly process: ProcessProbe;
   private readonly dataDir: MeasuredDirectory;
   private readonly logDir: MeasuredDirectory;
   private readonly stopSampling: () => void;
 
-  constructor(config: ServerConfig, clock: Clock, process: ProcessFacts = SILENT_PROCESS) {
+  constructor(config: ServerConfig, clock: Clock, process: ProcessProbe = NO_PROBE) {
     this.config = config;
     this.process = process;
     this.whitelist = config.fourLetterWhitelist;
     this.startedMs = clock.monotonicMs();
     this.dataDir = process.measureDirectory(this.conf.dataDir);
     this.logDir = process.measureDirectory(this.conf.dataLogDir);
-    this.stopSampling = clock.every(SIZES_EVERY_MS, () => this.sample());
+    this.stopSampling = clock.every(SAMPLE_INTERVAL_MS, () => this.sample());
     this.loopDelay = process.measureLoopDelay();
   }
 
-  get conf(): ConfFacts {
-    return confFacts(this.config, this.instance);
+  get conf(): ServerConf {
+    return confOf(this.config, this.instance);
   }
 
   /** Ignored once a shutdown has started. */
@@ -107,7 +107,7 @@ export class ProcessStatus implements ServerStatus {
     this.instance = instance;
     this.ensemble = ensemble === null ? null : ensembleStatus({ ...instance, ensemble });
     this.gossip = gossip === null ? null : gossipStatus(gossip);
-    this.storage = storageFacts(instance);
+    this.storage = storageStatus(instance);
     // Recovery blocks the event loop, but delays no request.
     this.loopDelay?.reset();
     this.sample();
@@ -136,7 +136,7 @@ export class ProcessStatus implements ServerStatus {
     return this.logDir.bytes;
   }
 
-  environment(): ReturnType<ProcessFacts['environment']> {
+  environment(): ReturnType<ProcessProbe['environment']> {
     return this.process.environment();
   }
 
@@ -155,7 +155,7 @@ export class ProcessStatus implements ServerStatus {
 }
 
 /** Like ZooKeeper's, the directories are those below the configured ones that hold the files. */
-function confFacts(config: ServerConfig, instance: InstanceSource | null): ConfFacts {
+function confOf(config: ServerConfig, instance: InstanceSource | null): ServerConf {
   return {
     clientPort: instance?.clientPort() ?? config.clientPort,
     secureClientPort: -1,
@@ -170,7 +170,7 @@ function confFacts(config: ServerConfig, instance: InstanceSource | null): ConfF
   };
 }
 
-function storageFacts({ storage, snapshotter, recovered }: InstanceSource): StorageFacts {
+function storageStatus({ storage, snapshotter, recovered }: InstanceSource): StorageStatus {
   const { loadMs, replayMs, replayedCommands } = recovered;
   return {
     snapshotMs: snapshotter.tookMs,
@@ -184,7 +184,7 @@ function storageFacts({ storage, snapshotter, recovered }: InstanceSource): Stor
   };
 }
 
-function unopenedStorage(): StorageFacts {
+function unopenedStorage(): StorageStatus {
   return {
     snapshotMs: new Summary(),
     snapshotLoadMs: new Summary(),

@@ -13,7 +13,7 @@ export type ServerPhase =
   | 'stopped';
 
 /** The lines of `conf`, under ZooKeeper's names. */
-export interface ConfFacts {
+export interface ServerConf {
   readonly clientPort: number;
   /** -1: there is no second port for TLS. */
   readonly secureClientPort: number;
@@ -38,7 +38,7 @@ export interface EnsembleConf {
 }
 
 /** How far a server that follows has come. */
-export interface FollowerFacts {
+export interface FollowerStatus {
   readonly id: number;
   readonly role: 'voter' | 'observer' | 'learner';
   /** Its log is the leader's, as far as was sent. */
@@ -59,7 +59,7 @@ export interface EnsembleStatus {
   /** How many voters there are. */
   voters(): number;
   /** Null unless this server leads. */
-  followers(): readonly FollowerFacts[] | null;
+  followers(): readonly FollowerStatus[] | null;
   /** How long it has been leading. */
   leaderUptimeMs(): number;
   readonly elections: number;
@@ -77,7 +77,7 @@ export interface EnsembleStatus {
 }
 
 /** What a member says of itself by gossip, and what is said of it. */
-export interface GossipMemberFacts {
+export interface GossipMemberStatus {
   readonly id: string;
   readonly status: 'alive' | 'suspect' | 'dead' | 'left';
   readonly incarnation: number;
@@ -104,7 +104,7 @@ export interface GossipMemberFacts {
 /** What is heard by gossip: it informs and decides nothing. */
 export interface GossipStatus {
   /** Empty until gossip has begun. */
-  members(): readonly GossipMemberFacts[];
+  members(): readonly GossipMemberStatus[];
   /** 0: well; up to 8: this server mistrusts itself, and accuses others later. */
   healthScore(): number;
   packetsReceived(): number;
@@ -126,7 +126,7 @@ export interface LoopDelay {
 }
 
 /** What storage and recovery have measured. */
-export interface StorageFacts {
+export interface StorageStatus {
   /** Writing a snapshot, in ms. */
   readonly snapshotMs: Summary;
   /** Reading the newest snapshot at the start, in ms. */
@@ -153,14 +153,14 @@ export interface ServerStatus {
   readonly version: string;
   /** Names of the words that answer. */
   readonly whitelist: readonly string[];
-  readonly conf: ConfFacts;
+  readonly conf: ServerConf;
   /** Null for a standalone server, and before the first recovery. */
   readonly ensemble: EnsembleStatus | null;
   /** Null for a server that takes no part. */
   readonly gossip: GossipStatus | null;
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
-  readonly storage: StorageFacts;
+  readonly storage: StorageStatus;
   /** Null where nobody measures it. */
   readonly loopDelay: LoopDelay | null;
   readonly phase: ServerPhase;

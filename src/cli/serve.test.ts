@@ -216,7 +216,7 @@ describe('serving', () => {
     await settled();
     stage.settle(Object.assign(new Error('EIO, sync /d/log'), { code: 'EIO', path: '/d/log' }));
     expect(await code).toBe(3);
-    expect(stage.err).toContain('error: EIO, sync /d/log. The disk fails: check the disk');
+    expect(stage.err).toContain('error: EIO, sync /d/log. Disk I/O failed: check the disk');
   });
 
   it('exits with 3 when the data directory cannot be used', async () => {

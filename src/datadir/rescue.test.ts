@@ -131,15 +131,13 @@ describe('what is left of an ensemble whose majority is lost', () => {
     const start = TestRun.start([], { directory: ensemble.directory(2) });
     await expect(start).rejects.toThrow(/"quoll rescue" .* Run it again/);
     expect((await rescued(from, into)).znodes).toBeGreaterThan(1);
-    await expect(rescued(from, into)).rejects.toThrow('it holds data already');
+    await expect(rescued(from, into)).rejects.toThrow('target directory already contains data');
   });
 
   it('never takes the place of other data', async () => {
     const ensemble = await survivorOfThree();
     const data = `${ensemble.directory(1)}/data`;
-    await expect(rescued(data, data)).rejects.toThrow('it holds data already');
-    await expect(rescued(`${ensemble.directory(2)}/data`, data)).rejects.toThrow(
-      'no data of Quoll',
-    );
+    await expect(rescued(data, data)).rejects.toThrow('target directory already contains data');
+    await expect(rescued(`${ensemble.directory(2)}/data`, data)).rejects.toThrow('no Quoll data');
   });
 });

@@ -48,23 +48,27 @@ export interface Rescued {
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
   if (!(await isFormatted(disk, `${from.dataDir}/quoll`))) {
-    throw unusable(from.dataDir, 'it holds no data of Quoll', 'Name the dataDir of a server');
+    throw unusable(
+      from.dataDir,
+      'directory contains no Quoll data',
+      'Specify the dataDir of a server',
+    );
   }
-  if ((await isFormatted(disk, `${into}/quoll`)) && !(await isBlank(options))) {
+  if ((await isFormatted(disk, `${into}/quoll`)) && !(await isEmptyTarget(options))) {
     throw unusable(
       into,
-      'it holds data already',
-      'Name a directory that is empty or not there yet',
+      'target directory already contains data',
+      'Specify a directory that is empty or does not exist',
     );
   }
   const source = await open(options, options.from, false);
   try {
-    const { state, end, hardState } = await everythingIn(source, options);
+    const { state, end, hardState } = await replayAll(source, options);
     const configurationId = hardState.configuration.id;
     const ballot = await ballotOf(source, end, hardState);
     const { isDamaged } = source;
     state.disband();
-    await begin(options, state, end);
+    await writeStandalone(options, state, end);
     return { configurationId, ballot, slot: end.slot, isDamaged, znodes: state.tree.count };
   } finally {
     await source.close();
@@ -72,7 +76,7 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
 }
 
 /** An attempt that ended midway, on a full disk for example, has left nothing but the form. */
-async function isBlank(options: RescueOptions): Promise<boolean> {
+async function isEmptyTarget(options: RescueOptions): Promise<boolean> {
   try {
     const storage = await open(options, { dataDir: options.into }, false);
     try {
@@ -102,7 +106,7 @@ function unusable(directory: string, what: string, advice: string): StorageError
  * Nobody is left who could say whether the last entries were chosen. What was acknowledged was, so
  * all of them count; of the others their clients never heard what became of them.
  */
-async function everythingIn(
+async function replayAll(
   storage: Storage,
   { clock, secrets }: RescueOptions,
 ): Promise<{ state: State; end: Anchor; hardState: HardState }> {
@@ -134,7 +138,7 @@ async function ballotOf(
   return source.isDamaged || compareBallots(proposed, accepted) > 0 ? proposed : accepted;
 }
 
-async function begin(options: RescueOptions, state: State, end: Anchor): Promise<void> {
+async function writeStandalone(options: RescueOptions, state: State, end: Anchor): Promise<void> {
   await markUnfinished(options.disk, options.into);
   const storage = await open(options, { dataDir: options.into }, true);
   try {
@@ -149,10 +153,16 @@ async function begin(options: RescueOptions, state: State, end: Anchor): Promise
 
 function open(
   { disk, checksums, clock, secrets }: RescueOptions,
-  place: RescueOptions['from'],
+  directories: RescueOptions['from'],
   isNew: boolean,
 ): Promise<Storage> {
   const id = (): Uint8Array => secrets.randomBytes(16);
   const identityIfBlank = isNew ? { clusterId: id(), replicaId: id() } : null;
-  return openStorage(disk, { ...place, checksums, clock, logger: silentLogger, identityIfBlank });
+  return openStorage(disk, {
+    ...directories,
+    checksums,
+    clock,
+    logger: silentLogger,
+    identityIfBlank,
+  });
 }

@@ -42,7 +42,7 @@ function endingOf(error: unknown): Ending {
 }
 
 function heed(order: ToServer): void {
-  if (order === 'close') stopped.abort(new Error('closed before it had begun'));
+  if (order === 'close') stopped.abort(new Error('the server was closed during startup'));
   // Before there is a server, all files are still to be read.
   const done = order === 'close' ? running?.close() : running?.reload();
   done?.catch((error: unknown) => end(error));

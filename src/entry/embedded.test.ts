@@ -60,7 +60,7 @@ it('a start that waits for other servers can be given up, and tried again', asyn
   for (const reason of [new Error('enough'), new Error('once more')]) {
     const stop = new AbortController();
     const log = ({ message }: { readonly message: string }): void => {
-      if (message.startsWith('blank: waits')) stop.abort(reason);
+      if (message.startsWith('empty data directory: waiting')) stop.abort(reason);
     };
     const start = startServer({ dataDir, ...servers }, { log, signal: stop.signal });
     await expect(start).rejects.toBe(reason);

@@ -105,7 +105,7 @@ export class EmbeddedServer {
     this.thread = startThread(new URL('./server-thread.js', import.meta.url), assignment, {
       onMessage: (message) => this.hear(message as FromServer, log),
       // Whoever said its last word has settled `done` already.
-      onEnd: (error) => this.end(new ServerError(error?.message ?? 'its thread has ended')),
+      onEnd: (error) => this.end(new ServerError(error?.message ?? 'the server thread exited')),
     });
   }
 
@@ -171,6 +171,6 @@ function closed(): ServerError {
 
 function toStandardError({ level, message, fields }: LogLine): void {
   if (level === 'info') return;
-  const facts = Object.entries(fields).map(([key, value]) => ` ${key}=${value}`);
-  console.error(`quoll: ${level}: ${message}${facts.join('')}`);
+  const details = Object.entries(fields).map(([key, value]) => ` ${key}=${value}`);
+  console.error(`quoll: ${level}: ${message}${details.join('')}`);
 }

@@ -1,4 +1,4 @@
-import type { ProcessFacts } from '../admin/process-status.ts';
+import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
@@ -16,12 +16,12 @@ import {
   openFileDescriptors,
 } from '../io/node/process-facts.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
-import { drawToken, offerLocalAccess } from '../runtime/local-access.ts';
+import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 
 export type { RunningServer };
 
-const PROCESS: ProcessFacts = {
+const PROCESS: ProcessProbe = {
   measureDirectory: (directory) => new DirectorySize(directory),
   measureLoopDelay: () => new NodeLoopDelay(),
   environment: environmentEntries,
@@ -42,7 +42,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const { logger, stopped } = deps;
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
-  const token = drawToken(secrets);
+  const token = generateToken(secrets);
   const server = await startReplica(config, {
     logger,
     clock: new NodeClock(),
@@ -57,6 +57,6 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     ...(stopped === undefined ? {} : { stopped }),
   });
   const { address, port } = server;
-  await offerLocalAccess(disk, config.dataDir, { address, port, token }, logger);
+  await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   return server;
 }

@@ -29,7 +29,7 @@ it('a hash that this Node.js lacks ends the start, not the first sign-in', () =>
   expect(createContext(usual).limits.outstandingMax).toBe(65_536);
   const lacking = { ...usual.config, digestAlg: 'SHA3-999' };
   expect(() => createContext({ ...usual, config: lacking })).toThrow(
-    'DigestAuthenticationProvider.digestAlg: the cryptography of this Node.js has no SHA3-999',
+    'DigestAuthenticationProvider.digestAlg: this Node.js build does not support SHA3-999',
   );
 });
 

@@ -102,7 +102,7 @@ function memoryGauge(state: State): () => boolean {
 function refuseMissingHash(algorithm: string, secrets: Secrets): void {
   if (secrets.digest(algorithm, new Uint8Array(0)) !== null) return;
   throw new Error(
-    `DigestAuthenticationProvider.digestAlg: the cryptography of this Node.js has no ${algorithm}`,
+    `DigestAuthenticationProvider.digestAlg: this Node.js build does not support ${algorithm}`,
   );
 }
 
@@ -120,7 +120,7 @@ export function loadOf({ inFlight, connections, limits }: ServerContext): number
   return Math.min(1_000, Math.round(1_000 * Math.max(requests, share)));
 }
 
-/** Far from those of every earlier life, so that none of its commands is taken for one of this. */
+/** Far from those of every earlier instance, so that none of its commands is taken for one of this. */
 export function firstNumberOf(secrets: Secrets): number {
   return Math.floor(randomFraction(secrets) * 2 ** 32) * 2 ** 20;
 }

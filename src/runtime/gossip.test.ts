@@ -120,7 +120,7 @@ describe('servers of an ensemble', () => {
     writeFileSync(theirs, newKey());
     await third.server.reload();
     await ensemble.until(async () => (await first.figure('gossip_dropped_packets_wrong_key')) > 0);
-    await third.said.times(1, 'no leader: writes wait');
+    await third.said.times(1, 'no leader: writes are blocked until one is elected');
     const refused = 'rejected connection: peer has a different gossip.keyFile';
     await ensemble.until(() => [1, 2].some((id) => ensemble.run(id).said.count(refused) > 0));
     expect(await (await first.client()).create('/a')).toBe(0);
@@ -150,7 +150,7 @@ describe('servers of an ensemble', () => {
     await new Promise<void>((resolve) => taken.bind(port, '127.0.0.1', resolve));
     await ensemble.startServer(2);
     const run = ensemble.run(2);
-    await run.said.times(1, 'gossip: it can not go on, and begins anew in a while');
+    await run.said.times(1, 'gossip: failed; restarting in 10 seconds');
     expect(await run.word('mbrs')).toBe('Gossip has not begun.\n');
     expect(await (await run.client()).create('/a')).toBe(0);
   });
@@ -176,7 +176,7 @@ describe('a server alone', () => {
     await expect.poll(() => known(run)).toEqual(['alive 1/1']);
     expect(
       run.said.count(
-        'nothing between servers is encrypted: anybody who reaches their ports may take part',
+        'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile',
       ),
     ).toBe(1);
   });

@@ -332,7 +332,7 @@ const CASES: readonly Case[] = [
     lines: ['fsync.warningthresholdms=0', ALL_WORDS],
     probe: async (run) => {
       await (await run.client()).create('/a');
-      const said = run.said.count('the disk was slow to take a write to the log');
+      const said = run.said.count('slow fsync of the transaction log');
       return [said > 0, (await run.figure('fsync_threshold_exceed_count')) === said];
     },
     expected: [true, true],

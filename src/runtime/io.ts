@@ -1,4 +1,4 @@
-import type { ProcessFacts } from '../admin/process-status.ts';
+import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
 import type { Checksums } from '../io/checksums.ts';
@@ -28,7 +28,7 @@ export interface Io {
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */
-  readonly process?: ProcessFacts;
+  readonly process?: ProcessProbe;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still waits for other servers, which may take for ever. */

@@ -104,7 +104,7 @@ describe('an observer that nobody has configured', () => {
     const again = await back.client();
     expect(await again.call(Op.sync, pathBody('/'))).toBe(Err.ok);
     expect(await again.call(Op.exists, pathBody('/mine', false))).toBe(Err.ok);
-    expect(back.said.count('blank: looks for an ensemble')).toBe(0);
+    expect(back.said.count('empty data directory: contacting the join addresses')).toBe(0);
   });
 
   it('has sessions whose ids differ from those of all others', async () => {
@@ -142,7 +142,7 @@ describe('an observer that nobody has configured', () => {
     const ensemble = await ensembleOf();
     await ensemble.stopServer(3);
     await expect(ensemble.join([], ensemble.directory(3))).rejects.toThrow(
-      'An observer begins with an empty directory',
+      'A dynamic observer needs an empty directory',
     );
   });
 
@@ -153,7 +153,7 @@ describe('an observer that nobody has configured', () => {
     const directory = await first.part(observer);
     await first.end();
     const moved = await second.join([], directory);
-    await moved.said.times(1, 'at the join addresses is another ensemble than this observer’s');
+    await moved.said.times(1, 'cluster id mismatch: the join addresses belong to another ensemble');
     expect(await moved.word('srvr')).toContain('not currently serving');
   });
 });

@@ -37,7 +37,10 @@ it('a server serves although the file could not be made, and says what goes with
   // No file can be renamed to where a directory with something in it stands.
   mkdirSync(`${localAccessPath(`${directory}/data`)}/taken`, { recursive: true });
   const run = await TestRun.start([], { directory });
-  await run.said.times(1, 'commands on this machine need the super user: the file for them failed');
+  await run.said.times(
+    1,
+    'cannot write the local-access token; local commands need superuser credentials',
+  );
   expect(await (await run.client()).create('/a')).toBe(Err.ok);
   await run.end();
 });

@@ -21,12 +21,12 @@ export function localAccessPath(dataDir: string): string {
   return `${dataDir.replace(/\/$/, '')}/quoll/${NAME}`;
 }
 
-export function drawToken(secrets: Secrets): string {
+export function generateToken(secrets: Secrets): string {
   const hex = (byte: number): string => byte.toString(16).padStart(2, '0');
   return Array.from(secrets.randomBytes(TOKEN_BYTES), hex).join('');
 }
 
-/** Null if the text is none that `offerLocalAccess` has written. */
+/** Null if the text is none that `writeLocalAccess` has written. */
 export function parseLocalAccess(text: string): LocalAccess | null {
   const [server, token, ...more] = text.trimEnd().split('\n');
   if (server === undefined || token === undefined || more.length > 0) return null;
@@ -34,7 +34,7 @@ export function parseLocalAccess(text: string): LocalAccess | null {
 }
 
 /** Puts the token where only the user of this process may read it. Nothing else depends on it. */
-export async function offerLocalAccess(
+export async function writeLocalAccess(
   disk: Disk,
   dataDir: string,
   server: { readonly address: string; readonly port: number; readonly token: string },
@@ -46,7 +46,8 @@ export async function offerLocalAccess(
   try {
     await createWhole(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
   } catch (error) {
-    const message = 'commands on this machine need the super user: the file for them failed';
+    const message =
+      'cannot write the local-access token; local commands need superuser credentials';
     logger.warn({ file: path, error }, message);
   }
 }

@@ -134,7 +134,7 @@ export class ServerProcess implements RunningServer {
         this.settle(error);
       },
       onRestart: () => {
-        const message = 'takes over the snapshot of another server, and begins anew with it';
+        const message = 'restarting the replica from the received snapshot';
         io.logger.info({}, message);
         this.pendingRestart = this.restart();
       },
@@ -178,7 +178,10 @@ export class ServerProcess implements RunningServer {
     } catch (error) {
       await storage?.close();
       if (!isDiskError(error, 'ENOSPC')) throw error;
-      this.io.logger.error({}, 'no space to begin anew with what others sent: make space');
+      this.io.logger.error(
+        {},
+        'disk full: cannot restart from the received snapshot; free disk space',
+      );
       return false;
     }
   }

@@ -14,7 +14,7 @@ import { type RunningServer, ServerProcess } from './server-process.ts';
 export type { RunningServer };
 
 const UNENCRYPTED =
-  'nothing between servers is encrypted: anybody who reaches their ports may take part';
+  'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile';
 
 /** Recovers the data directory and serves clients, in the role that the configuration selects. */
 export async function startReplica(config: ServerConfig, baseIo: Io): Promise<RunningServer> {

@@ -32,15 +32,15 @@ export class QuorumPortError extends Error {
 }
 
 function quorumPortAdvice(error: SystemError, serverId: number): string {
-  const what = `cannot listen for the other servers: ${error.message}.`;
+  const what = `cannot listen on the quorum port: ${error.message}.`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${what} Another process has the port: stop it, or choose another one in the line server.${serverId}, on all servers.`;
+      return `${what} Another process is using the port: stop it, or choose another one in the line server.${serverId}, on all servers.`;
     case 'EACCES':
-      return `${what} Ports below 1024 need a privilege: choose one above in the line server.${serverId}, on all servers.`;
+      return `${what} Ports below 1024 require privileges: choose a higher port in the line server.${serverId}, on all servers.`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
-      return `${what} This machine has no such address: correct the line server.${serverId}, or set quorumListenOnAllIPs=true if the others reach it by an address that is not its own.`;
+      return `${what} This machine has no such address: correct the line server.${serverId}, or set quorumListenOnAllIPs=true if peers reach it through NAT or a proxy.`;
     default:
       return what;
   }
@@ -50,9 +50,9 @@ function listenAdvice(error: SystemError): string {
   const what = `cannot listen: ${error.message}.`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${what} Another process has the port: stop it, or choose another clientPort (--client-port; 0: any).`;
+      return `${what} Another process is using the port: stop it, or choose another clientPort (--client-port; 0: any).`;
     case 'EACCES':
-      return `${what} Ports below 1024 need a privilege: choose a clientPort above (--client-port).`;
+      return `${what} Ports below 1024 require privileges: choose a higher clientPort (--client-port).`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${what} This machine has no such address: see clientPortAddress (--client-address).`;
@@ -71,13 +71,13 @@ function pathAdvice(error: SystemError): string {
       return `${what} Choose a dataDir that can be written (--data-dir), or a copy that can.`;
     case 'ENOTDIR':
     case 'EEXIST':
-      return `${what} A file stands where a directory is needed: choose another dataDir (--data-dir).`;
+      return `${what} The path contains a file where a directory is expected: choose another dataDir (--data-dir).`;
     case 'ENOSPC':
-      return `${what} The disk is full: make room and start again.`;
+      return `${what} The disk is full: free disk space and restart the server.`;
     case 'EIO':
       return (
-        `${what} The disk fails: check the disk (dmesg, smartctl), then start the server again. ` +
-        'What it acknowledged is recovered; if it refuses to start, quoll check says what is damaged.'
+        `${what} Disk I/O failed: check the disk (dmesg, smartctl), then start the server again. ` +
+        'Acknowledged writes are recovered; if the server refuses to start, run quoll check to locate the corruption.'
       );
     default:
       return what;

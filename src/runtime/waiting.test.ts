@@ -37,7 +37,7 @@ it('a voter that waits for the others ends when it is told to, and frees its por
     `server.2=127.0.0.1:${rest[2]}:${rest[3]};127.0.0.1:${rest[4]}`,
   ];
   const all = ['clientPort=', 'clientPortAddress=', ...lines];
-  await startAndStop(all, 'blank: waits for the other servers', async () => {
+  await startAndStop(all, 'empty data directory: waiting for peers to bootstrap', async () => {
     expect(await isOpen(port)).toBe(true);
   });
   expect(await isOpen(port)).toBe(false);
@@ -45,5 +45,5 @@ it('a voter that waits for the others ends when it is told to, and frees its por
 
 it('so does an observer that finds no ensemble', async () => {
   const lines = [`gossip.join=127.0.0.1:${await freePort()}`];
-  await startAndStop(lines, 'blank: looks for an ensemble');
+  await startAndStop(lines, 'empty data directory: contacting the join addresses');
 });

@@ -1,3 +1,4 @@
+import type { ServerStatus } from '../admin/status.ts';
 import type { Prng } from '../base/prng.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import type { ServerConfig } from '../config/server-config.ts';
@@ -31,6 +32,7 @@ export interface Surroundings {
 /** What all servers of a run have in common besides their files. */
 export interface ServerSetup {
   readonly messageSizes: MessageSizes;
+  readonly onStatus?: (status: ServerStatus) => void;
   readonly prepare?: (blank: State) => void;
   /** Absent: gossip can't be sealed. */
   readonly ciphers?: Ciphers;

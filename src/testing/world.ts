@@ -33,8 +33,8 @@ export function loggerTo(log: Log | undefined, name: string): Logger {
   const say =
     (level: string) =>
     (fields: LogFields, message: string): void => {
-      const facts = Object.entries(fields).map(([key, value]) => ` ${key}=${String(value)}`);
-      log?.(`${name}: ${level}: ${message}${facts.join('')}`);
+      const status = Object.entries(fields).map(([key, value]) => ` ${key}=${String(value)}`);
+      log?.(`${name}: ${level}: ${message}${status.join('')}`);
     };
   return { debug: () => {}, info: say('info'), warn: say('warn'), error: say('error') };
 }

@@ -5,22 +5,22 @@ import type { EnsembleStatus, ServerStatus } from '../status.ts';
 const ELECTION_ALGORITHM = 3;
 
 /** `conf`. */
-export function configurationText(facts: ServerStatus): string {
-  const { conf } = facts;
+export function configurationText(status: ServerStatus): string {
+  const { conf } = status;
   return [
     `clientPort=${conf.clientPort}`,
     `secureClientPort=${conf.secureClientPort}`,
     `dataDir=${conf.dataDir}`,
-    `dataDirSize=${facts.dataDirBytes()}`,
+    `dataDirSize=${status.dataDirBytes()}`,
     `dataLogDir=${conf.dataLogDir}`,
-    `dataLogSize=${facts.logDirBytes()}`,
+    `dataLogSize=${status.logDirBytes()}`,
     `tickTime=${conf.tickTimeMs}`,
     `maxClientCnxns=${conf.maxClientCnxns}`,
     `minSessionTimeout=${conf.minSessionTimeoutMs}`,
     `maxSessionTimeout=${conf.maxSessionTimeoutMs}`,
     `clientPortListenBacklog=${conf.listenBacklog}`,
     `serverId=${conf.serverId}`,
-    ...(facts.ensemble === null ? [''] : ensembleLines(facts.ensemble)),
+    ...(status.ensemble === null ? [''] : ensembleLines(status.ensemble)),
   ].join('\n');
 }
 
@@ -40,14 +40,14 @@ function ensembleLines(ensemble: EnsembleStatus): string[] {
 }
 
 /** `envi`. */
-export function environmentText(facts: ServerStatus): string {
-  const entries = [['zookeeper.version', facts.version], ...facts.environment()];
+export function environmentText(status: ServerStatus): string {
+  const entries = [['zookeeper.version', status.version], ...status.environment()];
   return `Environment:\n${entries.map(([key, value]) => `${key}=${value}\n`).join('')}`;
 }
 
 /** `dirs`. */
-export function directoriesText(facts: ServerStatus): string {
-  return `datadir_size: ${facts.dataDirBytes()}\nlogdir_size: ${facts.logDirBytes()}\n`;
+export function directoriesText(status: ServerStatus): string {
+  return `datadir_size: ${status.dataDirBytes()}\nlogdir_size: ${status.logDirBytes()}\n`;
 }
 
 /** `hash`: a digest is a signed 64-bit number. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { GossipMemberFacts, GossipStatus } from '../status.ts';
+import type { GossipMemberStatus, GossipStatus } from '../status.ts';
 import { ask, wordServer } from './words.test-helper.ts';
 
-function member(serverId: number, some: Partial<GossipMemberFacts> = {}): GossipMemberFacts {
+function member(serverId: number, some: Partial<GossipMemberStatus> = {}): GossipMemberStatus {
   return {
     id: `${serverId}`.repeat(4),
     status: 'alive',
@@ -22,7 +22,7 @@ function member(serverId: number, some: Partial<GossipMemberFacts> = {}): Gossip
   };
 }
 
-function gossipOf(...members: GossipMemberFacts[]): GossipStatus {
+function gossipOf(...members: GossipMemberStatus[]): GossipStatus {
   return {
     members: () => members,
     healthScore: () => 1,

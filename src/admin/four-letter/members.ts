@@ -1,9 +1,9 @@
-import type { GossipMemberFacts, ServerStatus } from '../status.ts';
+import type { GossipMemberStatus, ServerStatus } from '../status.ts';
 import { zxidHex } from './format.ts';
 import { Lines } from './text.ts';
 
 /** Columns of `mbrs`, by which its readers find them: new ones come last. */
-const COLUMNS: readonly (readonly [name: string, value: (member: GossipMemberFacts) => string])[] =
+const COLUMNS: readonly (readonly [name: string, value: (member: GossipMemberStatus) => string])[] =
   [
     ['status', ({ status }) => status],
     ['role', ({ meta, isLeader }) => (isLeader ? 'leader' : (meta?.role ?? '-'))],
@@ -35,12 +35,12 @@ export function membersText({ gossip }: ServerStatus): string {
 }
 
 /** Gossip tells the port only: the host is the one that gossip reaches. */
-function clientAddress({ meta }: GossipMemberFacts): string {
+function clientAddress({ meta }: GossipMemberStatus): string {
   if (meta === null || meta.clientPort === 0) return '-';
   return `${meta.address.slice(0, meta.address.lastIndexOf(':'))}:${meta.clientPort}`;
 }
 
-function compare(a: GossipMemberFacts, b: GossipMemberFacts): number {
+function compare(a: GossipMemberStatus, b: GossipMemberStatus): number {
   const byStatus = ORDER.indexOf(a.status) - ORDER.indexOf(b.status);
   if (byStatus !== 0) return byStatus;
   const last = Number.POSITIVE_INFINITY;

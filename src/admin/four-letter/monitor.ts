@@ -1,6 +1,6 @@
 import type { Histogram, Summary } from '../../base/summary.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { tellMetrics } from '../metrics/series.ts';
+import { emitMetrics } from '../metrics/series.ts';
 import type { MetricsSink } from '../metrics/sink.ts';
 import type { ServerStatus } from '../status.ts';
 import { decimal } from './format.ts';
@@ -13,15 +13,15 @@ const QUANTILES = [
 ] as const;
 
 /** `mntr`. */
-export function monitorText(facts: ServerStatus, context: ServerContext): string {
+export function monitorText(status: ServerStatus, context: ServerContext): string {
   const lines = new MonitorLines();
-  lines.line('version', facts.version);
-  lines.line('server_state', facts.mode());
-  if (facts.ensemble !== null) {
-    lines.line('peer_state', facts.ensemble.peerState());
-    lines.line('quoll_state_digest', facts.ensemble.digestText());
+  lines.line('version', status.version);
+  lines.line('server_state', status.mode());
+  if (status.ensemble !== null) {
+    lines.line('peer_state', status.ensemble.peerState());
+    lines.line('quoll_state_digest', status.ensemble.digestText());
   }
-  tellMetrics(facts, context, lines);
+  emitMetrics(status, context, lines);
   return lines.text;
 }
 

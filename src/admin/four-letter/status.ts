@@ -6,26 +6,26 @@ import { connectionLines } from './connections.ts';
 import { decimal, zxidHex } from './format.ts';
 
 /** `srvr`. */
-export function serverText(facts: ServerStatus, connection: Connection): string {
-  return versionLines(facts) + serverLines(facts, connection.context);
+export function serverText(status: ServerStatus, connection: Connection): string {
+  return versionLines(status) + serverLines(status, connection.context);
 }
 
 /** `stat`. */
-export function statusText(facts: ServerStatus, connection: Connection): string {
+export function statusText(status: ServerStatus, connection: Connection): string {
   const clients = `Clients:\n${connectionLines(connection, true)}`;
-  return versionLines(facts) + clients + serverLines(facts, connection.context);
+  return versionLines(status) + clients + serverLines(status, connection.context);
 }
 
-function versionLines(facts: ServerStatus): string {
-  const version = `Zookeeper version: ${facts.version}\n`;
-  if (facts.mode() !== 'read-only') return version;
+function versionLines(status: ServerStatus): string {
+  const version = `Zookeeper version: ${status.version}\n`;
+  if (status.mode() !== 'read-only') return version;
   return `${version}READ-ONLY mode; serving only read-only clients\n`;
 }
 
-function serverLines(facts: ServerStatus, context: ServerContext): string {
+function serverLines(status: ServerStatus, context: ServerContext): string {
   const { traffic, connections, state, replica } = context;
   const { latencyMsMin: min, latencyMsMax: max } = traffic;
-  const mode = facts.mode();
+  const mode = status.mode();
   const lines = [
     `Latency min/avg/max: ${Math.floor(min)}/${decimal(traffic.latencyMsMean)}/${Math.floor(max)}`,
     `Received: ${traffic.packetsReceived}`,
@@ -45,21 +45,21 @@ function serverLines(facts: ServerStatus, context: ServerContext): string {
 }
 
 /** `srst`. */
-export function resetServer(facts: ServerStatus, connection: Connection): string {
+export function resetServer(status: ServerStatus, connection: Connection): string {
   const { traffic, counters, replica } = connection.context;
   traffic.reset();
   counters.reset();
   replica.stats.reset();
   for (const told of replica.watches.told) told.reset();
-  const { snapshotMs, snapshotLoadMs, replayedCommands, replayMs, loadMs } = facts.storage;
+  const { snapshotMs, snapshotLoadMs, replayedCommands, replayMs, loadMs } = status.storage;
   for (const summary of [snapshotMs, snapshotLoadMs, replayedCommands, replayMs, loadMs]) {
     summary.reset();
   }
-  facts.loopDelay?.reset();
+  status.loopDelay?.reset();
   return 'Server stats reset.\n';
 }
 
-export function readOnlyText(facts: ServerStatus): string {
-  if (!facts.serving()) return 'null';
-  return facts.mode() === 'read-only' ? 'ro' : 'rw';
+export function readOnlyText(status: ServerStatus): string {
+  if (!status.serving()) return 'null';
+  return status.mode() === 'read-only' ? 'ro' : 'rw';
 }

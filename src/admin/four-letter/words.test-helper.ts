@@ -9,7 +9,7 @@ export const WORDS: readonly string[] =
     ' ',
   );
 
-export const FACTS: ServerStatus = {
+export const STATUS: ServerStatus = {
   version: versionText('0.1.0', '2026-11-23T05:36:07.123Z'),
   whitelist: WORDS,
   conf: {
@@ -51,10 +51,10 @@ export const FACTS: ServerStatus = {
   maxFileDescriptors: () => 1_024,
 };
 
-/** A server that answers four-letter words from known facts. */
-export function wordServer(facts: Partial<ServerStatus> = {}): TestServer {
+/** A server that answers four-letter words from a fixed status. */
+export function wordServer(status: Partial<ServerStatus> = {}): TestServer {
   const server = new TestServer();
-  const fourLetterWord = createFourLetterWords({ ...FACTS, ...facts });
+  const fourLetterWord = createFourLetterWords({ ...STATUS, ...status });
   Object.assign(server.context, { fourLetterWord });
   return server;
 }

@@ -20,7 +20,7 @@ export type FourLetterWords = (
   traceMask?: bigint,
 ) => string | null | undefined;
 
-type Answer = (facts: ServerStatus, connection: Connection, traceMask: bigint) => string;
+type Answer = (status: ServerStatus, connection: Connection, traceMask: bigint) => string;
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
   ruok: () => 'imok',
@@ -39,7 +39,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   dirs: directoriesText,
   hash: (_, { context }) => digestsText(context),
   mbrs: membersText,
-  mntr: (facts, { context }) => monitorText(facts, context),
+  mntr: (status, { context }) => monitorText(status, context),
 };
 
 /** They answer without a leader, too. */
@@ -51,8 +51,8 @@ const TELNET_CLOSE = '\xff\xf4\xff\xfd';
 const TRACE_MASK_DEFAULT = 306n;
 
 /** The answers of one server. */
-export function createFourLetterWords(facts: ServerStatus): FourLetterWords {
-  const enabled = new Set(['srvr', ...facts.whitelist]);
+export function createFourLetterWords(status: ServerStatus): FourLetterWords {
+  const enabled = new Set(['srvr', ...status.whitelist]);
   const answers = { ...ANSWERS, ...traceAnswers() };
   return (word, connection, traceMask) => {
     if (word === TELNET_CLOSE) return '';
@@ -63,8 +63,8 @@ export function createFourLetterWords(facts: ServerStatus): FourLetterWords {
     // Counted around the answer: the asker sees itself with one packet received and none sent.
     traffic.packetsReceived++;
     context.traffic.packetsReceived++;
-    const refusal = refusalOf(word, facts, enabled);
-    const text = refusal ?? answer(facts, connection, traceMask ?? 0n);
+    const refusal = refusalOf(word, status, enabled);
+    const text = refusal ?? answer(status, connection, traceMask ?? 0n);
     traffic.packetsSent++;
     context.traffic.packetsSent++;
     return text;
@@ -76,17 +76,17 @@ function traceAnswers(): Readonly<Record<string, Answer>> {
   let kept = TRACE_MASK_DEFAULT;
   return {
     gtmk: () => `${kept}`,
-    stmk: (_facts, _connection, traceMask) => {
+    stmk: (_status, _connection, traceMask) => {
       kept = traceMask;
       return `${kept}`;
     },
   };
 }
 
-function refusalOf(word: string, facts: ServerStatus, enabled: Set<string>): string | null {
+function refusalOf(word: string, status: ServerStatus, enabled: Set<string>): string | null {
   if (!enabled.has(word)) {
     return `${word} is not executed because it is not in the whitelist.\n`;
   }
-  if (facts.serving() || ALWAYS_SERVED.has(word)) return null;
+  if (status.serving() || ALWAYS_SERVED.has(word)) return null;
   return word === 'hash' ? NOT_SERVING : `${NOT_SERVING}\n`;
 }

@@ -1,10 +1,14 @@
 import type { ServerContext } from '../../server/context.ts';
-import type { FollowerFacts, ServerStatus } from '../status.ts';
+import type { FollowerStatus, ServerStatus } from '../status.ts';
 import type { MetricsSink } from './sink.ts';
 
 /** What a member of an ensemble tells, and what its leader tells of the others. */
-export function tellEnsemble(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
-  const { ensemble } = facts;
+export function emitEnsemble(
+  status: ServerStatus,
+  context: ServerContext,
+  sink: MetricsSink,
+): void {
+  const { ensemble } = status;
   if (ensemble === null) return;
   const { state } = context;
   sink.gauge('quorum_size', ensemble.voters());
@@ -18,7 +22,7 @@ export function tellEnsemble(facts: ServerStatus, context: ServerContext, sink: 
   sink.counter('quoll_digests_compared', ensemble.digestsCompared());
   const followers = ensemble.followers();
   if (followers === null) return;
-  tellFollowers(followers, sink);
+  emitFollowers(followers, sink);
   sink.gauge('leader_uptime', ensemble.leaderUptimeMs());
   const { count, last, max, min } = context.replica.stats.batchBytes;
   sink.gauge('last_proposal_size', count === 0 ? -1 : last);
@@ -27,9 +31,9 @@ export function tellEnsemble(facts: ServerStatus, context: ServerContext, sink: 
 }
 
 /** As in ZooKeeper, who is not connected follows nobody. */
-function tellFollowers(all: readonly FollowerFacts[], sink: MetricsSink): void {
+function emitFollowers(all: readonly FollowerStatus[], sink: MetricsSink): void {
   const here = all.filter(({ isConnected }) => isConnected);
-  const count = (role: FollowerFacts['role'], isSynced: boolean): number =>
+  const count = (role: FollowerStatus['role'], isSynced: boolean): number =>
     here.filter((one) => one.role === role && one.isSynced === isSynced).length;
   sink.gauge('learners', here.length);
   sink.gauge('followers', count('voter', true) + count('voter', false));

@@ -2,7 +2,7 @@ import type { ServerStatus } from '../status.ts';
 import type { MetricsSink } from './sink.ts';
 
 /** Who is there, as this server has heard, and what it dropped of what it heard. */
-export function tellGossip({ gossip }: ServerStatus, sink: MetricsSink): void {
+export function emitGossip({ gossip }: ServerStatus, sink: MetricsSink): void {
   if (gossip === null) return;
   const members = gossip.members();
   for (const status of ['alive', 'suspect', 'dead', 'left']) {

@@ -19,7 +19,7 @@ interface Namespace {
 }
 
 /** Quotas by the first component of their path. */
-export function tellQuotas(tree: Tree, sink: MetricsSink): void {
+export function emitQuotas(tree: Tree, sink: MetricsSink): void {
   const top = tree.find(ROOT_OF_QUOTAS, 0, ROOT_OF_QUOTAS.length);
   const budget = { left: QUOTA_NODES_TOLD_MAX };
   const children = top === 0 ? 0 : tree.firstChild(top);

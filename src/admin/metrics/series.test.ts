@@ -3,7 +3,7 @@ import { Summary } from '../../base/summary.ts';
 import { Op } from '../../protocol/constants.ts';
 import { createBody, pathBody, rawFrames, request } from '../../server/server.test-helper.ts';
 import type { TestServer } from '../../server/test-server.test-helper.ts';
-import { ask, FACTS, wordServer } from '../four-letter/words.test-helper.ts';
+import { ask, STATUS, wordServer } from '../four-letter/words.test-helper.ts';
 import type { ServerStatus } from '../status.ts';
 
 /** The lines of mntr, by key. */
@@ -25,7 +25,7 @@ function values(server: TestServer, ...keys: string[]): (string | undefined)[] {
 describe('mntr', () => {
   it('begins with the version and the state of the server', () => {
     const [version, state] = ask(wordServer(), 'mntr').split('\n');
-    expect(version).toBe(`zk_version\t${FACTS.version}`);
+    expect(version).toBe(`zk_version\t${STATUS.version}`);
     expect(state).toBe('zk_server_state\tstandalone');
   });
 
@@ -124,8 +124,8 @@ describe('mntr', () => {
     const snapshotMs = new Summary();
     for (const ms of [10.4, 21]) snapshotMs.record(ms);
     const loopDelay = { quantileUs: (share: number) => share * 1_000, maxUs: 5_000, reset() {} };
-    const facts: Partial<ServerStatus> = { storage: { ...FACTS.storage, snapshotMs }, loopDelay };
-    const server = wordServer(facts);
+    const status: Partial<ServerStatus> = { storage: { ...STATUS.storage, snapshotMs }, loopDelay };
+    const server = wordServer(status);
     const names = ['avg_snapshottime', 'min_snapshottime', 'snapshot_error_count'];
     expect(values(server, ...names)).toEqual(['15.7', '10', '1']);
     const own = [

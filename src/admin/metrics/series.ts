@@ -2,28 +2,28 @@ import { Summary } from '../../base/summary.ts';
 import { Event } from '../../protocol/constants.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { ServerStatus } from '../status.ts';
-import { tellEnsemble } from './ensemble.ts';
+import { emitEnsemble } from './ensemble.ts';
 import { ephemeralsCount, nodeCount, outstandingRequests } from './figures.ts';
-import { tellGossip } from './gossip.ts';
-import { tellQuotas } from './quotas.ts';
+import { emitGossip } from './gossip.ts';
+import { emitQuotas } from './quotas.ts';
 import type { MetricsSink } from './sink.ts';
 
 /**
  * Tells every metric of a server, under ZooKeeper's names where it has one. A metric of ZooKeeper
  * whose part Quoll lacks is left out, unless dashboards commonly chart it: then it is 0.
  */
-export function tellMetrics(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
-  tellGauges(facts, context, sink);
-  tellTreeGauges(context, sink);
-  tellQuotas(context.state.tree, sink);
-  tellCounters(facts, context, sink);
-  tellSummaries(facts, context, sink);
-  tellOwn(facts, context, sink);
-  tellEnsemble(facts, context, sink);
-  tellGossip(facts, sink);
+export function emitMetrics(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
+  emitGauges(status, context, sink);
+  emitTreeGauges(context, sink);
+  emitQuotas(context.state.tree, sink);
+  emitCounters(status, context, sink);
+  emitSummaries(status, context, sink);
+  emitOwn(status, context, sink);
+  emitEnsemble(status, context, sink);
+  emitGossip(status, sink);
 }
 
-function tellGauges(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
+function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   const { traffic, counters, replica } = context;
   sink.fraction('avg_latency', traffic.latencyMsMean);
   sink.gauge('max_latency', traffic.latencyMsMax);
@@ -32,10 +32,10 @@ function tellGauges(facts: ServerStatus, context: ServerContext, sink: MetricsSi
   sink.gauge('packets_sent', traffic.packetsSent);
   sink.gauge('num_alive_connections', context.connections.size);
   sink.gauge('outstanding_requests', outstandingRequests(context));
-  sink.gauge('uptime', replica.clock.monotonicMs() - facts.startedMs);
+  sink.gauge('uptime', replica.clock.monotonicMs() - status.startedMs);
   // ZooKeeper's own answer where the figure can't be had.
-  sink.gauge('open_file_descriptor_count', facts.openFileDescriptors());
-  sink.gauge('max_file_descriptor_count', facts.maxFileDescriptors());
+  sink.gauge('open_file_descriptor_count', status.openFileDescriptors());
+  sink.gauge('max_file_descriptor_count', status.maxFileDescriptors());
   sink.fraction('connection_drop_probability', context.throttle.dropProbability);
   const { count, last, max, min } = counters.responseBytes;
   sink.gauge('last_client_response_size', count === 0 ? -1 : last);
@@ -47,7 +47,7 @@ function tellGauges(facts: ServerStatus, context: ServerContext, sink: MetricsSi
   sink.gauge('non_mtls_local_conn_count', 0);
 }
 
-function tellTreeGauges(context: ServerContext, sink: MetricsSink): void {
+function emitTreeGauges(context: ServerContext, sink: MetricsSink): void {
   const { state, replica } = context;
   sink.gauge('znode_count', nodeCount(context));
   sink.gauge('watch_count', replica.watches.count);
@@ -57,10 +57,10 @@ function tellTreeGauges(context: ServerContext, sink: MetricsSink): void {
   sink.gauge('local_sessions', 0);
 }
 
-function tellCounters(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
+function emitCounters(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   const { counters } = context;
   const { stats } = context.replica;
-  sink.counter('snapshot_error_count', facts.storage.snapshotsFailed());
+  sink.counter('snapshot_error_count', status.storage.snapshotsFailed());
   sink.counter('commit_count', stats.commandsApplied);
   sink.counter('proposal_count', stats.commandsProposed);
   sink.counter('connection_request_count', counters.connectRequests);
@@ -77,16 +77,16 @@ function tellCounters(facts: ServerStatus, context: ServerContext, sink: Metrics
 
 const NEVER = new Summary();
 
-function tellSummaries(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
+function emitSummaries(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   const { counters, replica } = context;
-  const { storage } = facts;
+  const { storage } = status;
   sink.summary('fsynctime', replica.stats.appendMs);
   sink.summary('snapshottime', storage.snapshotMs);
   sink.summary('dbinittime', storage.loadMs);
   sink.summary('startup_snap_load_time', storage.snapshotLoadMs);
   sink.summary('startup_txns_loaded', storage.replayedCommands);
   sink.summary('startup_txns_load_time', storage.replayMs);
-  sink.summary('election_time', facts.ensemble?.electionMs ?? NEVER);
+  sink.summary('election_time', status.ensemble?.electionMs ?? NEVER);
   sink.summary('connection_token_deficit', counters.tokenDeficit);
   const { told } = replica.watches;
   sink.summary('node_created_watch_count', told[Event.nodeCreated] ?? NEVER);
@@ -105,9 +105,9 @@ const SHARES = [
 ] as const;
 
 /** What has no counterpart in ZooKeeper. */
-function tellOwn(facts: ServerStatus, context: ServerContext, sink: MetricsSink): void {
+function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   const { counters, state, replica } = context;
-  const { loopDelay, storage } = facts;
+  const { loopDelay, storage } = status;
   for (const [name, share] of SHARES) {
     const [read, update] = [counters.readLatencyMs, counters.updateLatencyMs];
     sink.gauge(`quoll_read_latency_${name}_us`, read.quantile(share) * MICROS_PER_MS);

@@ -49,7 +49,7 @@ describe('damage that a running server finds', () => {
     bytes[middle] = (bytes[middle] as number) ^ 1;
     writeFileSync(`${directory}/${oldest}`, bytes);
     const again = await TestRun.start(lines, { directory: run.directory });
-    await again.said.times(1, 'a snapshot is damaged: another one is written; check the disk');
+    await again.said.times(1, 'corrupt snapshot: writing a new one; check the disk');
     await again.said.times(1, 'snapshot written');
     await again.end();
   });

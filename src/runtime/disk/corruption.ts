@@ -1,7 +1,7 @@
 import type { Logger } from '../../io/logger.ts';
 import type { ScrubbedDamage } from '../../storage/types.ts';
 
-export interface DamageOptions {
+export interface CorruptionOptions {
   readonly logger: Logger;
   /** Slot of the newest good snapshot: what is before is needed by nobody here. */
   readonly snapshotSlot: () => number;
@@ -14,18 +14,18 @@ export interface DamageOptions {
  * member must not recover instead, and have its log repaired by the others: with one of three away
  * nobody could lead any more, because a damaged log has no vote.
  */
-export function handleCorruption(damage: ScrubbedDamage, options: DamageOptions): void {
+export function handleCorruption(damage: ScrubbedDamage, options: CorruptionOptions): void {
   const { logger, snapshotSlot, writeSnapshot } = options;
   const { kind, file, slot, message } = damage;
   const fields = { file, slot, reason: message };
   if (kind === 'log' && slot >= 0 && slot <= snapshotSlot()) {
-    logger.error(fields, 'the log is damaged where a snapshot makes up for it; check the disk');
+    logger.error(fields, 'corrupt transaction log, already covered by a snapshot; check the disk');
     return;
   }
   const what =
     kind === 'log'
-      ? 'the log is damaged: a snapshot is written in its place; check the disk, and back it up'
-      : 'a snapshot is damaged: another one is written; check the disk';
+      ? 'corrupt transaction log: writing a snapshot to replace it; check the disk and take a backup'
+      : 'corrupt snapshot: writing a new one; check the disk';
   logger.error(fields, what);
   writeSnapshot();
 }

@@ -6,7 +6,7 @@ import { openStorage, type Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import type { ServerRole } from '../roles/role.ts';
 
-const NO_SPACE = 'no space for the log: writes are refused, reads go on; make space';
+const NO_SPACE = 'disk full: rejecting writes, still serving reads; free disk space';
 
 /** Opens and recovers the server's storage, once for each replica instance. */
 export class DataDirectory {
@@ -42,7 +42,7 @@ export class DataDirectory {
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
       onRoom: (hasRoom) => {
         this.hasRoom = hasRoom;
-        if (hasRoom) logger.info({}, 'there is space again: writes are accepted');
+        if (hasRoom) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
       },
     });
@@ -76,7 +76,7 @@ export async function refuseMissingDirectories(disk: Disk, config: ServerConfig)
     } catch (error) {
       if (!isDiskError(error, 'ENOENT')) throw error;
       const message =
-        `${directory} does not exist, and datadir.autocreate=false forbids to create it: ` +
+        `${directory} does not exist, and datadir.autocreate=false prevents creating it: ` +
         'mount its disk, or create it';
       throw new DiskError('ENOENT', directory, message);
     }

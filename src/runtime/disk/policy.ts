@@ -62,20 +62,16 @@ export class DiskPolicy {
     this.stalledChecks = heldUpMs > HELD_UP_MS_MAX && !isLastResort ? this.stalledChecks + 1 : 0;
     if (this.stalledChecks === CHECKS_BEFORE_DISCONNECT) {
       if (isFull)
-        logger.warn({ heldUpMs }, 'no space for the log: clients are sent to the other servers');
-      else
-        logger.warn(
-          { heldUpMs },
-          'the disk does not answer: clients are sent to the other servers',
-        );
+        logger.warn({ heldUpMs }, 'disk full: disconnecting clients so that they fail over');
+      else logger.warn({ heldUpMs }, 'disk stalled: disconnecting clients so that they fail over');
     }
     const { tick } = this;
     const isDue = isFull ? tick !== this.lastTick : this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
     this.lastTick = tick;
     // A leader proposes only as fast as its own disk writes, so it would block a healthy quorum.
     if (!isDue || !replica.isLeading || !replica.handOver()) return;
-    if (isFull) logger.warn({}, 'no space for the log: another server is asked to lead');
-    else logger.warn({ heldUpMs }, 'the disk does not answer: another server is asked to lead');
+    if (isFull) logger.warn({}, 'disk full: transferring leadership');
+    else logger.warn({ heldUpMs }, 'disk stalled: transferring leadership');
   }
 
   private get tick(): number {

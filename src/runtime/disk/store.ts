@@ -52,7 +52,7 @@ export class ReplicaStore implements DurableStore {
         done(error);
         return;
       }
-      if (!hasWaited) logger.error({}, 'no space to follow a new leader: make space');
+      if (!hasWaited) logger.error({}, 'disk full: cannot follow the new leader; free disk space');
       hasWaited = true;
       clock.after(DISK_FULL_RETRY_MS, () => run(tried));
     };

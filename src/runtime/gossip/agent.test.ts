@@ -140,7 +140,7 @@ describe("a server's part in gossip", () => {
     await run(25_000);
     expect(logged).toEqual([]);
     await run(60_000);
-    expect(logged).toEqual([expect.stringContaining('gossip: nobody is heard')]);
+    expect(logged).toEqual([expect.stringContaining('gossip: no peer responds')]);
     await agent.stop();
   });
 
@@ -149,9 +149,7 @@ describe("a server's part in gossip", () => {
     const agent = newAgent();
     agent.start();
     await run(25_000);
-    expect(logged).toEqual([
-      'gossip: it can not go on, and begins anew in a while: Error: EADDRINUSE',
-    ]);
+    expect(logged).toEqual(['gossip: failed; restarting in 10 seconds: Error: EADDRINUSE']);
     expect([agent.driver, faults.length > 0]).toEqual([null, true]);
     lastError = null;
     await run(10_000);
@@ -185,10 +183,10 @@ describe("a server's part in gossip", () => {
     }
     agent.driver?.onChange({ kind: 'joined', id: 'bb', incarnation: 1, member: reader });
     expect(logged).toEqual([
-      'gossip: a server is there',
-      'gossip: a server does not answer',
-      'gossip: a server answers again',
-      'debug gossip: a server is there',
+      'gossip: member joined',
+      'gossip: member suspected',
+      'gossip: member recovered',
+      'debug gossip: member joined',
     ]);
   });
 
@@ -258,6 +256,8 @@ describe("a server's part in gossip", () => {
     agent.start();
     await run(1_500);
     expect(incarnationOf(agent)).toBeGreaterThan(1_600_000_000);
-    expect(logged).toEqual(['gossip: the incarnation can not be read, a high one is taken']);
+    expect(logged).toEqual([
+      'gossip: cannot read the saved incarnation; deriving one from the clock',
+    ]);
   });
 });

@@ -38,11 +38,11 @@ const RETRY_MS = 10_000;
 const INCARNATION_MS = 10;
 
 const CHANGE_MESSAGES: Readonly<Partial<Record<ChangeKind, string>>> = {
-  joined: 'gossip: a server is there',
-  suspected: 'gossip: a server does not answer',
-  cleared: 'gossip: a server answers again',
-  died: 'gossip: a server is dead',
-  left: 'gossip: a server has left',
+  joined: 'gossip: member joined',
+  suspected: 'gossip: member suspected',
+  cleared: 'gossip: member recovered',
+  died: 'gossip: member declared dead',
+  left: 'gossip: member left',
 };
 
 /** Until it has looked where it is. */
@@ -62,7 +62,7 @@ export interface AgentOptions {
   readonly load: () => number;
 }
 
-/** One server's part in gossip, for one life. Nothing waits for it, and nothing fails with it. */
+/** One server's part in gossip, for one instance. Nothing waits for it, and nothing fails with it. */
 export class GossipAgent {
   /** The next slots, each once and in order, for a replica that reads by gossip. */
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
@@ -108,7 +108,7 @@ export class GossipAgent {
     this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => this.refresh());
     this.unsubscribeKeys =
       keyFile?.onKeys((keys) => this.driver?.setKeys(keys)) ?? this.unsubscribeKeys;
-    void this.begin();
+    void this.startDriver();
   }
 
   announce(entry: Entry): void {
@@ -142,7 +142,7 @@ export class GossipAgent {
     this.isolatedChecks = isIsolated ? this.isolatedChecks + 1 : 0;
     if (this.isolatedChecks !== CHECKS_BEFORE_ISOLATED) return;
     const message =
-      'gossip: nobody is heard: a firewall drops packets, or gossip is off at the others';
+      'gossip: no peer responds; check that the firewall allows UDP and that peers have gossip enabled';
     io.logger.warn({ asked: this.voters }, message);
   }
 
@@ -170,7 +170,7 @@ export class GossipAgent {
     this.unsubscribeKeys();
   }
 
-  private async begin(): Promise<void> {
+  private async startDriver(): Promise<void> {
     if (this.isStopped) return;
     let driver: GossipDriver | null = null;
     try {
@@ -219,7 +219,7 @@ export class GossipAgent {
     const { network, checksums, clock, logger, secrets } = io;
     const { datagrams, ciphers = null, keyFile } = io;
     const { replicaId, clusterId } = storage.identity;
-    if (datagrams === undefined) throw new Error('there is no way to send packets');
+    if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const driver = new GossipDriver({
       // Gossip seals by itself, packets and streams alike.
@@ -240,12 +240,12 @@ export class GossipAgent {
     });
     driver.onDeliveries = (entries, after) => this.onDeliveries(entries, after);
     driver.onFetchFrom = (member) => this.onFetchFrom(member);
-    driver.onChange = (change) => this.note(change, driver);
+    driver.onChange = (change) => this.logChange(change, driver);
     return driver;
   }
 
   /** What an operator looks for; of those that only read there may be thousands. */
-  private note({ kind, id, incarnation, member }: Change, driver: GossipDriver): void {
+  private logChange({ kind, id, incarnation, member }: Change, driver: GossipDriver): void {
     const message = CHANGE_MESSAGES[kind];
     if (message === undefined) return;
     const meta = member?.meta ?? driver.members().find((row) => row.id === id)?.meta ?? null;
@@ -265,7 +265,7 @@ export class GossipAgent {
       next: async () => {
         const last = await loadIncarnation(disk, checksums, config.dataDir);
         if (last === null)
-          logger.warn({}, 'gossip: the incarnation can not be read, a high one is taken');
+          logger.warn({}, 'gossip: cannot read the saved incarnation; deriving one from the clock');
         // Seconds grow faster than anybody starts: higher than what was counted from 1 before.
         const incarnation = (last ?? Math.floor(clock.wallMs() / 1_000)) + 1;
         await save(incarnation);
@@ -280,10 +280,10 @@ export class GossipAgent {
     const { clock, logger, hooks } = this.options.io;
     const lastError = String(error);
     if (lastError !== this.lastError) {
-      logger.error({ error }, 'gossip: it can not go on, and begins anew in a while');
+      logger.error({ error }, 'gossip: failed; restarting in 10 seconds');
     }
     this.lastError = lastError;
     if (!(error instanceof DiskError)) hooks?.onGossipFailed?.(error);
-    this.cancelRetry = clock.after(RETRY_MS, () => void this.begin());
+    this.cancelRetry = clock.after(RETRY_MS, () => void this.startDriver());
   }
 }

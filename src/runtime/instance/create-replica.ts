@@ -76,7 +76,7 @@ export function createReplica(
       thresholdMs: config.fsyncWarningThresholdMs,
       report: (tookMs, bytes) => {
         const fields = { ms: Math.round(tookMs), bytes };
-        logger.warn(fields, 'the disk was slow to take a write to the log');
+        logger.warn(fields, 'slow fsync of the transaction log');
       },
     },
     onFatal: events.onFatal,
@@ -97,13 +97,13 @@ export function createReplica(
 
 function logDigestMismatch(logger: Logger, slot: number | null): void {
   if (slot === null) {
-    logger.warn({}, 'a majority agrees on the state again: writes go on');
+    logger.warn({}, 'a majority agrees on the state digest again; resuming writes');
     return;
   }
   logger.error(
     { slot },
-    'the states of the servers differ and no majority says which is right: no write is decided any ' +
-      'more; start the servers that are missing, or compare zk_quoll_state_digest of mntr and ' +
-      'replace the one that is wrong',
+    'state digest mismatch with no majority: writes are blocked; ' +
+      'start the missing servers, or compare zk_quoll_state_digest in mntr and ' +
+      'replace the server that diverged',
   );
 }

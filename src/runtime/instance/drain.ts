@@ -27,8 +27,8 @@ export class Drain {
       this.replica.whenIdle(done);
     });
     if (isDrained) return;
-    if (hasLeader) logger.warn({ waitedMs }, 'the disk does not answer: writes stay unanswered');
-    else logger.warn({ waitedMs }, 'there is no leader: writes stay unanswered');
+    if (hasLeader) logger.warn({ waitedMs }, 'disk stalled: shutting down with writes in flight');
+    else logger.warn({ waitedMs }, 'no leader: shutting down with writes in flight');
   }
 
   /** False if the disk does not answer. */

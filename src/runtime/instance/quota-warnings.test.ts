@@ -34,9 +34,9 @@ it('a server says so, where quotas are enforced', async () => {
     await client.create(`${quota}/zookeeper_limits`, 'count=2,bytes=-1');
     await client.create(`${quota}/zookeeper_stats`, 'count=1,bytes=0');
     expect(await client.create('/a/b')).toBe(Err.ok);
-    expect(run.said.count('a soft quota is exceeded')).toBe(0);
+    expect(run.said.count('soft quota exceeded')).toBe(0);
     for (const path of ['/a/c', '/a/d']) expect(await client.create(path)).toBe(Err.ok);
-    expect(run.said.count('a soft quota is exceeded')).toBe(isEnforced ? 1 : 0);
+    expect(run.said.count('soft quota exceeded')).toBe(isEnforced ? 1 : 0);
     await run.end();
   }
 });

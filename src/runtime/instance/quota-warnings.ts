@@ -21,6 +21,6 @@ export class QuotaWarnings {
     const writesUnsaid = this.seldom.ask();
     if (writesUnsaid === null) return;
     const fields = { path: utf8Decode(path.bytes, 0, path.at), of: what, limit, use };
-    this.logger.warn({ ...fields, writesUnsaid }, 'a soft quota is exceeded');
+    this.logger.warn({ ...fields, writesUnsaid }, 'soft quota exceeded');
   }
 }

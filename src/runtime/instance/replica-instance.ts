@@ -29,7 +29,7 @@ export interface ReplicaInstanceOptions extends ReplicaInputs {
   readonly onRestart: () => void;
 }
 
-/** A replica from its recovery to its end: the loop, the client port, timers, and the others. */
+/** One replica from recovery to shutdown: the loop, the client port, timers and peering. */
 export class ReplicaInstance {
   private readonly options: ReplicaInstanceOptions;
   private readonly replica: Replica;
@@ -205,14 +205,14 @@ export class ReplicaInstance {
   }
 
   /**
-   * Ends for the sake of the next life, which begins once `change` has been made to the disk, or
-   * has failed. Only one may want that, and not the one who is being told to end: `close` would
-   * write its snapshot and release the directory while a peer's takes the place of the log.
+   * Stops serving, runs `change` on the disk, and asks for a new instance even if that fails.
+   * Excludes other installs and `close`, which would write a snapshot and unlock the directory
+   * while the peer's snapshot replaces the log.
    */
   private restartFromSnapshot(change: () => Promise<unknown>): Promise<void> {
-    if (this.ended) return Promise.reject(new Error('this server is about to end'));
+    if (this.ended) return Promise.reject(new Error('the server is shutting down'));
     if (this.restarting !== null)
-      return Promise.reject(new Error('another life is about to begin'));
+      return Promise.reject(new Error('a snapshot install is already in progress'));
     this.options.status.enter('installing-snapshot');
     const done = this.stopForRestart()
       .then(change)
@@ -224,8 +224,8 @@ export class ReplicaInstance {
   }
 
   /**
-   * A life that is told to end, and lacks what the others have trimmed already, can't hear any more
-   * what became of its clients' writes: it need not wait for that.
+   * An instance that needs a snapshot during shutdown can never learn the outcome of its writes in
+   * flight, so it stops waiting for them.
    */
   private mayRestart(): boolean {
     if (this.isClosing) this.drain.cancel();
@@ -233,9 +233,8 @@ export class ReplicaInstance {
   }
 
   /**
-   * What clients were told and watch is unknown in the next life: they have to go. What is on its
-   * way to the disk ends first, and nothing more begins: a snapshot that was still being written
-   * would remove segments from under the next life.
+   * Disconnects clients, because the next instance does not know their watches and replies. Waits
+   * for disk writes: a snapshot in progress would delete segments that the next instance needs.
    */
   private async stopForRestart(): Promise<void> {
     this.stopTimers();
@@ -283,7 +282,7 @@ export class ReplicaInstance {
   /** Now, if nothing is being applied, else behind the slot that is. */
   private writeSnapshot(): void {
     const { slot } = this.replica.state;
-    // The next life may be about to put a peer's snapshot in its place.
+    // The next instance may be about to put a peer's snapshot in its place.
     if (slot === 0 || this.ended || this.restarting !== null) return;
     this.snapshotter.request();
     if (this.replica.isQuiet) this.snapshotter.applied(slot, this.lastHash);
@@ -293,8 +292,8 @@ export class ReplicaInstance {
   private onLeader(leader: number | null): void {
     const { logger, hooks } = this.options.io;
     hooks?.onLeader(leader);
-    if (leader === null) logger.info({}, 'no leader: writes wait');
-    else logger.info({ leader }, 'a server leads');
+    if (leader === null) logger.info({}, 'no leader: writes are blocked until one is elected');
+    else logger.info({ leader }, 'leader elected');
     this.gossip?.refresh();
   }
 

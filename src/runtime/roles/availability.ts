@@ -100,8 +100,7 @@ export class EnsembleAvailability implements Availability {
     const { logger, replica, reachesLeader } = this.options;
     this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
     if (this.unreachableChecks !== CHECKS_BEFORE_UNREACHABLE) return;
-    const message =
-      'the leader can not be reached from here: clients are sent to the other servers';
+    const message = 'leader unreachable: disconnecting clients so that they fail over';
     logger.warn({ leader: replica.paxos.leaderId }, message);
   }
 
@@ -111,10 +110,7 @@ export class EnsembleAvailability implements Availability {
       this.lostLeaderMs = null;
       if (!this.readOnly) return;
       this.readOnly = false;
-      logger.info(
-        { leader: replica.paxos.leaderId },
-        'there is a leader again: serves writes, too',
-      );
+      logger.info({ leader: replica.paxos.leaderId }, 'leader available: leaving read-only mode');
       drop('read-only');
       return;
     }
@@ -123,7 +119,7 @@ export class EnsembleAvailability implements Availability {
     if (!ensemble.readOnlyMode || this.readOnly) return;
     if (nowMs - this.lostLeaderMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
     this.readOnly = true;
-    logger.warn({}, 'no leader: serves reads to clients that ask for a read-only server');
+    logger.warn({}, 'no leader: entering read-only mode');
     // They wait for a leader to give them a session: they may come again for reads or go elsewhere.
     drop('opening');
   }

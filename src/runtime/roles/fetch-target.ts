@@ -40,7 +40,7 @@ export class ReplicaTarget implements FetchTarget {
       write: (bytes) => install.write(bytes),
       finish: async () => {
         try {
-          // First: a damaged one is no reason to end this life, and others may have a good one.
+          // First: a damaged one is no reason to end this instance, and others may have a good one.
           await install.verify();
           await restartFromSnapshot(() => install.finish());
         } catch (error) {

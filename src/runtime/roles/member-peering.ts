@@ -149,7 +149,10 @@ export class MemberPeering implements Peering {
     );
     const lines = missing.map(({ serverId, addresses }) => [serverId, addresses.map(addressText)]);
     const notReached: unknown = Object.fromEntries(lines);
-    this.options.io.logger.warn({ notReached }, 'there has been no leader for ten seconds');
+    this.options.io.logger.warn(
+      { notReached },
+      'no leader for 10 seconds; check the unreachable voters',
+    );
   }
 
   /** Retries, so that a lost message or a lagging successor does not cost an election timeout. */
@@ -249,14 +252,16 @@ export class MemberPeering implements Peering {
   private refuse(hello: Hello): string | null {
     const { storage, role } = this.options;
     if (hello.clusterId === null || !sameId(hello.clusterId, storage.identity.clusterId)) {
-      return 'it belongs to another ensemble';
+      return 'cluster id mismatch: the peer belongs to another ensemble';
     }
-    if (hello.serverId === role.config.serverId) return 'it bears the id of this server';
+    if (hello.serverId === role.config.serverId)
+      return 'duplicate server id: both servers have the same myid';
     const isMembers = hello.purpose === Purpose.messages;
-    if (isMembers && hello.serverId > SERVER_ID_MAX) return 'an observer has nothing to say here';
+    if (isMembers && hello.serverId > SERVER_ID_MAX)
+      return 'a dynamic observer cannot open a consensus connection';
     const known = this.members().find(({ serverId }) => serverId === hello.serverId)?.identity;
     if (known == null || sameId(known, hello.identity)) return null;
-    return `server ${hello.serverId} is another replica; if its disk is lost, run "quoll replace ${hello.serverId}"`;
+    return `server ${hello.serverId} is registered with a different replica id; if its disk is lost, run "quoll replace ${hello.serverId}"`;
   }
 
   private onConnection(hello: Hello, isHere: boolean): void {

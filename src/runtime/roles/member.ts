@@ -100,7 +100,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, identity, listener, peerIo, line, text, io } = this;
     const { servers, serverId } = config;
-    io.logger.info({ server: serverId }, 'blank: waits for the other servers');
+    io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
     const voters = servers.filter(({ role }) => role === 'participant').map(({ id }) => id);
     const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };

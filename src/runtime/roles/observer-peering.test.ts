@@ -27,7 +27,7 @@ function observer(
       listener: { serve: () => {}, sweep: () => {} },
     },
     peerIo: { network, turn: new Turn(clock), logger: silentLogger, nowMs },
-    ask: () => found,
+    findEnsemble: () => found,
   };
   const errors: string[] = [];
   const logger = {
@@ -82,7 +82,7 @@ it('an observer that finds another ensemble at its join addresses says so once, 
     clock.advance(1_000);
     await Promise.resolve();
   }
-  expect(errors).toEqual([expect.stringContaining('is another ensemble')]);
+  expect(errors).toEqual([expect.stringContaining('belong to another ensemble')]);
 });
 
 it('an observer goes on to look where its log has the voters, whoever is at its join addresses', async () => {

@@ -28,7 +28,7 @@ const ANY = 0;
 const SWEEP_MS = 500;
 
 export interface ObserverPeeringOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & { ask(): Promise<FoundEnsemble> };
+  readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble> };
 }
 
 /** What an observer that nobody has configured has to do with the members: one link, and bulk. */
@@ -107,13 +107,13 @@ export class ObserverPeering implements Peering {
     const { clock } = this.options.io;
     this.target.replica = replica;
     this.startedMs = clock.monotonicMs();
-    if (gossip !== null) this.use(gossip);
+    if (gossip !== null) this.subscribe(gossip);
     const { role, storage, io } = this.options;
     const { listener } = role;
     const refuse = ({ clusterId }: Hello): string | null =>
       clusterId !== null && sameId(clusterId, storage.identity.clusterId)
         ? null
-        : 'it belongs to another ensemble';
+        : 'cluster id mismatch: the peer belongs to another ensemble';
     serveFetches(listener, fetchSource(replica, this.options), refuse, io.logger);
     this.peers.start(replica);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
@@ -167,17 +167,17 @@ export class ObserverPeering implements Peering {
     const { target, options } = this;
     const { secrets } = options.io;
     const rows = this.gossip?.driver?.members() ?? [];
-    const able = rows.flatMap(({ id, status, meta }): PeerAddress[] => {
+    const candidates = rows.flatMap(({ id, status, meta }): PeerAddress[] => {
       const address = parseAddress(meta?.bulkAddress ?? '');
       if (status !== 'alive' || meta === null || isRoot(meta) || address === null) return [];
       if (meta.appliedSlot <= target.learnFrom.slot) return [];
       return [{ serverId: originOf(id), addresses: [address], identity: null }];
     });
-    const first = Math.floor(randomFraction(secrets) * able.length);
-    return [...able.slice(first), ...able.slice(0, first)].slice(0, NEIGHBOURS_MAX);
+    const first = Math.floor(randomFraction(secrets) * candidates.length);
+    return [...candidates.slice(first), ...candidates.slice(0, first)].slice(0, NEIGHBOURS_MAX);
   }
 
-  private use(gossip: GossipAgent): void {
+  private subscribe(gossip: GossipAgent): void {
     this.gossip = gossip;
     gossip.onDeliveries = (entries, after) => {
       const hash = entries[entries.length - 1]?.hash;
@@ -201,10 +201,10 @@ export class ObserverPeering implements Peering {
     if (this.isDiscovering) return;
     this.isDiscovering = true;
     const { role, storage, io } = this.options;
-    void role.ask().then(({ servers, clusterId }) => {
+    void role.findEnsemble().then(({ servers, clusterId }) => {
       this.isDiscovering = false;
       if (!sameId(clusterId, storage.identity.clusterId)) {
-        const message = 'at the join addresses is another ensemble than this observer’s';
+        const message = 'cluster id mismatch: the join addresses belong to another ensemble';
         if (!this.hasLoggedMismatch) io.logger.error({}, message);
         this.hasLoggedMismatch = true;
         return;

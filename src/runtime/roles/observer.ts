@@ -65,7 +65,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     const remembered = await readJoined(disk, dataDir);
     if (remembered === null && config.addresses.length === 0) return null;
     if (remembered === null && (await isFormatted(disk, `${dataDir}/quoll`))) {
-      throw new StorageError('foreign', dataDir, -1, -1, TAKEN, TAKEN_ADVICE);
+      throw new StorageError('foreign', dataDir, -1, -1, NOT_JOINED, NOT_JOINED_ADVICE);
     }
     const known = (remembered ?? []).map(parseJoinAddress).filter((one) => typeof one !== 'string');
     const addresses = config.addresses.length > 0 ? config.addresses : known;
@@ -107,10 +107,20 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
 
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { io, addresses, dataDir } = this;
-    io.logger.info({ join: addresses.map(printJoinAddress) }, 'blank: looks for an ensemble');
-    const found = await this.ask();
+    io.logger.info(
+      { join: addresses.map(printJoinAddress) },
+      'empty data directory: contacting the join addresses',
+    );
+    const found = await this.findEnsemble();
     if (clusterId !== null && !clusterId.every((byte, i) => byte === found.clusterId[i])) {
-      throw new StorageError('foreign', dataDir, -1, -1, OTHER, 'Join that one, or empty it');
+      throw new StorageError(
+        'foreign',
+        dataDir,
+        -1,
+        -1,
+        OTHER_ENSEMBLE,
+        'Join the original ensemble, or empty the data directory',
+      );
     }
     const { genesis, founder } = found;
     const chain = chainHash(io.checksums);
@@ -122,7 +132,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   }
 
   /** Who the members are, from whoever of the addresses says so first. */
-  async ask(): Promise<FoundEnsemble> {
+  async findEnsemble(): Promise<FoundEnsemble> {
     const { peerIo, io, addresses, identity, config } = this;
     const hello = { serverId: config.serverId, identity, line: '' };
     this.joining?.stop();
@@ -157,6 +167,8 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   }
 }
 
-const TAKEN = 'it holds the data of a server that did not join anybody';
-const TAKEN_ADVICE = 'An observer begins with an empty directory: give --join another --data-dir';
-const OTHER = 'it holds the data of another ensemble than the one that was found';
+const NOT_JOINED = 'data directory belongs to a server that was not started with --join';
+const NOT_JOINED_ADVICE =
+  'A dynamic observer needs an empty directory: use --join with another --data-dir';
+const OTHER_ENSEMBLE =
+  'data directory belongs to a different ensemble than the one at the join addresses';

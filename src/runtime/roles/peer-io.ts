@@ -15,7 +15,8 @@ export function createPeerIo(io: Io): PeerIo {
 function peerNetwork(io: Io, nowMs: () => number): Network {
   const { keyFile, ciphers, network, checksums, secrets, logger } = io;
   if (keyFile === undefined) return network;
-  if (ciphers === undefined) throw new Error('gossip.keyFile: this process can not encrypt');
+  if (ciphers === undefined)
+    throw new Error('gossip.keyFile: encryption is not available in this process');
   const { keys } = keyFile;
   const options = { network, ciphers, checksums, secrets, logger, nowMs, keys };
   const wrapped = new EncryptedNetwork(options);

@@ -18,16 +18,16 @@ export interface PeeringOptions {
   readonly applied: Anchor;
   /**
    * A peer's snapshot is about to take the place of this replica's data, by `install`: nobody may
-   * be served any more from what goes, and the next life begins from disk.
+   * be served any more from what goes, and the next instance begins from disk.
    */
   readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
-  /** False: this life ends already, and could not give way to what a peer has. */
+  /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
   /** Others need a newer snapshot than there is. */
   readonly writeSnapshot: () => void;
 }
 
-/** Everything that one life of a replica has to do with the others. */
+/** The connections of one replica instance to its peers. */
 export interface Peering {
   readonly peers: PeerPort;
   isConnected(serverId: number): boolean;
@@ -37,7 +37,7 @@ export interface Peering {
   readonly leaderHasRoom: boolean;
   /** Whoever is no member may have the log by gossip; null: it takes no part. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
-  /** Nothing is said or heard any more, but for a transfer that is under way. */
+  /** Closes the peer connections, except for a transfer in progress. */
   disconnect(): void;
   stop(): void;
   /** Before a shutdown: resolves when the replica no longer leads, or after a timeout. */

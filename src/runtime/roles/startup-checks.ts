@@ -11,7 +11,7 @@ import type { Membership } from '../../state/membership.ts';
 import { StorageError } from '../../storage/errors.ts';
 
 const VOTER_MISMATCH =
-  'the ensemble has other voters than the server lines: only a reconfig changes them, no file does';
+  'the server lines differ from the current voters; use reconfig to change the voters';
 
 interface Problem {
   readonly what: string;
@@ -47,8 +47,8 @@ function standaloneProblem(recovered: Recovered): Problem | null {
   if (quorums.isElectionQuorum(itself) && quorums.isWriteQuorum(itself)) return null;
   return {
     what:
-      `it belongs to an ensemble, whose voters are ${votersIn(recovered)}, and this server was ` +
-      'started alone',
+      `data directory belongs to an ensemble with voters ${votersIn(recovered)}, but this server was ` +
+      'started in standalone mode',
     advice:
       'Start it with the server lines of that ensemble, and with standaloneEnabled=false if there ' +
       'is one voter only',
@@ -63,10 +63,10 @@ function identityProblem(
   const owner = members.find((member) => sameId(member.identity, identity))?.id;
   if (owner === undefined || owner === config.serverId) return null;
   return {
-    what: `it is that of server ${owner}, and this one was started as server ${config.serverId}`,
+    what: `data directory belongs to server ${owner}, but myid is ${config.serverId}`,
     advice:
       `If this is server ${owner}, write ${owner} to myid. If the directory was copied from there, ` +
-      'begin with an empty one that has nothing but myid',
+      'start with a directory that contains only myid',
   };
 }
 
@@ -77,17 +77,17 @@ function standaloneLogProblem(role: MemberIdentity, recovered: Recovered): Probl
   const isItsOwn = isVoter(configuration, config.serverId);
   if (hasPeers && isItsOwn && configuration.quorums.voters.length === 1) {
     return {
-      what: 'it is that of a server alone, and the server lines name others, which have none of it',
+      what: 'data directory belongs to a standalone server, but the server lines name peers that lack its data',
       advice:
         `Start it with the line server.${config.serverId} only and standaloneEnabled=false, then ` +
-        'the others, blank, with all lines, and add them by reconfig',
+        'start the peers with empty data directories and all lines, and add them with reconfig',
     };
   }
   // Others may know more: whoever follows them has a log that began so, too.
   if (hasPeers || isItsOwn) return null;
   const owner = votersIn(recovered);
   return {
-    what: `it is that of server ${owner}, and this one was started as server ${config.serverId}`,
+    what: `data directory belongs to server ${owner}, but myid is ${config.serverId}`,
     advice: `Name it server.${owner} in its server line, and write ${owner} to myid`,
   };
 }

@@ -16,7 +16,7 @@ import type { SimServer } from '../server.ts';
 const SEED = 11;
 const WRITES = 300;
 const PATIENCE_MS = 20_000;
-const TAKES_OVER = 'o1 logs info: takes over the snapshot of another server';
+const TAKES_OVER = 'o1 logs info: restarting the replica from the received snapshot';
 
 /** Three voters whose logs no longer reach back, and observers that are yet to join. */
 class Scene {

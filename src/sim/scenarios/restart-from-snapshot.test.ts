@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import type { ServerStatus } from '../../admin/status.ts';
 import { Prng } from '../../base/prng.ts';
 import type { DiskErrorCode } from '../../io/disk.ts';
 import type { Operation } from '../../io/memory/disk.ts';
@@ -19,8 +20,9 @@ import type { SimServer } from '../server.ts';
 const SEED = 7;
 const WRITES = 300;
 const VICTIM = 's3';
-const TAKES_OVER = 'logs info: takes over the snapshot of another server, and begins anew with it';
-const NO_SPACE = 'logs error: no space to begin anew with what others sent: make space';
+const TAKES_OVER = 'logs info: restarting the replica from the received snapshot';
+const NO_SPACE =
+  'logs error: disk full: cannot restart from the received snapshot; free disk space';
 const SILENT_MS = 4_000;
 const PATIENCE_MS = 20_000;
 
@@ -29,6 +31,8 @@ class Scene {
   readonly world: World;
   readonly cluster: Cluster;
   readonly victim: SimServer;
+  /** One for each process, in start order. */
+  readonly statuses: ServerStatus[] = [];
   /** Directories that its processes hold, and how often they have let go of one. */
   held = 0;
   released = 0;
@@ -52,7 +56,10 @@ class Scene {
         spares: 0,
         lines: ['snapSizeLimitInKb=8'],
         ownLines: [],
-        setup: { messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 } },
+        setup: {
+          messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
+          onStatus: (status) => this.statuses.push(status),
+        },
         clockRates: [],
         forgetfulDisks: false,
         gossip: false,
@@ -258,4 +265,25 @@ it('a server that is told to end does not wait for a disk that fails meanwhile, 
   await scene.until(() => victim.process !== process);
   expect(world.nowUs - toldUs).toBeLessThan(2_000_000);
   expect(scene.hasSaid('ends error=DiskError')).toBe(true);
+});
+
+describe('process status', () => {
+  it('is available while a server waits for its peers to bootstrap', async () => {
+    const scene = new Scene();
+    scene.victim.start();
+    await scene.world.run(1_000_000);
+    const [status] = scene.statuses;
+    expect(status).toMatchObject({ phase: 'bootstrapping', conf: { serverId: 3 } });
+    expect(status?.serving()).toBe(false);
+  });
+
+  it('lasts through a snapshot install and then describes the new instance', async () => {
+    const scene = await Scene.behind();
+    const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ServerStatus;
+    await scene.until(() => status.phase === 'installing-snapshot');
+    expect(status.serving()).toBe(false);
+    await scene.until(() => status.serving());
+    expect(status.ensemble?.decidedSlot()).toBeGreaterThan(WRITES / 2);
+    expect(scene.statuses).toHaveLength(3);
+  });
 });

@@ -18,8 +18,8 @@ const PATIENCE_US = 20_000_000;
 /** Several elections fit in. */
 const A_WHILE_US = 4_000_000;
 const SIZES = { retainBytes: 1_024, chunkBytes: 4_096 };
-const OTHER_VOTERS = 'logs warn: the ensemble has other voters than the server lines';
-const NO_LEADER = 'logs warn: there has been no leader for ten seconds';
+const OTHER_VOTERS = 'logs warn: the server lines differ from the current voters';
+const NO_LEADER = 'logs warn: no leader for 10 seconds; check the unreachable voters';
 const ALONE: readonly string[] = [];
 
 /** What a file says that names these servers. */
@@ -328,7 +328,7 @@ describe('a server that is started for another part than its data have', () => {
     scene.kill(2);
     scene.move(3, 2);
     scene.start(2, linesOf(1, 2, 3));
-    expect(await scene.endOf(2)).toContain('it is that of server 3');
+    expect(await scene.endOf(2)).toContain('data directory belongs to server 3');
   });
 
   it('says that they are an ensemble’s when it is alone', async () => {

@@ -47,7 +47,7 @@ async function isCaredFor(client, id) {
 async function fill({ ensemble, crowd, report }, disk, id) {
   const client = await Connection.open(ensemble.port(id));
   disk.fill();
-  await eventually('its log says so', () => /no space/.test(ensemble.member(id).log), 30_000);
+  await eventually('its log says so', () => /disk full/.test(ensemble.member(id).log), 30_000);
   await eventually('its clients write, or are sent on', () => isCaredFor(client, id), 15_000);
   const before = crowd.sentBytes;
   const isWritten = () => crowd.sentBytes - before > megabytesOnFull * 1_048_576;

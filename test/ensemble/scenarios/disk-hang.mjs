@@ -14,7 +14,7 @@ export async function run(context) {
       await scenario.fault(`the disk of ${kind} ${victim} hangs`, {
         strike: async () => {
           ensemble.stall(victim);
-          const hasSaid = () => ensemble.member(victim).log.includes('clients are sent');
+          const hasSaid = () => ensemble.member(victim).log.includes('disconnecting clients');
           await eventually('it sends its clients away', hasSaid, 15_000);
         },
         mend: () => ensemble.stall(victim, false),
