@@ -120,7 +120,7 @@ export function loadOf({ inFlight, connections, limits }: ServerContext): number
   return Math.min(1_000, Math.round(1_000 * Math.max(requests, share)));
 }
 
-/** Far from those of every earlier instance, so that none of its commands is taken for one of this. */
+/** Random, so that commands of an earlier instance are not mistaken for those of this one. */
 export function firstNumberOf(secrets: Secrets): number {
   return Math.floor(randomFraction(secrets) * 2 ** 32) * 2 ** 20;
 }

@@ -133,12 +133,20 @@ describe('style', () => {
     expect(wrong).toEqual([]);
   });
 
-  it.each(['base', 'io', 'protocol', 'server', 'state', 'storage'])(
-    'has no import cycle in %s',
-    (folder) => {
-      expect(importCycles(folder)).toEqual([]);
-    },
-  );
+  it.each([
+    'admin',
+    'datadir',
+    'entry',
+    'runtime',
+    'base',
+    'io',
+    'protocol',
+    'server',
+    'state',
+    'storage',
+  ])('has no import cycle in %s', (folder) => {
+    expect(importCycles(folder)).toEqual([]);
+  });
 
   it('keeps node: modules at the edges', () => {
     const wrong = sources

@@ -62,7 +62,7 @@ export interface AgentOptions {
   readonly load: () => number;
 }
 
-/** One server's part in gossip, for one instance. Nothing waits for it, and nothing fails with it. */
+/** Runs gossip for one replica instance. Nothing waits for it, and its failures are not fatal. */
 export class GossipAgent {
   /** The next slots, each once and in order, for a replica that reads by gossip. */
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
