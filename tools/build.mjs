@@ -18,6 +18,11 @@ mkdirSync('dist', { recursive: true });
 // What src/cli/launch.ts keeps of earlier programs.
 for (const name of readdirSync('dist')) if (name.endsWith('.cache')) rmSync(`dist/${name}`);
 for (const [name, input] of Object.entries(entries)) write(name, await bundle(input, builtAt));
+// For loaders that cannot require an ES module, such as Jest's. Node.js itself takes the ES module
+// through the `module-sync` condition, so `import` and `require` share one set of error classes.
+for (const [name, input] of Object.entries(entries)) {
+  if (name !== 'server-thread') write(name, await bundle(input, builtAt, 'cjs'), 'cjs');
+}
 const program = await bundle('src/cli/main.ts', builtAt, 'cjs');
 const hash = writeProgram(program);
 // CommonJS too: Node.js takes 13 ms more to start a module.

@@ -3,6 +3,7 @@
 // meanwhile, and is broken for good if it is interrupted.
 import { execSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { repairGlobalGitInstall } from './global-git-install.mjs';
 
 const INPUTS = ['src', 'tools', 'package.json', 'package-lock.json', 'tsconfig.types.json'];
 
@@ -29,4 +30,5 @@ function isBuilt() {
   });
 }
 
+repairGlobalGitInstall();
 if (!isBuilt()) execSync('npm run build --silent', { stdio: 'inherit' });

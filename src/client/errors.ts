@@ -1,5 +1,5 @@
 import { Err } from '../protocol/constants.ts';
-import { ERR_CLOSING } from './core/session.ts';
+import { ERR_CLOSING } from './core/call.ts';
 
 /** What a failed operation of a multi was, beside the error itself. */
 export interface FailedPart {

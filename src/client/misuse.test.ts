@@ -27,8 +27,8 @@ describe('a client that is called from JavaScript', () => {
       zk.getData('/a', (() => {}) as never),
       zk.create('/a/open', '', acl),
     ];
-    for (const call of refused) await expect(call).rejects.toThrow('options are an object');
-    expect(() => zk.multi().check('/a', version)).toThrow('options are an object');
+    for (const call of refused) await expect(call).rejects.toThrow('options must be an object');
+    expect(() => zk.multi().check('/a', version)).toThrow('options must be an object');
     expect((await zk.getData('/a', { as: 'string' })).data).toBe('kept');
     const mode = 'EPHEMERAL' as 'ephemeral';
     await expect(zk.create('/a/stays', '', { mode })).rejects.toThrow('mode must be');

@@ -6,5 +6,5 @@
 export function misuseOf(options: unknown): TypeError | null {
   if (options === undefined || (typeof options === 'object' && !Array.isArray(options)))
     return null;
-  return new TypeError('options are an object, such as { version: 3 } or { timeoutMs: 5_000 }');
+  return new TypeError('options must be an object, such as { version: 3 } or { timeoutMs: 5_000 }');
 }

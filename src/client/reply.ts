@@ -67,8 +67,16 @@ function readOwner(reader: Reader): bigint {
 }
 
 export function readNodeData(reader: Reader, call: Call): NodeData<unknown> {
-  const data = decodeData(reader, call.context as As | undefined);
-  return { data, stat: readStat(reader) };
+  try {
+    const data = decodeData(reader, call.context as As | undefined);
+    return { data, stat: readStat(reader) };
+  } catch (error) {
+    // JSON.parse does not know the path. Other errors of a codec pass through unchanged.
+    if (!(error instanceof SyntaxError) || error.constructor !== SyntaxError) throw error;
+    throw new SyntaxError(`cannot parse the data of ${call.path}: ${error.message}`, {
+      cause: error,
+    });
+  }
 }
 
 /** The context of the call is the chroot. */
@@ -88,7 +96,7 @@ export function readPathOfCreated(reader: Reader, call: Call): string {
 export function readNames(reader: Reader): string[] {
   const count = reader.i32();
   // A name takes four bytes at least: a count beyond that is a lie, and nothing is made for it.
-  if (count > reader.remaining / 4) throw new DecodeError(`${count} names`);
+  if (count > reader.remaining / 4) throw new DecodeError(`invalid name count ${count}`);
   const names: string[] = [];
   for (let i = 0; i < count; i++) names.push(text(reader));
   return names;
@@ -108,7 +116,7 @@ export function readCount(reader: Reader): number {
 
 export function readAcl(reader: Reader): NodeAcl {
   const count = reader.i32();
-  if (count > reader.remaining / 12) throw new DecodeError(`${count} entries of an ACL`);
+  if (count > reader.remaining / 12) throw new DecodeError(`invalid ACL entry count ${count}`);
   const acl: AclEntry[] = [];
   for (let i = 0; i < count; i++) {
     const perms = reader.i32();
@@ -119,7 +127,7 @@ export function readAcl(reader: Reader): NodeAcl {
 
 export function readIdentities(reader: Reader): Identity[] {
   const count = reader.i32();
-  if (count > reader.remaining / 8) throw new DecodeError(`${count} identities`);
+  if (count > reader.remaining / 8) throw new DecodeError(`invalid identity count ${count}`);
   const identities: Identity[] = [];
   for (let i = 0; i < count; i++) identities.push({ scheme: text(reader), id: text(reader) });
   return identities;

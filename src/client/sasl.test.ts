@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { DigestMd5, digestMd5, parseDirectives } from './sasl.ts';
@@ -39,3 +40,22 @@ describe('DIGEST-MD5', () => {
     expect(parseDirectives(tokens[0] as string).get('nonce')).toBe('abc"d');
   });
 });
+
+it.each([
+  ['pässword', 'latin1'],
+  ['пароль', 'utf8'],
+] as const)(
+  'hashes the password %s as %s, independently of the user name',
+  (password, encoding) => {
+    const hash = (data: Buffer | string) => createHash('md5').update(data).digest('hex');
+    const secret = hash(
+      Buffer.concat([Buffer.from('jörg:r:', 'latin1'), Buffer.from(password, encoding)]),
+    );
+    const a1 = hash(Buffer.concat([Buffer.from(secret, 'hex'), Buffer.from(':n:c:jörg')]));
+    const proof = hash(`${a1}:n:00000001:c:auth:${hash('AUTHENTICATE:zookeeper/zk-sasl-md5')}`);
+    const token = new DigestMd5({ user: 'jörg', password }, 'c').step(
+      Buffer.from('realm="r",nonce="n",charset=utf-8'),
+    );
+    expect(Buffer.from(token).toString()).toContain(`response=${proof}`);
+  },
+);

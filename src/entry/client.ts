@@ -5,17 +5,18 @@ import {
   openClient,
   type World,
 } from '../client/open.ts';
-import { NodeClock } from '../io/node/clock.ts';
+import { ClientClock, SessionClock } from '../io/node/client-clock.ts';
 import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
 import { Dialer, type DialerTls } from '../io/node/dialer.ts';
+import { readTlsOption } from './client-tls.ts';
 
 // Two entry points must not differ in what they export, and one list of names can't.
 export * from './client-browser.ts';
 export type { DialerTls as TlsOptions };
 
 export interface ClientOptions extends CommonOptions {
-  /** TLS to the servers' secure port; `{}` for a server with a certificate that everybody trusts. */
-  readonly tls?: DialerTls;
+  /** TLS to the servers' secure port; `true` trusts the default certificate authorities. */
+  readonly tls?: DialerTls | boolean;
 }
 
 /**
@@ -33,10 +34,11 @@ export function open(servers: string, options: ClientOptions = {}): Client {
   return openClient(servers, options, nodeWorld(options));
 }
 
-function nodeWorld({ tls }: ClientOptions): World {
+function nodeWorld(options: ClientOptions | null): World {
   return {
-    network: new Dialer(tls ?? null),
-    clock: new NodeClock(),
+    network: new Dialer(readTlsOption(options?.tls)),
+    clock: new ClientClock(),
+    sessionClock: new SessionClock(),
     diagnostics: new ChannelDiagnostics(),
     seed: Math.floor(Math.random() * Number.MAX_SAFE_INTEGER),
   };

@@ -1,6 +1,7 @@
 /** Servers for the tests of other people's programs: what `quoll/testing` exports. */
 export type { ServerKeys } from '../config/server-keys.ts';
+export type { SessionOwner } from '../testing/client-gate.ts';
 export { startEnsemble, type TestEnsemble, type Which } from '../testing/ensemble.ts';
-export type { SessionOwner, TestOptions } from '../testing/options.ts';
+export type { TestOptions } from '../testing/options.ts';
 export { startServer, type TestServer } from '../testing/server.ts';
 export type { Log } from '../testing/world.ts';

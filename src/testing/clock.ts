@@ -1,14 +1,11 @@
 import type { Clock } from '../io/clock.ts';
 import type { Program } from './program.ts';
+import { realTime } from './world.ts';
 
-/**
- * As they were when this module was loaded: a test may put fake ones in their place for the sake
- * of its own program, and a server is none of that.
- */
-const { setTimeout, clearTimeout, setInterval, clearInterval } = globalThis;
-const wallMs = Date.now;
-export const setImmediate: typeof globalThis.setImmediate = globalThis.setImmediate;
-export const monotonicMs: () => number = performance.now.bind(performance);
+// Servers ignore the fake timers of a test.
+const { setTimeout, clearTimeout, setInterval, clearInterval, wallMs } = realTime;
+export const setImmediate: typeof globalThis.setImmediate = realTime.setImmediate;
+export const monotonicMs: () => number = realTime.monotonicMs;
 /** Node.js fires a timer for a longer time at once. No test sees the end of this one. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 

@@ -97,9 +97,9 @@ describe('an ensemble for tests', () => {
     const ensemble = await start();
     await ensemble.kill(1);
     await ensemble.kill(2);
-    const message = 'nobody can lead: server 1 does not run, server 2 does not run, server 3 runs';
+    const message = 'no quorum: server 1 is stopped, server 2 is stopped, server 3 is running';
     await expect(ensemble.leader()).rejects.toThrow(message);
-    await expect(ensemble.kill(4)).rejects.toThrow('no server 4: there are 1,2,3');
+    await expect(ensemble.kill(4)).rejects.toThrow('no server 4: valid ids are 1,2,3');
     await expect(startEnsemble(1)).rejects.toThrow(RangeError);
   });
 

@@ -1,8 +1,9 @@
 import type { ServerKeys } from '../config/server-keys.ts';
+import type { SessionOwner } from './client-gate.ts';
 import { awaited } from './clock.ts';
 import { Member } from './member.ts';
 import { Exchange } from './network.ts';
-import { configOf, expireBy, newStore, type SessionOwner, type TestOptions } from './options.ts';
+import { checkTestOptions, configOf, newStore, type TestOptions } from './options.ts';
 import { expire } from './server.ts';
 import { eventually } from './waiting.ts';
 import { world } from './world.ts';
@@ -15,8 +16,8 @@ const FIRST_PORT = 2_888;
 const SIZE_MAX = 9;
 
 /** Starts servers that form one ensemble, in this process; resolves once somebody leads. */
-export function startEnsemble(size = 3, options: TestOptions = {}): Promise<TestEnsemble> {
-  return awaited(TestEnsemble.start(size, options));
+export async function startEnsemble(size = 3, options: TestOptions = {}): Promise<TestEnsemble> {
+  return awaited(TestEnsemble.start(Number(size), checkTestOptions('startEnsemble', options)));
 }
 
 /** An ensemble for tests. What its servers have stored survives `kill` and `restart`. */
@@ -32,7 +33,7 @@ export class TestEnsemble {
   /** @internal */
   static async start(size: number, options: TestOptions): Promise<TestEnsemble> {
     if (!Number.isInteger(size) || size < 2 || size > SIZE_MAX) {
-      throw new RangeError(`an ensemble of ${size}: it has 2 to ${SIZE_MAX} servers, best 3 or 5`);
+      throw new RangeError(`ensemble size must be an integer from 2 to ${SIZE_MAX} (got ${size})`);
     }
     const exchange = new Exchange();
     const ids = Array.from({ length: size }, (_, i) => i + 1);
@@ -110,6 +111,11 @@ export class TestEnsemble {
     this.exchange.split(this.ids, groups);
   }
 
+  /** Blocks all traffic between one session's client and the servers, until `heal`. */
+  partitionClient(session: SessionOwner): void {
+    this.exchange.clients.partition(session);
+  }
+
   /** Ends every partition. */
   heal(): void {
     this.exchange.heal();
@@ -120,7 +126,7 @@ export class TestEnsemble {
    * once all servers that can be reached know, and the client, if it is given.
    */
   async expire(session: SessionOwner): Promise<void> {
-    await awaited(expireBy(session, (id) => this.expireEverywhere(id)));
+    await awaited(this.exchange.clients.expire(session, (id) => this.expireEverywhere(id)));
   }
 
   /** Ends all servers and removes their data. */
@@ -145,7 +151,7 @@ export class TestEnsemble {
     );
     const isKnown = (): true | null =>
       reached.every((member) => !member.isRunning || member.appliedSlot >= appliedSlot) || null;
-    await eventually(isKnown, () => 'not all servers have heard that the session has ended');
+    await eventually(isKnown, () => 'some servers have not applied the session expiry');
   }
 
   private async served(member: Member): Promise<void> {
@@ -154,7 +160,10 @@ export class TestEnsemble {
       serves = true;
     });
     const isDone = (): true | null => serves || !this.isOfMajority(member) || null;
-    await eventually(isDone, () => `server ${member.id} does not serve: ${this.describe()}`);
+    await eventually(
+      isDone,
+      () => `server ${member.id} is not serving clients: ${this.describe()}`,
+    );
   }
 
   /** Enough servers can hear each other to have a leader, and this one is among them. */
@@ -173,7 +182,7 @@ export class TestEnsemble {
 
   private member(id: number): Member {
     const member = this.members.find((one) => one.id === id);
-    if (member === undefined) throw new RangeError(`no server ${id}: there are ${this.ids}`);
+    if (member === undefined) throw new RangeError(`no server ${id}: valid ids are ${this.ids}`);
     return member;
   }
 
@@ -186,7 +195,7 @@ export class TestEnsemble {
     return eventually(
       () => {
         const { able } = this;
-        if (able.length < majority) throw new Error(`nobody can lead: ${this.describe()}`);
+        if (able.length < majority) throw new Error(`no quorum: ${this.describe()}`);
         const follows = (member: Member, id: number): boolean =>
           member.leaderId === id && this.exchange.reaches(member.id, id);
         const leader = able.find(
@@ -194,13 +203,13 @@ export class TestEnsemble {
         );
         return leader ?? null;
       },
-      () => `nobody leads: ${this.describe()}`,
+      () => `no leader elected: ${this.describe()}`,
     );
   }
 
   private describe(): string {
     const states = this.members.map(({ id, isRunning, isPaused }) => {
-      return `server ${id} ${isPaused ? 'is paused' : isRunning ? 'runs' : 'does not run'}`;
+      return `server ${id} ${isPaused ? 'is paused' : isRunning ? 'is running' : 'is stopped'}`;
     });
     return states.join(', ');
   }

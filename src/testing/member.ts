@@ -91,13 +91,13 @@ export class Member {
 
   /** As by SIGKILL. */
   async kill(): Promise<void> {
-    if (!this.isRunning) throw new Error(`server ${this.id} does not run: restart it first`);
+    if (!this.isRunning) throw new Error(`server ${this.id} is stopped: restart it first`);
     this.end();
     await this.cleared;
   }
 
   pause(): void {
-    if (this.program === null) throw new Error(`server ${this.id} does not run: restart it first`);
+    if (this.program === null) throw new Error(`server ${this.id} is stopped: restart it first`);
     this.program.pause();
     this.isPaused = true;
   }
@@ -134,7 +134,7 @@ export class Member {
 
   private ended(program: Program, error: Error | null): void {
     if (program !== this.program || error === null) return;
-    this.failure = new Error(`server ${this.id} ended by itself: ${error.message}`, {
+    this.failure = new Error(`server ${this.id} stopped unexpectedly: ${error.message}`, {
       cause: error,
     });
   }

@@ -6,6 +6,7 @@ import type {
   Stream,
   StreamHandler,
 } from '../io/network.ts';
+import { ClientGate } from './client-gate.ts';
 import { monotonicMs, pause } from './clock.ts';
 import { type Program, Valve } from './program.ts';
 import { ProgramStream } from './stream.ts';
@@ -34,6 +35,7 @@ const PORT_EVERY_MS = 20;
  * the same lines and nobody takes a port that another one was about to use.
  */
 export class Exchange {
+  readonly clients: ClientGate = new ClientGate();
   private readonly owners = new Map<number, number>();
   private readonly ports = new Map<number, number>();
   private readonly ways = new Map<string, Valve>();
@@ -112,6 +114,7 @@ export class Exchange {
 
   heal(): void {
     for (const way of this.ways.values()) way.open();
+    this.clients.heal();
   }
 
   private way(a: number, b: number): Valve {
@@ -140,7 +143,9 @@ export class ProgramNetwork implements Network {
     const isOurs = exchange.isOurs(options.port);
     const place = isOurs ? { ...options, port: 0 } : options;
     const accepted = (socket: Stream): StreamHandler => {
-      const stream = new ProgramStream(socket, program);
+      const stream = isOurs
+        ? new ProgramStream(socket, program)
+        : exchange.clients.wrap(socket, program);
       // While the program is paused the kernel accepts for it.
       program.run(() => {
         const handler = accept(stream);
@@ -177,8 +182,8 @@ export class ProgramNetwork implements Network {
       const port = exchange.isOurs(peer.port) ? exchange.realPort(peer.port) : peer.port;
       if (!isWanted) return;
       if (port === undefined) {
-        const refused = new Error(`ECONNREFUSED: nobody listens at ${peer.host}:${peer.port}`);
-        queueMicrotask(() => fail(refused));
+        const refused = new Error(`ECONNREFUSED: no listener at ${peer.host}:${peer.port}`);
+        void Promise.resolve().then(() => fail(refused));
         return;
       }
       const accepted = (socket: Stream): StreamHandler => {

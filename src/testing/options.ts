@@ -1,8 +1,8 @@
+import { checkOptions, Option } from '../client/options.ts';
 import { loadByCode } from '../config/by-code.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
 import { DirectoryStore, MemoryStore, type Store } from './storage.ts';
-import { eventually } from './waiting.ts';
 import type { Log } from './world.ts';
 
 export interface TestOptions {
@@ -17,19 +17,9 @@ export interface TestOptions {
   readonly log?: Log;
 }
 
-/** A session, or a client that has one. */
-export type SessionOwner = bigint | { readonly sessionId: bigint };
-
-/** Ends a session by `end`. A client that owns it has heard of that when this resolves. */
-export async function expireBy(
-  session: SessionOwner,
-  end: (sessionId: bigint) => Promise<unknown>,
-): Promise<void> {
-  const id = typeof session === 'bigint' ? session : session.sessionId;
-  await end(id);
-  if (typeof session === 'bigint') return;
-  const hasHeard = (): true | null => session.sessionId !== id || null;
-  await eventually(hasHeard, () => 'the client has not heard that its session has ended');
+export function checkTestOptions(subject: string, options: TestOptions): TestOptions {
+  const data = Option.oneOf('memory', 'directory');
+  return checkOptions(subject, options, { config: Option.object, data, log: Option.function });
 }
 
 const USUAL: ServerKeys = {

@@ -105,8 +105,8 @@ describe('a server for tests', () => {
   it('says what is wrong when it is told what can not be', async () => {
     const server = await start();
     await server.kill();
-    await expect(server.kill()).rejects.toThrow('server 1 does not run: restart it first');
-    expect(() => server.pause()).toThrow('does not run');
+    await expect(server.kill()).rejects.toThrow('server 1 is stopped: restart it first');
+    expect(() => server.pause()).toThrow('is stopped');
   });
 
   it.each(['memory', 'directory'] as const)(

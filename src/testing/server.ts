@@ -1,20 +1,23 @@
+import type { SessionOwner } from './client-gate.ts';
 import { awaited } from './clock.ts';
 import { Member } from './member.ts';
 import { Exchange } from './network.ts';
-import { configOf, expireBy, newStore, type SessionOwner, type TestOptions } from './options.ts';
+import { checkTestOptions, configOf, newStore, type TestOptions } from './options.ts';
 import { eventually } from './waiting.ts';
 import { world } from './world.ts';
 
 /** Starts one server in this process, on a free port. */
-export function startServer(options: TestOptions = {}): Promise<TestServer> {
-  return awaited(TestServer.start(options));
+export async function startServer(options: TestOptions = {}): Promise<TestServer> {
+  return awaited(TestServer.start(checkTestOptions('startServer', options)));
 }
 
 /** One server for tests. What it has stored survives `kill` and `restart`. */
 export class TestServer {
   private readonly member: Member;
+  private readonly exchange: Exchange;
 
-  private constructor(member: Member) {
+  private constructor(member: Member, exchange: Exchange) {
+    this.exchange = exchange;
     this.member = member;
   }
 
@@ -26,7 +29,7 @@ export class TestServer {
       const config = configOf(options, store.dataDir, { clientPort });
       const member = new Member({ id: 1, config, store, exchange, log: options.log });
       await member.start();
-      return new TestServer(member);
+      return new TestServer(member, exchange);
     } catch (error) {
       await Promise.all([exchange.close(), store.remove()]);
       throw error;
@@ -71,11 +74,22 @@ export class TestServer {
    * once the client knows, if it is given.
    */
   async expire(session: SessionOwner): Promise<void> {
-    await awaited(expireBy(session, (id) => expire([this.member], id)));
+    await awaited(this.exchange.clients.expire(session, (id) => expire([this.member], id)));
+  }
+
+  /** Blocks all traffic between one session's client and the servers, until `heal`. */
+  partitionClient(session: SessionOwner): void {
+    this.exchange.clients.partition(session);
+  }
+
+  /** Ends every partition. */
+  heal(): void {
+    this.exchange.heal();
   }
 
   /** Ends the server and removes its data. */
   close(): Promise<void> {
+    this.heal();
     return awaited(this.member.remove());
   }
 
@@ -94,9 +108,9 @@ export async function expire(members: readonly Member[], sessionId: bigint): Pro
       if (answer === 'proposed') isKnown = true;
       if (answer !== 'noSession') continue;
       if (isKnown) return member;
-      throw new Error(`${name} does not exist: it has ended already, or never began`);
+      throw new Error(`${name} does not exist: it was closed, has expired or was never created`);
     }
     return null;
   };
-  return await eventually(find, () => `nobody leads who could end ${name}`);
+  return await eventually(find, () => `no leader is available to expire ${name}`);
 }

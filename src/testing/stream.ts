@@ -78,7 +78,7 @@ export class ProgramStream implements Stream, StreamHandler {
   destroy(): void {
     this.hangUp();
     // On a way that is cut the other end does not hear of it; this one does.
-    queueMicrotask(() => this.program.run(() => this.over()));
+    void Promise.resolve().then(() => this.program.run(() => this.over()));
   }
 
   private arrive(task: () => void): void {

@@ -9,7 +9,8 @@ export async function eventually<T>(find: () => T | null, lacks: () => string): 
   for (;;) {
     const found = find();
     if (found !== null) return found;
-    if (monotonicMs() > giveUpMs) throw new Error(`after ${PATIENCE_MS / 1_000} s: ${lacks()}`);
+    if (monotonicMs() > giveUpMs)
+      throw new Error(`timed out after ${PATIENCE_MS / 1_000} s: ${lacks()}`);
     await pause(EVERY_MS);
   }
 }

@@ -9,6 +9,8 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { newDirectory, removeDirectory } from '../io/node/temporary.ts';
 import type { Secrets } from '../io/secrets.ts';
 
+export { realTime } from '../io/node/real-time.ts';
+
 /** What servers for tests have of Node.js. Their sockets keep no process alive. */
 export const world: {
   readonly checksums: Checksums;

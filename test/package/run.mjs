@@ -13,13 +13,6 @@ const project = join(root, '.tmp', `package-${process.pid}`);
 const installed = join(project, 'node_modules/quoll');
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/**
- * Not for us: `node10` knows no exports, and every version of Node.js that we promise can require
- * our modules, though the types of the time before say that they can't be.
- */
-const isOld = ({ kind, resolutionKind }) =>
-  kind === 'CJSResolvesToESM' || resolutionKind === 'node10';
-
 const results = [];
 function note(name, problems) {
   results.push(problems.length === 0);
@@ -43,10 +36,9 @@ async function judge(tarball) {
     messages.map((message) => formatMessage(message, manifest) ?? message.code),
   );
   const { problems } = await checkPackage(createPackageFromTarballData(tarball));
-  const ours = problems.filter((problem) => !isOld(problem));
   note(
     'are the types wrong?',
-    ours.map((problem) => JSON.stringify(problem)),
+    problems.map((problem) => JSON.stringify(problem)),
   );
 }
 

@@ -29,7 +29,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'client'],
   sim: SERVER,
-  testing: ['base', 'config', 'io', 'replica', 'runtime'],
+  testing: ['base', 'client', 'protocol', 'config', 'io', 'replica', 'runtime'],
   entry: [...SERVER, 'client', 'recipes', 'testing'],
   cli: [...SERVER, 'client', 'entry'],
 };
@@ -123,7 +123,7 @@ describe('style', () => {
             const folder = target.split('/')[0] ?? '';
             if (target.startsWith('../')) return target !== '../package.json';
             if (target.startsWith('io/node/'))
-              return !/^(io|cli)\/|^entry\/(server|client|embedded|embedded-thread)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
+              return !/^(io|cli)\/|^entry\/(server|client|client-tls|embedded|embedded-thread)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
                 source.name,
               );
             return folder !== source.folder && !IMPORTS[source.folder]?.includes(folder);

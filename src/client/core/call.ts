@@ -13,6 +13,9 @@ export type Failure =
 /** Turns the body of a reply, in place, into what the caller gets. */
 export type Decode = (reader: Reader, call: Call) => unknown;
 
+/** ZooKeeper's C client has this code for calls on a closed handle. */
+export const ERR_CLOSING = -116;
+
 const REPEATABLE: ReadonlySet<number> = new Set([
   Op.exists,
   Op.getData,

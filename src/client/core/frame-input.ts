@@ -108,7 +108,7 @@ export class FrameInput {
 
   private checked(length: number): number {
     if (length < 0 || length > FRAME_BYTES_ABSURD)
-      throw new DecodeError(`a frame of ${length} bytes`);
+      throw new DecodeError(`invalid frame length ${length}`);
     return length;
   }
 }

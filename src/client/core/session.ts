@@ -1,21 +1,20 @@
 import { assert } from '../../base/assert.ts';
-import { DecodeError, Reader } from '../../base/reader.ts';
+import { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Peer } from '../../io/network.ts';
-import { decodeRecord } from '../../protocol/codec.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
-import { type Body, encodeRequest } from '../../protocol/frames.ts';
-import type { RecordOf } from '../../protocol/records.ts';
-import type { Call } from './call.ts';
+import { encodeRequest } from '../../protocol/frames.ts';
+import { type Call, ERR_CLOSING } from './call.ts';
 import { type Delivery, Ending, type SessionState, StateChange } from './deliveries.ts';
-import { FormerSession } from './former-session.ts';
 import { FrameInput } from './frame-input.ts';
+import { Handshake } from './handshake.ts';
 import { Hosts, isAmong } from './hosts.ts';
 import { Liveness } from './liveness.ts';
 import { Pipeline } from './pipeline.ts';
+import { ReplyRouter } from './reply-router.ts';
 import { encodeCall } from './request.ts';
 import type { SessionOptions } from './session-options.ts';
-import { Credentials, judge, type SaslExchange } from './sign-in.ts';
+import { Credentials } from './sign-in.ts';
 import type { WatchKind } from './watch-table.ts';
 import { Watching } from './watching.ts';
 
@@ -24,21 +23,19 @@ type Phase =
   | 'waiting'
   | 'dialling'
   /** The connection stands, and the server has not said yet whether it takes the session. */
-  | 'greeting'
+  | 'handshaking'
   /** A session is being closed that nobody here has any more. */
-  | 'ending'
+  | 'closingFormer'
   /** SASL: nothing else may be sent. */
-  | 'signing'
+  | 'authenticating'
   | 'attached'
   | 'closing'
   | 'closed';
 
-const NO_PASSWORD = new Uint8Array(16);
-const CONNECT_RESPONSE_BYTES_MIN = 36;
 /** A connection that has lasted so long was good; one that ends sooner counts as an attempt. */
 const GOOD_AFTER_MS = 1_000;
-/** ZooKeeper's C client has this code for calls on a handle that is closed. */
-export const ERR_CLOSING = -116;
+
+export { ERR_CLOSING };
 
 /**
  * The session of one client, as a state machine: events in, obligations out. It knows no clock, no
@@ -57,10 +54,6 @@ export class Session {
   /** When `tick` has to be called, at the latest. */
   wakeAtMs: number = Number.POSITIVE_INFINITY;
   state: SessionState = 'connecting';
-  sessionId = 0n;
-  isReadOnly = false;
-  /** Of the newest state that a reply has shown. */
-  lastZxid = 0;
   /** Who is dialled, or has been. */
   server: Peer | null = null;
   readonly liveness: Liveness;
@@ -73,9 +66,8 @@ export class Session {
   private readonly input: FrameInput;
   private readonly pipeline: Pipeline;
   private phase: Phase = 'waiting';
-  private password: Uint8Array = NO_PASSWORD;
-  private readonly former = new FormerSession();
-  private sasl: SaslExchange | null = null;
+  private readonly handshake: Handshake;
+  private readonly replies: ReplyRouter;
   private dialAtMs = 0;
   private attemptUntilMs = 0;
   private attachedMs: number | null = null;
@@ -89,6 +81,21 @@ export class Session {
     this.liveness = new Liveness(options.timeoutMs);
     this.pipeline = new Pipeline(options.chroot, options.requestBytesMax, this.deliveries);
     this.watching = new Watching(options.chroot, this.deliveries);
+    this.handshake = new Handshake(options, this.pipeline);
+    const { pipeline, watching, liveness, credentials } = this;
+    this.replies = new ReplyRouter({ pipeline, watching, liveness, credentials });
+  }
+
+  get sessionId(): bigint {
+    return this.handshake.sessionId;
+  }
+
+  get isReadOnly(): boolean {
+    return this.handshake.isReadOnly;
+  }
+
+  get lastZxid(): number {
+    return this.replies.lastZxid;
   }
 
   get isClosed(): boolean {
@@ -116,12 +123,11 @@ export class Session {
 
   /** The connection stands. */
   opened(nowMs: number): void {
-    assert(this.phase === 'dialling', 'a connection that nobody has asked for');
-    this.phase = 'greeting';
+    assert(this.phase === 'dialling', 'connection opened without a dial');
+    this.phase = 'handshaking';
     this.input.clear();
     this.liveness.sentMs = nowMs;
-    const { sessionId, password, lastZxid, options } = this;
-    this.former.greet(this.pipeline.outgoing, { sessionId, password }, lastZxid, options);
+    this.handshake.sendRequest(this.lastZxid);
   }
 
   /** Bytes have come; they stay where they are until `step` says that nothing is left. */
@@ -134,9 +140,9 @@ export class Session {
   step(nowMs: number): boolean {
     if (this.hangsUp || !this.input.next(this.reader)) return false;
     if (this.isAttached()) this.receive(nowMs);
-    else if (this.phase === 'greeting') this.welcome(nowMs);
-    else if (this.phase === 'signing') this.continueSasl(nowMs);
-    else if (this.phase === 'ending') this.dialAgain(nowMs);
+    else if (this.phase === 'handshaking') this.receiveConnectResponse(nowMs);
+    else if (this.phase === 'authenticating') this.continueSasl(nowMs);
+    else if (this.phase === 'closingFormer') this.dialAgain(nowMs);
     return true;
   }
 
@@ -161,7 +167,6 @@ export class Session {
     }
     // Sessions of a read-only server are its own: no other would know them.
     if (this.isReadOnly) this.forgetSession();
-    this.isReadOnly = false;
     this.dialAtMs = nowMs + this.hosts.delayMs();
     this.planDetached();
   }
@@ -290,7 +295,7 @@ export class Session {
   private tickDetached(nowMs: number): void {
     const isLost = this.sessionId !== 0n && nowMs >= this.liveness.lostAtMs;
     if (isLost) {
-      this.former.keep({ sessionId: this.sessionId, password: this.password });
+      this.handshake.abandonSession();
       this.loseSession(nowMs);
     }
     // A greeting that is under way names the session that was given up. Were it to succeed, the
@@ -319,52 +324,28 @@ export class Session {
     if (this.sessionId !== 0n) this.wakeAtMs = Math.min(this.wakeAtMs, this.liveness.lostAtMs);
   }
 
-  /** The server's word on whether it takes the session. */
-  private welcome(nowMs: number): void {
-    // A read-only server of 3.9 answers a new session with a bare header (protocol 4.9).
-    if (this.reader.remaining < CONNECT_RESPONSE_BYTES_MIN) {
-      this.lostConnection(nowMs);
-      return;
-    }
-    const response = decodeRecord(this.reader, 'ConnectResponse');
-    if (this.former.concerns(response)) {
+  private receiveConnectResponse(nowMs: number): void {
+    const result = this.handshake.readResponse(this.reader);
+    if (result === 'accepted') this.attach(nowMs);
+    else if (result === 'closingFormer' || result === 'formerExpired') {
       this.hosts.again();
-      if (response.timeOut > 0) {
-        this.phase = 'ending';
-        this.ask(Op.closeSession, null);
-      } else this.dialAgain(nowMs);
-      return;
-    }
-    if (response.timeOut <= 0) {
-      if (this.sessionId !== 0n) this.loseSession(nowMs);
+      if (result === 'closingFormer') this.phase = 'closingFormer';
+      else this.dialAgain(nowMs);
+    } else {
+      if (result === 'expired' && this.sessionId !== 0n) this.loseSession(nowMs);
       this.lostConnection(nowMs);
-      return;
     }
-    const sessionId = BigInt.asUintN(64, response.sessionId);
-    if (this.sessionId !== 0n && sessionId !== this.sessionId) {
-      throw new DecodeError('asked for one session and got another');
-    }
-    this.attach(response, nowMs);
   }
 
-  private attach(response: RecordOf<'ConnectResponse'>, nowMs: number): void {
-    // Without a sign, as logs and znodes' owners show it: it begins with the server's number.
-    this.sessionId = BigInt.asUintN(64, response.sessionId);
-    this.password = response.passwd ?? NO_PASSWORD;
-    this.isReadOnly = response.readOnly === true;
-    this.liveness.timeoutMs = response.timeOut;
+  private attach(nowMs: number): void {
+    this.liveness.timeoutMs = this.handshake.grantedTimeoutMs;
     // The greeting was sent last of all.
     this.liveness.answered(this.liveness.sentMs);
     this.liveness.connected(nowMs);
     this.attachedMs = nowMs;
     this.hosts.greeted(nowMs);
-    if (this.options.sasl === null) {
-      this.resume(nowMs);
-      return;
-    }
-    this.phase = 'signing';
-    this.sasl = this.options.sasl();
-    this.ask(Op.sasl, { token: this.sasl.start() });
+    if (this.handshake.startSasl()) this.phase = 'authenticating';
+    else this.resume(nowMs);
   }
 
   /**
@@ -383,82 +364,22 @@ export class Session {
     this.wakeAtMs = Math.min(this.liveness.nextCheckMs(nowMs), this.pipeline.earliestDeadlineMs);
   }
 
-  /** What is answered before any call is sent. */
-  private ask(type: number, body: Body): void {
-    encodeRequest(this.pipeline.outgoing, { xid: this.pipeline.nextXid(), type, body });
-  }
-
   private continueSasl(nowMs: number): void {
-    const next = this.sasl === null ? 'refused' : judge(this.sasl, this.reader);
-    if (next === 'refused') this.finish(Err.authFailed);
-    else if (next === 'proved') this.resume(nowMs);
-    else this.ask(Op.sasl, { token: next });
+    const result = this.handshake.continueSasl(this.reader);
+    if (result === 'refused') this.finish(Err.authFailed);
+    else if (result === 'proved') this.resume(nowMs);
   }
 
   private receive(nowMs: number): void {
-    const { reader, input } = this;
-    const xid = reader.i32();
-    const zxid = reader.i64();
-    const err = reader.i32();
-    if (xid > 0) {
-      this.receiveReply(xid, zxid, err, nowMs);
-      return;
-    }
-    if (input.isCut) throw new DecodeError('a longer event than is allowed');
-    if (xid === Xid.notification) this.watching.receive(reader, zxid);
-    else if (xid === Xid.ping) this.liveness.ponged();
-    else if (xid === Xid.setWatches) this.receiveWatchesSet(err, nowMs);
-    else if (xid === Xid.auth) this.receiveAuth(err);
-    else throw new DecodeError(`a reply with xid ${xid}`);
-  }
-
-  private receiveReply(xid: number, zxid: number, err: number, nowMs: number): void {
-    const call = this.pipeline.inFlight.head;
-    if (call === null || call.xid !== xid) {
-      throw new DecodeError(`a reply with xid ${xid}, not ${call?.xid}`);
-    }
-    if (zxid > this.lastZxid) this.lastZxid = zxid;
-    this.liveness.answered(call.sentMs);
-    if (call === this.closeCall) {
-      this.finish(0);
-      return;
-    }
-    if (err === Err.sessionMoved) {
-      this.pipeline.refused(call);
-      this.lostConnection(nowMs);
-      return;
-    }
-    if (!call.isSettled) {
-      call.err = err;
-      call.zxid = zxid;
-      call.isCut = this.input.isCut && err === 0;
-      this.watching.answered(call);
-    }
-    this.pipeline.answered(call);
-    if (err === Err.sessionExpired) {
-      this.lostConnection(nowMs);
-      if (this.phase === 'closed') return;
-      this.loseSession(nowMs);
-      this.planDetached();
-    }
-  }
-
-  /** Who is without watches waits for events that never come: another server may have room. */
-  private receiveWatchesSet(err: number, nowMs: number): void {
-    if (err === 0) {
-      this.watching.resumed();
-      if (!this.watching.isResuming) this.pipeline.sendWaiting(nowMs);
-    } else if (this.phase === 'attached') this.lostConnection(nowMs);
-  }
-
-  private receiveAuth(err: number): void {
-    const answered = this.credentials.answered(err === 0);
-    if (answered === null) throw new DecodeError('an answer to an auth packet that was not sent');
-    const { call, wasKnown } = answered;
-    call.err = err;
-    if (!call.isSettled && !wasKnown) this.pipeline.answer(call);
-    // What was good enough before, or was to be from the start: without it nothing else is right.
-    else if (err !== 0 && wasKnown) this.finish(Err.authFailed);
+    const effect = this.replies.route(this.reader, this.input.isCut, nowMs);
+    if (effect === null) return;
+    if (effect === 'closed') this.finish(0);
+    else if (effect === 'authFailed') this.finish(Err.authFailed);
+    // A client without its watches would wait forever; another server may have capacity for them.
+    else if (effect !== 'watchesRefused' || this.phase === 'attached') this.lostConnection(nowMs);
+    if (effect !== 'expired' || this.isClosed) return;
+    this.loseSession(nowMs);
+    this.planDetached();
   }
 
   /** The session has expired, by the server's word or by the clock. */
@@ -466,15 +387,14 @@ export class Session {
     this.forgetSession();
     // Nothing is promised from one session to the next: an ensemble whose data was replaced by an
     // older state would never take in a client that has seen more.
-    this.lastZxid = 0;
+    this.replies.lastZxid = 0;
     this.enter('lost', Err.sessionExpired);
     this.dialAtMs = nowMs;
     for (const call of this.pipeline.failAll(Err.sessionExpired)) this.watching.failed(call);
   }
 
   private forgetSession(): void {
-    this.sessionId = 0n;
-    this.password = NO_PASSWORD;
+    this.handshake.forgetSession();
     this.liveness.forgetSession(this.options.timeoutMs);
   }
 

@@ -45,7 +45,7 @@ export function readInto(socket: Socket, onData: (bytes: Uint8Array) => void): S
   const owner = socket as Socket & { _handle?: object | null };
   const handle = owner._handle;
   const onread = sharedReading(onData);
-  if (onread === null || handle === null || typeof handle !== 'object') {
+  if (onread === null || !isLibuvHandle(handle)) {
     socket.on('data', onData);
     return socket;
   }
@@ -66,7 +66,7 @@ export function writerPastStream(socket: Socket): WriteNow | null {
   const owner = socket as Socket & { _handle?: { fd?: number } | null };
   const handle = owner._handle;
   const descriptor = handle?.fd ?? -1;
-  if (descriptor < 0) return null;
+  if (descriptor < 0 || !isLibuvHandle(handle)) return null;
   return (bytes) => {
     // The socket lets go of its handle as it closes it; the next connection may get the descriptor.
     if (owner._handle !== handle) return 0;
@@ -76,4 +76,14 @@ export function writerPastStream(socket: Socket): WriteNow | null {
       return 0;
     }
   };
+}
+
+/** Other runtimes, such as Bun, have a `_handle` too, but it is not Node's stream wrapper. */
+function isLibuvHandle(handle: object | null | undefined): boolean {
+  return (
+    typeof handle === 'object' &&
+    handle !== null &&
+    'useUserBuffer' in handle &&
+    'readStart' in handle
+  );
 }

@@ -1,7 +1,14 @@
-import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net';
+import {
+  connect as connectTcp,
+  isIP,
+  type LookupFunction,
+  type OnReadOpts,
+  type Socket,
+} from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Network, Peer, Stream, StreamHandler } from '../network.ts';
-import { lookup } from './lookups.ts';
+import { AddressRotation } from './address-rotation.ts';
+import { orderedLookup } from './lookups.ts';
 import { SocketStream } from './socket-stream.ts';
 
 /** TLS as `node:tls` takes it: certificates and keys as PEM. */
@@ -26,6 +33,7 @@ const READ_BUFFER_BYTES = 65_536;
  */
 export class Dialer implements Pick<Network, 'connect'> {
   private readonly tls: DialerTls | null;
+  private readonly rotations = new Map<string, AddressRotation>();
 
   constructor(tls: DialerTls | null) {
     this.tls = tls;
@@ -37,10 +45,18 @@ export class Dialer implements Pick<Network, 'connect'> {
     failed: (error: Error) => void,
   ): () => void {
     let handler: StreamHandler | null = null;
-    const socket = this.dial(peer, (bytes) => handler?.onData(bytes));
-    socket.once('error', failed);
+    let hasResponded = false;
+    const rotation = this.rotationOf(peer);
+    const lookup = orderedLookup((addresses) => rotation.order(addresses));
+    const socket = this.dial(peer, lookup, (bytes) => {
+      if (!hasResponded) rotation.responded(socket.remoteAddress);
+      hasResponded = true;
+      handler?.onData(bytes);
+    });
+    const onError = (error: Error): void => failed(withMessage(error));
+    socket.once('error', onError);
     socket.once(this.tls === null ? 'connect' : 'secureConnect', () => {
-      socket.off('error', failed);
+      socket.off('error', onError);
       const stream = new SocketStream(socket);
       handler = open(stream);
       stream.attach(handler);
@@ -48,13 +64,24 @@ export class Dialer implements Pick<Network, 'connect'> {
     return () => {
       // After `open` the stream is its owner's; before, what still happens to it concerns nobody.
       if (handler !== null) return;
-      socket.off('error', failed);
+      socket.off('error', onError);
       socket.on('error', () => {});
       socket.destroy();
     };
   }
 
-  private dial({ host, port }: Peer, onData: (bytes: Uint8Array) => void): Socket {
+  private rotationOf({ host, port }: Peer): AddressRotation {
+    const key = `${host}:${port}`;
+    const rotation = this.rotations.get(key) ?? new AddressRotation();
+    if (isIP(host) === 0) this.rotations.set(key, rotation);
+    return rotation;
+  }
+
+  private dial(
+    { host, port }: Peer,
+    lookup: LookupFunction,
+    onData: (bytes: Uint8Array) => void,
+  ): Socket {
     // The connection is the client's own: a buffer of its own, filled and looked at in one step.
     const buffer = new Uint8Array(READ_BUFFER_BYTES);
     const callback: OnReadOpts['callback'] = (count) => {
@@ -64,11 +91,19 @@ export class Dialer implements Pick<Network, 'connect'> {
     if (this.tls === null) {
       return connectTcp({ host, port, lookup, noDelay: true, onread: { buffer, callback } });
     }
-    const socket = connectTls({ host, port, lookup, ...tlsOptions(this.tls) });
+    // Node.js sends SNI only on request. RFC 6066 allows neither an address nor a trailing dot.
+    const sni = isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {};
+    const socket = connectTls({ host, port, lookup, ...sni, ...tlsOptions(this.tls) });
     socket.setNoDelay(true);
     socket.on('data', onData);
     return socket;
   }
+}
+
+/** When all addresses of a name fail, Node.js reports an AggregateError without a message. */
+function withMessage(error: Error & { readonly errors?: readonly Error[] }): Error {
+  error.message ||= error.errors?.map(({ message }) => message).join(', ') ?? '';
+  return error;
 }
 
 function tlsOptions(tls: DialerTls): ConnectionOptions {
@@ -79,6 +114,6 @@ function tlsOptions(tls: DialerTls): ConnectionOptions {
     ...(cert === undefined ? {} : { cert: cert as NonNullable<ConnectionOptions['cert']> }),
     ...(key === undefined ? {} : { key: key as NonNullable<ConnectionOptions['key']> }),
     ...(passphrase === undefined ? {} : { passphrase }),
-    ...(serverName === undefined ? {} : { servername: serverName }),
+    ...(serverName === undefined || serverName === '' ? {} : { servername: serverName }),
   };
 }

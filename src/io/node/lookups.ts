@@ -43,6 +43,19 @@ export function sharedLookup(ask: Ask = lookUp): LookupFunction {
  */
 export const lookup: LookupFunction = sharedLookup();
 
+/** As `lookup`, with the addresses in the order that `order` gives them. */
+export function orderedLookup(
+  order: (addresses: readonly LookupAddress[]) => LookupAddress[],
+): LookupFunction {
+  return (name, options, done) => {
+    lookup(name, { ...options, all: true }, (error, addresses) => {
+      const ordered = error === null ? order(addresses as LookupAddress[]) : [];
+      if (options.all === true) done(error, ordered);
+      else done(error, ordered[0]?.address ?? '', ordered[0]?.family);
+    });
+  };
+}
+
 function isOf(family: unknown): (address: LookupAddress) => boolean {
   return (address) => (family !== 4 && family !== 6) || address.family === family;
 }

@@ -49,7 +49,7 @@ export class NodeNetwork implements Network {
     });
     if (!this.keepsAlive) server.unref();
     const bound = server.address();
-    if (bound === null || typeof bound === 'string') throw new Error('not a TCP address');
+    if (bound === null || typeof bound === 'string') throw new Error('listener has no TCP address');
     return {
       address: bound.address,
       port: bound.port,

@@ -50,6 +50,31 @@ function withClient(body, address = server, options = {}) {
 }
 
 check(
+  'watches of different modes share a path',
+  withClient(async (zk, root) => {
+    await zk.create(root);
+    const seen = { recursive: [], persistent: [], data: [], children: [] };
+    const record =
+      (kind) =>
+      ({ type }) =>
+        type === 'resync' || seen[kind].push(type);
+    await zk.watch(root, { recursive: true, onEvent: record('recursive') });
+    await zk.watch(root, { onEvent: record('persistent') });
+    await zk.getData(root, { watch: record('data') });
+    await zk.getChildren(root, { watch: record('children') });
+    await zk.setData(root, '1');
+    await zk.create(`${root}/child`);
+    await zk.setData(root, '2');
+    equal(seen, {
+      recursive: ['dataChanged', 'created', 'dataChanged'],
+      persistent: ['dataChanged', 'childrenChanged', 'dataChanged'],
+      data: ['dataChanged'],
+      children: ['childrenChanged'],
+    });
+  }),
+);
+
+check(
   'create, read, change, delete, and their errors',
   withClient(async (zk, root) => {
     equal(await zk.create(root, 'one'), root);

@@ -1,0 +1,83 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import { Err, Op, Xid } from '../../protocol/constants.ts';
+import type { Liveness } from './liveness.ts';
+import type { Pipeline } from './pipeline.ts';
+import type { Credentials } from './sign-in.ts';
+import type { Watching } from './watching.ts';
+
+/** What a frame means for the session as a whole; null for most frames. */
+export type SessionEffect = 'closed' | 'moved' | 'expired' | 'watchesRefused' | 'authFailed' | null;
+
+interface Recipients {
+  readonly pipeline: Pipeline;
+  readonly watching: Watching;
+  readonly liveness: Liveness;
+  readonly credentials: Credentials;
+}
+
+/** Routes each frame of an established connection by its xid. */
+export class ReplyRouter {
+  /** The zxid of the newest state that a reply has shown. */
+  lastZxid = 0;
+  private readonly recipients: Recipients;
+
+  constructor(recipients: Recipients) {
+    this.recipients = recipients;
+  }
+
+  /** `isCut`: the frame was too long, and only its header was kept. Throws DecodeError. */
+  route(reader: Reader, isCut: boolean, nowMs: number): SessionEffect {
+    const xid = reader.i32();
+    const zxid = reader.i64();
+    const err = reader.i32();
+    if (xid > 0) return this.callReply(xid, zxid, err, isCut);
+    if (isCut) throw new DecodeError('watch event exceeds maxFrameBytes');
+    if (xid === Xid.setWatches) return this.setWatchesReply(err, nowMs);
+    if (xid === Xid.auth) return this.authReply(err);
+    if (xid === Xid.notification) this.recipients.watching.receive(reader, zxid);
+    else if (xid === Xid.ping) this.recipients.liveness.ponged();
+    else throw new DecodeError(`reply has unknown xid ${xid}`);
+    return null;
+  }
+
+  private callReply(xid: number, zxid: number, err: number, isCut: boolean): SessionEffect {
+    const { pipeline, liveness, watching } = this.recipients;
+    const call = pipeline.inFlight.head;
+    if (call === null || call.xid !== xid) {
+      throw new DecodeError(`reply has xid ${xid}, expected ${call?.xid ?? 'no reply'}`);
+    }
+    if (zxid > this.lastZxid) this.lastZxid = zxid;
+    liveness.answered(call.sentMs);
+    if (call.op === Op.closeSession) return 'closed';
+    if (err === Err.sessionMoved) {
+      pipeline.refused(call);
+      return 'moved';
+    }
+    if (!call.isSettled) {
+      call.err = err;
+      call.zxid = zxid;
+      call.isCut = isCut && err === 0;
+      watching.answered(call);
+    }
+    pipeline.answered(call);
+    return err === Err.sessionExpired ? 'expired' : null;
+  }
+
+  private setWatchesReply(err: number, nowMs: number): SessionEffect {
+    if (err !== 0) return 'watchesRefused';
+    const { pipeline, watching } = this.recipients;
+    watching.resumed();
+    if (!watching.isResuming) pipeline.sendWaiting(nowMs);
+    return null;
+  }
+
+  private authReply(err: number): SessionEffect {
+    const answered = this.recipients.credentials.answered(err === 0);
+    if (answered === null) throw new DecodeError('auth reply without an auth request');
+    const { call, wasKnown } = answered;
+    call.err = err;
+    if (!call.isSettled && !wasKnown) this.recipients.pipeline.answer(call);
+    // The program relies on credentials that were configured or accepted earlier.
+    return err !== 0 && wasKnown ? 'authFailed' : null;
+  }
+}

@@ -1,0 +1,29 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { startServer } from '../entry/testing.ts';
+import { NodeClock } from '../io/node/clock.ts';
+import { Dialer } from '../io/node/dialer.ts';
+import { connectClient } from './open.ts';
+
+it('distrusts a session after a suspend, until a later request confirms it', async () => {
+  const server = await startServer();
+  onTestFinished(() => server.close());
+  let sleptMs = 0;
+  const clock = Object.assign(new NodeClock(), { wallMs: () => Date.now() + sleptMs });
+  const world = { network: new Dialer(null), clock, diagnostics: null, seed: 1 };
+  const zk = await connectClient(server.connectString, { sessionTimeoutMs: 60_000 }, world);
+  onTestFinished(() => zk.close());
+  const { sessionId } = zk;
+  sleptMs = -100_000;
+  expect(zk.sessionSafeMs).toBeGreaterThan(0);
+  sleptMs = 0;
+  expect(zk.sessionSafeMs).toBeLessThan(0);
+  await vi.waitFor(() => expect(zk.sessionSafeMs).toBeGreaterThan(0), 30_000);
+
+  const sentBeforeSuspend = zk.exists('/');
+  sleptMs = 100_000;
+  await sentBeforeSuspend;
+  expect(zk.sessionSafeMs).toBeLessThan(0);
+  await zk.exists('/');
+  expect(zk.sessionSafeMs).toBeGreaterThan(0);
+  expect(zk.sessionId).toBe(sessionId);
+});

@@ -1,0 +1,147 @@
+// Installs the package in each supported way, and uses it from Jest, CommonJS TypeScript and Bun.
+// Needs `npm run build` and the npm registry. The git installs take the last commit.
+//   node test/package/install.mjs [tarball] [git] [tools]
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+
+/** The TypeScript version is the minimum that docs/client/client.md states. */
+const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.2.2', '@types/node@20.11.30'];
+const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
+const TYPESCRIPT_PROGRAM = `
+import { connect } from 'quoll';
+import 'quoll/protocol';
+import type { EmbeddedServer } from 'quoll/server';
+import { startServer } from 'quoll/testing';
+startServer().then(async (server: Pick<EmbeddedServer, 'connectString'>) => {
+  const zk = await connect(server.connectString);
+  const path: string = await zk.create('/a');
+  process.stdout.write(path);
+  await zk.close();
+});
+`;
+
+const root = resolve(import.meta.dirname, '../..');
+// Outside the checkout, so that nothing resolves from its node_modules.
+const scratch = mkdtempSync(join(tmpdir(), 'quoll-install-'));
+
+async function run(cwd, command, ...args) {
+  return (await promisify(execFile)(command, args, { cwd, timeout: 300_000 })).stdout;
+}
+
+async function check(name, body) {
+  try {
+    await body();
+    writeSync(1, `ok   ${name}\n`);
+  } catch (error) {
+    process.exitCode = 1;
+    writeSync(1, `FAIL ${name}\n${error.message}\n${error.stdout ?? ''}\n`);
+  }
+}
+
+function newProject(name) {
+  const project = join(scratch, name);
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{ "private": true }');
+  return project;
+}
+
+/** Starts the installed command, and writes to it with the installed client. */
+async function serveAndWrite(project, modules, command, ...args) {
+  const serve = [...args, 'serve', '--port', '0', '--data-dir', join(project, 'data')];
+  const server = spawn(command, serve, { cwd: project, timeout: 60_000 });
+  const closed = once(server, 'close');
+  closed.catch(() => {});
+  try {
+    const { connect } = await import(pathToFileURL(join(modules, 'quoll/dist/client.js')));
+    const zk = await connect(await readyAddress(server));
+    assert.equal(await zk.create('/a').finally(() => zk.close()), '/a');
+  } finally {
+    server.kill();
+    await closed;
+  }
+}
+
+async function readyAddress(server) {
+  for await (const line of createInterface(server.stdout)) {
+    const address = /ready.*?(127\.0\.0\.1:\d+)/.exec(line)?.[1];
+    if (address !== undefined) return address;
+  }
+  throw new Error(`the server exited before it was ready: ${server.stderr.read()}`);
+}
+
+async function checkInstalls(name, source) {
+  await check(`${name}, local`, async () => {
+    const project = newProject(`${name}-local`);
+    await run(project, 'npm', ...INSTALL, source);
+    const modules = join(project, 'node_modules');
+    await serveAndWrite(project, modules, join(modules, '.bin/quoll'));
+  });
+  await check(`${name}, global`, async () => {
+    const prefix = newProject(`${name}-global`);
+    await run(prefix, 'npm', ...INSTALL, '--global', '--prefix', prefix, source);
+    await serveAndWrite(prefix, join(prefix, 'lib/node_modules'), join(prefix, 'bin/quoll'));
+  });
+}
+
+async function checkTools(tarball) {
+  const project = newProject('tools');
+  const modules = join(project, 'node_modules');
+  const bin = (name) => join(modules, '.bin', name);
+  await run(project, 'npm', ...INSTALL, tarball, ...TOOLS);
+  cpSync(join(import.meta.dirname, 'consumer'), project, { recursive: true });
+  renameSync(join(project, 'jest.spec.cjs'), join(project, 'quoll.test.js'));
+  await check('Jest with its defaults', () => run(project, bin('jest')));
+  await check('Jest with global fake timers', () =>
+    run(project, bin('jest'), '--config', '{"fakeTimers":{"enableGlobally":true}}'),
+  );
+  writeFileSync(join(project, 'main.ts'), TYPESCRIPT_PROGRAM);
+  for (const module of ['commonjs', 'node16']) {
+    await check(`TypeScript, module ${module}`, async () => {
+      const flags = `--strict --target es2022 --lib es2022 --types node --module ${module}`;
+      await run(project, bin('tsc'), ...flags.split(' '), 'main.ts');
+      assert.equal(await run(project, process.execPath, 'main.js'), '/a');
+    });
+  }
+  await check('Node.js, libraries', () => run(project, process.execPath, 'servers.mjs'));
+  await check('Bun, libraries', () => run(project, bin('bun'), 'servers.mjs'));
+  await check('Bun, quoll serve', () =>
+    serveAndWrite(project, modules, bin('bun'), join(modules, 'quoll/dist/quoll.cjs')),
+  );
+}
+
+try {
+  const packed = await run(
+    root,
+    'npm',
+    'pack',
+    '--ignore-scripts',
+    '--json',
+    '--pack-destination',
+    scratch,
+  );
+  const tarball = join(scratch, JSON.parse(packed)[0].filename);
+  const groups = {
+    tarball: () => checkInstalls('tarball', tarball),
+    git: () => checkInstalls('git', `git+${pathToFileURL(root)}`),
+    tools: () => checkTools(tarball),
+  };
+  const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(groups);
+  await Promise.all(names.map((name) => groups[name]()));
+} finally {
+  rmSync(scratch, { recursive: true, force: true });
+}
