@@ -62,7 +62,7 @@ function newProject(name) {
 
 /** Starts the installed command, and writes to it with the installed client. */
 async function serveAndWrite(project, modules, command, ...args) {
-  const serve = [...args, 'serve', '--port', '0', '--data-dir', join(project, 'data')];
+  const serve = [...args, 'serve', '--client-port', '0', '--data-dir', join(project, 'data')];
   const server = spawn(command, serve, { cwd: project, timeout: 60_000 });
   const closed = once(server, 'close');
   closed.catch(() => {});
