@@ -333,12 +333,13 @@ export class Operations {
     );
     const call = new Call(Op.reconfig, '', readNodeData);
     const writer = new Writer();
-    encodeRecord(writer, 'ReconfigRequest', {
+    const request = {
       joiningServers: joining?.join(',') ?? null,
       leavingServers: leaving?.join(',') ?? null,
       newMembers: members?.join(',') ?? null,
       curConfigId: fromVersion === undefined ? -1 : Number(fromVersion),
-    });
+    };
+    encodeRecord(writer, 'ReconfigRequest', request);
     call.body = writer.written();
     call.context = 'string';
     return this.engine.submit(call, limits);

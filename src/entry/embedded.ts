@@ -1,4 +1,5 @@
 /** A server inside a program, in a thread of its own: what `quoll/server` exports. */
+import { checkOptions, Option } from '../client/options.ts';
 import { ConfigurationError, loadByCode } from '../config/by-code.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
@@ -29,8 +30,12 @@ export class ServerError extends Error {
  */
 export async function startServer(
   config: ServerKeys | string,
-  options: EmbeddingOptions = {},
+  given: EmbeddingOptions = {},
 ): Promise<EmbeddedServer> {
+  const options = checkOptions('startServer', given, {
+    log: Option.function,
+    signal: Option.signal,
+  });
   const [keys, file] = typeof config === 'string' ? [{}, config] : [config, null];
   const loaded = loadByCode(keys, { file, readFile, memoryBytes: memoryBytes() });
   const log = options.log ?? toStandardError;

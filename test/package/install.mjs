@@ -78,7 +78,7 @@ async function serveAndWrite(project, modules, command, ...args) {
 
 async function readyAddress(server) {
   for await (const line of createInterface(server.stdout)) {
-    const address = /ready.*?(127\.0\.0\.1:\d+)/.exec(line)?.[1];
+    const address = /^Quoll \S+ serves (127\.0\.0\.1:\d+)/.exec(line)?.[1];
     if (address !== undefined) return address;
   }
   throw new Error(`the server exited before it was ready: ${server.stderr.read()}`);
