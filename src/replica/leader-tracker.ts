@@ -77,7 +77,7 @@ export class LeaderTracker {
       forwarder.leaderBallot = ballot;
       readIndexes.discardAnswers();
       this.resendPending();
-      clock.afterTurn(() => reportTouches());
+      clock.afterTurn(reportTouches);
     }
     const isOpen = paxos.isOpen;
     if (isOpen && !this.wasOpen) this.startLeading();
