@@ -84,6 +84,7 @@ export {
   type BalancerOptions,
   NoInstanceError,
   type PickOptions,
+  type RunOptions,
 } from '../recipes/balancer.ts';
 export { Barrier } from '../recipes/barrier.ts';
 export { Cache, type CacheOptions } from '../recipes/cache.ts';
@@ -103,16 +104,17 @@ export type { LiveMap } from '../recipes/live-map.ts';
 export type { Lock } from '../recipes/lock.ts';
 export type { Reach } from '../recipes/mirror.ts';
 export { type LockOptions, Mutex } from '../recipes/mutex.ts';
+export type { AclOptions } from '../recipes/options.ts';
 export type { Participant } from '../recipes/participants.ts';
-export { PersistentNode } from '../recipes/persistent-node.ts';
+export { PersistentNode, type PersistentNodeOptions } from '../recipes/persistent-node.ts';
 export { PriorityQueue } from '../recipes/priority-queue.ts';
 export { Queue } from '../recipes/queue.ts';
 export { ReadWriteLock } from '../recipes/read-write-lock.ts';
 export { ReentrantMutex } from '../recipes/reentrant-mutex.ts';
+export type { Registration } from '../recipes/registration.ts';
 export { type LeaseCount, Semaphore } from '../recipes/semaphore.ts';
 export {
   type HealthOptions,
-  type Registration,
   Service,
   type ServiceOptions,
 } from '../recipes/service.ts';

@@ -101,7 +101,7 @@ describe('a counter', () => {
     const int = new Counter(zk, '/small', { format: 'int' });
     await int.set(2 ** 31 - 1);
     await expect(int.increment()).rejects.toThrow('four bytes');
-    await expect(new Counter(zk, '/small').get()).rejects.toThrow('see its `format`');
+    await expect(new Counter(zk, '/small').get()).rejects.toThrow('check the `format` option');
     await expect(new Counter(zk, '/big').add(2 ** 60)).rejects.toThrow(RangeError);
   });
 });

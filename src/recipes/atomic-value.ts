@@ -11,12 +11,14 @@ import {
   type ZooKeeperError,
 } from '../client/errors.ts';
 import type { AclEntry } from '../client/reply.ts';
-import { within } from '../client/within.ts';
+import { within, withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
+import { codecOf, numberArgument, recipeOptions } from './options.ts';
+import { awaitStep, queueUpdate } from './update-queue.ts';
 import { acrossSessions } from './waiting.ts';
 
 export interface ValueOptions {
-  /** Of the znode. Default: everybody may do everything. */
+  /** Of the znode. Default: the client's ACL. */
   readonly acl?: readonly AclEntry[];
 }
 
@@ -44,9 +46,9 @@ export class AtomicValue<T> {
   constructor(zk: Client, path: string, codec: Codec<T>, initial: T, options: ValueOptions = {}) {
     this.zk = zk;
     this.path = path;
-    this.codec = codec;
+    this.codec = codecOf('AtomicValue', codec);
     this.initial = initial;
-    this.options = options;
+    this.options = recipeOptions('AtomicValue', options, ['acl']);
   }
 
   async get(options?: CallOptions): Promise<Versioned<T>> {
@@ -62,14 +64,15 @@ export class AtomicValue<T> {
   /** Sets it, whatever it was. */
   async set(value: T, options: CallOptions = {}): Promise<void> {
     const { zk, path, codec: as } = this;
+    const limits = withOneDeadline(zk, options);
     for (;;) {
       try {
-        await zk.setData(path, value, { as, ...options });
+        await zk.setData(path, value, { as, ...limits });
         return;
       } catch (error) {
         if (!(error instanceof NoNodeError)) throw error;
       }
-      if ((await this.write(value, NO_ZNODE, options)) !== null) return;
+      if ((await this.write(value, NO_ZNODE, limits)) !== null) return;
     }
   }
 
@@ -83,12 +86,15 @@ export class AtomicValue<T> {
     value: T,
     options: CallOptions = {},
   ): Promise<Versioned<T> | null> {
+    // Without a version, setData would overwrite any value.
+    const expected = numberArgument('compareAndSet', 'version', version);
+    const limits = withOneDeadline(this.zk, options);
     try {
-      return await this.write(value, version, options);
+      return await this.write(value, expected, limits);
     } catch (error) {
       const isLoss = error instanceof ConnectionLossError || error instanceof SessionExpiredError;
       if (!isLoss) throw error;
-      if (error.isOutcomeUnknown) await this.findOut(value, version, error, options);
+      if (error.isOutcomeUnknown) await this.findOut(value, expected, error, limits);
       return null;
     }
   }
@@ -98,20 +104,27 @@ export class AtomicValue<T> {
    * value. Throws as {@link compareAndSet} does, and when time is over says whether a write was on
    * its way, by `isOutcomeUnknown`.
    */
-  update(change: (value: T) => T, options: CallOptions = {}): Promise<Versioned<T>> {
+  update(
+    change: (value: T) => T | PromiseLike<T>,
+    options: CallOptions = {},
+  ): Promise<Versioned<T>> {
     const { zk, path } = this;
     let isOutcomeUnknown = false;
     const late = (): ZooKeeperError =>
       errorOf({ code: Err.operationTimeout, operation: 'update', path, isOutcomeUnknown });
-    return within(zk, options, late, async (signal) => {
+    const apply = async (signal: AbortSignal): Promise<Versioned<T>> => {
       for (;;) {
         const { value, version } = await acrossSessions(() => this.get({ signal }));
+        const next = await awaitStep(zk, path, change(value), { signal });
         isOutcomeUnknown = true;
-        const after = await this.compareAndSet(version, change(value), { signal });
+        const after = await this.compareAndSet(version, next, { signal });
         if (after !== null) return after;
         isOutcomeUnknown = false;
       }
-    });
+    };
+    return within(zk, options, late, (signal) =>
+      queueUpdate(zk, path, { signal }, () => apply(signal)),
+    );
   }
 
   private async write(

@@ -1,83 +1,99 @@
 import type { Client } from '../client/client.ts';
-import { ERR_CLOSING } from '../client/core/session.ts';
-import { ClosedError, errorOf, SessionExpiredError } from '../client/errors.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { ClosedError, SessionExpiredError } from '../client/errors.ts';
+import { Listeners } from '../client/listeners.ts';
+import { closedError, Lifecycle } from './lifecycle.ts';
 import { pause } from './waiting.ts';
 
 /**
- * What a recipe does in the background, from `start` to `close`: one step again and again. A step
- * that fails is repeated, after a pause if it would fail at once again.
+ * Repeats one step of a recipe from `start` to `close`. Until a step has called `up`, a failure
+ * fails the start. After that, a failed step is retried after a pause.
  */
 export class Background {
-  /** Fires when it has to end. */
-  readonly closing: AbortSignal;
-  /** Resolves when it has ended: closed, by whom ever. */
+  /** Fires when the current run must end, because of `close` or a failed start. */
+  closing: AbortSignal = new AbortController().signal;
+  isUp = false;
+  /** Resolves when the recipe or its client has closed. */
   readonly ended: Promise<void>;
+  /** Notified when `closing` fires, and at the end. */
+  readonly stops: Listeners<void> = new Listeners();
   private readonly zk: Client;
+  private readonly path: string;
   private readonly step: () => Promise<unknown>;
-  private readonly controller = new AbortController();
+  private readonly undo: () => Promise<void>;
+  private readonly lifecycle: Lifecycle;
+  /** Differs from `closing` while a new attempt waits for the previous run's cleanup. */
+  private latestStop: AbortSignal | null = null;
   private running: Promise<void> | null = null;
-  private hasRisen = false;
-  private hasEnded = false;
-  private rise: () => void = () => {};
-  private end: () => void = () => {};
+  private resolveStart: () => void = () => {};
+  private resolveEnded: () => void = () => {};
 
-  constructor(zk: Client, step: () => Promise<unknown>) {
+  /** `undo` cleans up after a failed start, before the next one begins. */
+  constructor(
+    zk: Client,
+    path: string,
+    step: () => Promise<unknown>,
+    undo: () => Promise<void> = async () => {},
+  ) {
     this.ended = new Promise((resolve) => {
-      this.end = () => {
-        this.hasEnded = true;
-        resolve();
-      };
+      this.resolveEnded = resolve;
     });
     this.zk = zk;
+    this.path = path;
     this.step = step;
-    this.closing = this.controller.signal;
+    this.undo = undo;
+    this.lifecycle = new Lifecycle(zk, path, (stop) => this.begin(stop));
   }
 
-  /** Resolves when a step has called `up`, and rejects if one fails before, or if it has ended. */
-  async start(): Promise<void> {
-    if (this.closing.aborted || (this.hasRisen && this.hasEnded)) {
-      const note = 'what has been closed is not started again: make another one';
-      throw errorOf({ code: ERR_CLOSING, operation: 'start', path: null, note });
-    }
-    if (this.hasRisen) return;
-    const up = new Promise<void>((resolve) => {
-      const { rise } = this;
-      this.rise = () => {
-        rise();
-        resolve();
-      };
-    });
-    this.running ??= this.run().finally(() => this.end());
-    await Promise.race([up, this.running]);
+  /** Resolves when a step has called `up`. */
+  start(options?: CallOptions): Promise<void> {
+    return this.lifecycle.start(options);
   }
 
-  get isUp(): boolean {
-    return this.hasRisen;
-  }
-
-  /** The first state is there; from now on no failure ends it. */
   up(): void {
-    this.hasRisen = true;
-    this.rise();
+    this.isUp = true;
+    this.resolveStart();
+  }
+
+  /** Throws if waiting for a step is pointless: it is closed, or the last start failed. */
+  throwIfStopped(operation: string): void {
+    if (this.lifecycle.isClosed) throw closedError(operation, this.path);
+    this.latestStop?.throwIfAborted();
   }
 
   /** Resolves when the last step has ended. */
   async close(): Promise<void> {
-    this.controller.abort(new Error('closed'));
-    await this.running?.catch(() => {});
-    this.end();
+    this.lifecycle.close();
+    await this.running;
+    this.resolveEnded();
+    this.stops.tell();
   }
 
-  private async run(): Promise<void> {
+  private begin(stop: AbortSignal): Promise<void> {
+    this.latestStop = stop;
+    stop.addEventListener('abort', () => this.stops.tell());
+    return new Promise((resolve, reject) => {
+      const run = async (): Promise<void> => {
+        this.closing = stop;
+        this.isUp = false;
+        this.resolveStart = resolve;
+        await this.repeat().catch(reject);
+        if (!this.lifecycle.isClosed) await this.undo().catch(() => {});
+      };
+      this.running = this.running?.then(run) ?? run();
+    });
+  }
+
+  private async repeat(): Promise<void> {
     while (!this.closing.aborted) {
       try {
         await this.step();
       } catch (error) {
         if (this.closing.aborted) return;
         if (error instanceof SessionExpiredError) continue;
-        if (!this.hasRisen) throw error;
-        if (error instanceof ClosedError) return;
-        await pause(this.zk, this.closing);
+        if (!this.isUp) throw error;
+        if (error instanceof ClosedError || this.zk.state === 'closed') void this.close();
+        else await pause(this.zk, this.closing);
       }
     }
   }

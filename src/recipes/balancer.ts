@@ -1,5 +1,6 @@
 import { Prng } from '../base/prng.ts';
 import type { Client } from '../client/client.ts';
+import { recipeOptions } from './options.ts';
 import type { Service } from './service.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import { roundRobin, type Strategy } from './strategies.ts';
@@ -9,6 +10,8 @@ export interface BalancerOptions<P> {
   readonly strategy?: Strategy<P>;
   /** How long an instance is left alone after a request to it has failed. Default: 5,000. */
   readonly restMs?: number;
+  /** Limits the choice, for example to one zone or one Dubbo version. */
+  readonly filter?: (instance: ServiceInstance<P>) => boolean;
 }
 
 export interface PickOptions {
@@ -18,10 +21,19 @@ export interface PickOptions {
   readonly except?: ReadonlySet<string>;
 }
 
+export interface RunOptions extends PickOptions {
+  /** The signal that the request uses. Cancelling does not count against the instance. */
+  readonly signal?: AbortSignal | null | undefined;
+  /** Whether an error is the instance's fault. Default: every error except a cancellation. */
+  readonly isFailure?: (error: unknown) => boolean;
+}
+
 /** There is nobody who offers the service, or nobody who wants requests. */
 export class NoInstanceError extends Error {
   constructor(path: string) {
-    super(`no instance of ${path} is there and enabled`);
+    super(
+      `service ${path} has no enabled instance; check that it is started and one is registered`,
+    );
     this.name = 'NoInstanceError';
   }
 }
@@ -34,6 +46,7 @@ export class Balancer<P = unknown> {
   readonly service: Service<P>;
   private readonly strategy: Strategy<P>;
   private readonly restMs: number;
+  private readonly filter: (instance: ServiceInstance<P>) => boolean;
   private readonly zk: Client;
   private readonly prng: Prng;
   private readonly loads = new Map<string, number>();
@@ -41,10 +54,12 @@ export class Balancer<P = unknown> {
   private readonly resting = new Map<string, number>();
 
   constructor(zk: Client, service: Service<P>, options: BalancerOptions<P> = {}) {
+    const checked = recipeOptions('Balancer', options, ['strategy', 'restMs', 'filter']);
     this.zk = zk;
     this.service = service;
-    this.strategy = options.strategy ?? roundRobin();
-    this.restMs = options.restMs ?? 5_000;
+    this.strategy = checked.strategy ?? roundRobin();
+    this.restMs = checked.restMs ?? 5_000;
+    this.filter = checked.filter ?? (() => true);
     this.prng = new Prng(Number.parseInt(zk.newId().slice(0, 8), 16));
   }
 
@@ -52,30 +67,37 @@ export class Balancer<P = unknown> {
    * Chooses among those that are enabled and have not failed lately; if all have, among them all.
    * Throws NoInstanceError.
    */
-  pick({ key = '', except }: PickOptions = {}): ServiceInstance<P> {
+  pick(options: PickOptions = {}): ServiceInstance<P> {
+    if (typeof options !== 'object')
+      throw new TypeError('pick: options must be an object, such as { key }');
+    const { key = '', except } = options;
     const candidates = [...this.service.values()].filter(
-      ({ id, isEnabled }) => isEnabled && except?.has(id) !== true,
+      (one) => one.isEnabled && except?.has(one.id) !== true && this.filter(one),
     );
     if (candidates.length === 0) throw new NoInstanceError(this.service.path);
     const rested = candidates.filter(({ id }) => !this.isResting(id));
     const choice = { key, prng: this.prng, loadOf: this.loadOf };
-    return this.strategy(rested.length > 0 ? rested : candidates, choice);
+    const chosen = this.strategy(rested.length > 0 ? rested : candidates, choice);
+    if (typeof chosen !== 'object') {
+      throw new TypeError('`strategy` did not return an instance; pass sticky(), not sticky');
+    }
+    return chosen;
   }
 
   /** Runs a request, which counts as load until it ends. If it fails, the instance gets a rest. */
   async run<T>(
     request: (instance: ServiceInstance<P>) => Promise<T>,
-    options?: PickOptions,
+    options: RunOptions = {},
   ): Promise<T> {
+    const { signal, isFailure = isNotAbort } = options;
+    signal?.throwIfAborted();
     const instance = this.pick(options);
     const { id } = instance;
     this.loads.set(id, this.loadOf(instance) + 1);
     try {
       return await request(instance);
     } catch (error) {
-      for (const known of this.resting.keys())
-        if (!this.service.has(known)) this.resting.delete(known);
-      this.resting.set(id, this.zk.clock.monotonicMs() + this.restMs);
+      if (!isCancelled(signal) && isFailure(error)) this.rest(id);
       throw error;
     } finally {
       const load = this.loadOf(instance) - 1;
@@ -86,6 +108,13 @@ export class Balancer<P = unknown> {
 
   private readonly loadOf = ({ id }: ServiceInstance): number => this.loads.get(id) ?? 0;
 
+  private rest(id: string): void {
+    for (const known of this.resting.keys()) {
+      if (!this.service.has(known)) this.resting.delete(known);
+    }
+    this.resting.set(id, this.zk.clock.monotonicMs() + this.restMs);
+  }
+
   private isResting(id: string): boolean {
     const untilMs = this.resting.get(id);
     if (untilMs === undefined) return false;
@@ -93,4 +122,17 @@ export class Balancer<P = unknown> {
     this.resting.delete(id);
     return false;
   }
+}
+
+/** A timeout is not a cancellation: it is the only symptom of an instance that hangs. */
+function isCancelled(signal: RunOptions['signal']): boolean {
+  return signal?.aborted === true && !isNamed(signal.reason, 'TimeoutError');
+}
+
+function isNotAbort(error: unknown): boolean {
+  return !isNamed(error, 'AbortError') || isNamed(error.cause, 'TimeoutError');
+}
+
+function isNamed(error: unknown, name: string): error is Error {
+  return (error as Error | null | undefined)?.name === name;
 }

@@ -1,9 +1,10 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { NodeExistsError, NoNodeError } from '../client/errors.ts';
-import { within } from '../client/within.ts';
+import { within, withOneDeadline } from '../client/within.ts';
+import { tooLate } from './deadline.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
-import { tooLate } from './lock.ts';
+import { NODE_KEYS, recipeOptions } from './options.ts';
 import { acrossSessions, isSo, UNLIMITED } from './waiting.ts';
 
 /**
@@ -18,15 +19,16 @@ export class Barrier {
   constructor(zk: Client, path: string, options: EphemeralOptions = {}) {
     this.zk = zk;
     this.path = path;
-    this.options = options;
+    this.options = recipeOptions('Barrier', options, NODE_KEYS);
   }
 
   /** Nothing happens if it is set already. */
   async set(options: CallOptions = {}): Promise<void> {
     const { data = '', ...acl } = this.options;
-    const how = { parents: 'container', ...acl, ...options } as const;
+    const limits = withOneDeadline(this.zk, options);
+    const how = { parents: 'container', ...acl } as const;
     try {
-      await acrossSessions(() => this.zk.createRecursive(this.path, data, how));
+      await acrossSessions(() => this.zk.createRecursive(this.path, data, { ...how, ...limits }));
     } catch (error) {
       if (!(error instanceof NodeExistsError)) throw error;
     }
@@ -34,8 +36,9 @@ export class Barrier {
 
   /** All that wait go on. Nothing happens if it is not set. */
   async remove(options?: CallOptions): Promise<void> {
+    const limits = withOneDeadline(this.zk, options);
     try {
-      await acrossSessions(() => this.zk.delete(this.path, options));
+      await acrossSessions(() => this.zk.delete(this.path, limits));
     } catch (error) {
       if (!(error instanceof NoNodeError)) throw error;
     }
@@ -48,7 +51,7 @@ export class Barrier {
     return within(
       zk,
       options,
-      () => tooLate(zk, 'wait', path, 'it was set still'),
+      () => tooLate(zk, 'wait', path, 'the barrier is still set'),
       async (signal) => {
         do {
           // Our server may not have heard yet of whoever has set it.

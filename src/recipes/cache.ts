@@ -3,8 +3,10 @@ import { type As, type Decoded, decodeBytes } from '../client/data.ts';
 import type { NodeData } from '../client/reply.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import type { Reach } from './mirror.ts';
+import { type AclOptions, recipeOptions } from './options.ts';
 
-export interface CacheOptions<A extends As> {
+/** A cache creates no znodes, so `acl` has no effect on it. */
+export interface CacheOptions<A extends As> extends AclOptions {
   /** What the data is, as for `getData`. A znode whose data is something else is left out. */
   readonly as?: A;
   /**
@@ -24,7 +26,11 @@ export interface CacheOptions<A extends As> {
  */
 export class Cache<const A extends As = 'bytes'> extends FollowedMap<NodeData<Decoded<A>>> {
   constructor(zk: Client, path: string, options: CacheOptions<A> = {}) {
-    const { as, reach = 'tree', onError } = options;
+    const {
+      as,
+      reach = 'tree',
+      onError,
+    } = recipeOptions('Cache', options, ['as', 'reach', 'onError', 'acl']);
     const view = {
       reach,
       keyOf: (found: string) => (reach === 'children' && found === path ? null : found),

@@ -5,22 +5,31 @@ import { HeldNode } from './grant.ts';
 
 /**
  * Stands for election, leads, and stands again, until it is closed. `lead` returns to give the
- * leadership up, and has to when the leadership's signal fires, or `closing`. It is up when it has
+ * leadership up, and has to when the leadership's signal fires. It is up when it has
  * a place in the line.
  */
 export function candidacy(
   zk: Client,
   contest: Contest,
-  lead: (leadership: HeldNode, closing: AbortSignal) => Promise<void>,
+  lead: (leadership: HeldNode) => Promise<void>,
 ): Background {
   let last: HeldNode | null = null;
-  const background = new Background(zk, async () => {
+  const background = new Background(zk, contest.directory, async () => {
     const { closing } = background;
     // Where its release was refused, for lack of rights say, we would stand behind ourselves.
     await last?.release();
     const leadership = new HeldNode(zk, await awaitTurn(zk, placed, closing));
     last = leadership;
-    await lead(leadership, closing).finally(() => leadership.release());
+    const revoke = (): void => leadership.revoke('the leader has stepped down');
+    closing.addEventListener('abort', revoke);
+    try {
+      if (!closing.aborted) await lead(leadership);
+    } finally {
+      closing.removeEventListener('abort', revoke);
+      // The signal must fire before the release lets the next candidate lead.
+      revoke();
+      await leadership.release();
+    }
   });
   const placed = { ...contest, onPlace: () => background.up() };
   return background;

@@ -2,9 +2,12 @@ import type { Client } from '../client/client.ts';
 import type { As, Encodable } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { Listeners } from '../client/listeners.ts';
+import { withOneDeadline } from '../client/within.ts';
 import { Cache } from './cache.ts';
+import { awaitCleanup } from './deadline.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
 import { LeaderLatch } from './leader-latch.ts';
+import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 
 export interface JoinOptions extends CallOptions {
@@ -50,30 +53,36 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
     return this.leaderListeners.add(listener);
   }
 
-  override async start(options?: CallOptions): Promise<this> {
-    await Promise.all([super.start(options), this.line.start(options)]);
-    return this;
+  protected override async loaded(stop: AbortSignal): Promise<void> {
+    await super.loaded(stop);
+    await this.line.start({ signal: stop });
   }
 
-  override async close(): Promise<void> {
-    await Promise.all([super.close(), this.line.close()]);
+  override async close(options?: CallOptions): Promise<void> {
+    await Promise.all([super.close(options), this.line.close(options)]);
   }
 
   /** As for a group; the member also stands for election, unless it is told not to. */
   override async join(
     id: string,
     value: Encodable<A>,
-    { stands = true, ...options }: JoinOptions = {},
+    options: JoinOptions = {},
   ): Promise<ClusterMember<A>> {
-    const member = await super.join(id, value, options);
-    const election = new LeaderLatch(this.zk, this.line.path, { data: id });
+    const { stands = true, ...rest } = recipeOptions('join', options, [
+      'stands',
+      'signal',
+      'timeoutMs',
+    ]);
+    const limits = withOneDeadline(this.zk, rest);
+    const member = await super.join(id, value, limits);
+    const election = new LeaderLatch(this.zk, this.line.path, { data: id, ...this.acl });
     try {
-      if (stands) await election.start();
+      if (stands) await election.start(limits);
     } catch (error) {
-      await member.leave();
+      await member.leave(limits).catch(() => {});
       throw error;
     }
-    return new ClusterMember(member, election);
+    return new ClusterMember(this.zk, member, election);
   }
 }
 
@@ -84,15 +93,17 @@ export class ClusterMember<A extends As> extends Member<A> {
    * fires before another can (`leadership`), and waits for it (`leading`).
    */
   readonly election: LeaderLatch;
+  private readonly zk: Client;
 
-  constructor(member: Member<A>, election: LeaderLatch) {
+  constructor(zk: Client, member: Member<A>, election: LeaderLatch) {
     super(member.id, member.node, member.as);
+    this.zk = zk;
     this.election = election;
   }
 
   /** Gives up the leadership first, so that the next one leads at once. */
-  override async leave(): Promise<void> {
-    await this.election.close();
-    await super.leave();
+  override leave(options?: CallOptions): Promise<void> {
+    const left = this.election.close().then(() => super.leave());
+    return awaitCleanup(this.zk, 'leave', this.node.path, left, options);
   }
 }

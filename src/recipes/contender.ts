@@ -54,7 +54,7 @@ export async function awaitTurn(
   signal: AbortSignal,
 ): Promise<CreatedNode> {
   const turn = await takePlaces(zk, contest, signal, true);
-  assert(turn !== null, 'who waits is not told that somebody is in front');
+  assert(turn !== null, 'a waiting contender must end up with a turn');
   return turn;
 }
 

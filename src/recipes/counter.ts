@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { AtomicValue, type ValueOptions } from './atomic-value.ts';
+import { numberArgument, recipeOptions } from './options.ts';
 
 /**
  * How the number is written:
@@ -18,13 +19,15 @@ export interface CounterOptions extends ValueOptions {
 
 /** A whole number that many count up and down. Curator calls it DistributedAtomicLong. */
 export class Counter extends AtomicValue<number> {
-  constructor(zk: Client, path: string, { format = 'long', ...options }: CounterOptions = {}) {
-    super(zk, path, NUMBERS[format], 0, options);
+  constructor(zk: Client, path: string, options: CounterOptions = {}) {
+    const { format = 'long', ...acl } = recipeOptions('Counter', options, ['format', 'acl']);
+    super(zk, path, NUMBERS[format], 0, acl);
   }
 
   /** Resolves with the new value. */
   async add(delta: number, options?: CallOptions): Promise<number> {
-    return (await this.update((value) => value + delta, options)).value;
+    const amount = numberArgument('Counter.add', 'delta', delta);
+    return (await this.update((value) => value + amount, options)).value;
   }
 
   increment(options?: CallOptions): Promise<number> {
@@ -51,7 +54,8 @@ export const NUMBERS: Readonly<Record<CounterFormat, Codec<number>>> = {
     4,
     (view) => view.getInt32(0),
     (view, value) => {
-      if (value !== (value | 0)) throw new RangeError(`${value} does not fit into four bytes`);
+      if (value !== (value | 0))
+        throw new RangeError(`counter value ${value} does not fit in four bytes`);
       view.setInt32(0, value);
     },
   ),
@@ -76,7 +80,7 @@ function binary(
       if (bytes.length === 0) return 0;
       if (bytes.length !== length) {
         throw new RangeError(
-          `a counter of ${length} bytes has ${bytes.length}: see its \`format\``,
+          `the counter has ${bytes.length} bytes, expected ${length}; check the \`format\` option`,
         );
       }
       return exact(read(new DataView(bytes.buffer, bytes.byteOffset)));
@@ -86,6 +90,7 @@ function binary(
 
 /** Beyond 2^53 a number would be rounded, and a count lost. */
 function exact(value: number): number {
-  if (!Number.isSafeInteger(value)) throw new RangeError(`a counter can't hold ${value}`);
+  if (!Number.isSafeInteger(value))
+    throw new RangeError(`counter value ${value} is not a safe integer`);
   return value;
 }

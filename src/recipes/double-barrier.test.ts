@@ -56,7 +56,7 @@ describe('a double barrier', () => {
     // Somebody who comes at the same moment, and is slow.
     await a.create('/left/slow', '', { mode: 'ephemeral' });
     const enter = new DoubleBarrier(b, '/left', 3).enter({ timeoutMs: 100 });
-    await expect(enter).rejects.toThrow('not all had entered');
+    await expect(enter).rejects.toThrow('not all members have entered');
     await untilChildren(a, '/left', 2);
     await Promise.all([b, c].map((zk) => new DoubleBarrier(zk, '/left', 3).enter()));
   });
@@ -77,7 +77,7 @@ describe('a double barrier', () => {
     const [a, b, late] = barriers as [DoubleBarrier, DoubleBarrier, DoubleBarrier];
     await Promise.all([a.enter(), b.enter()]);
     await late.enter();
-    await expect(a.leave({ timeoutMs: 100 })).rejects.toThrow('not all had left');
+    await expect(a.leave({ timeoutMs: 100 })).rejects.toThrow('not all members have left');
     await Promise.all([b.leave(), late.leave()]);
     await untilChildren(clients[0] as Client, '/later', 0);
   });

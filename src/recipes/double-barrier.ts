@@ -5,9 +5,10 @@ import type { CreatedNode } from '../client/reply.ts';
 import { unlessAborted, within } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
 import { awaitTurn, type Contest } from './contender.ts';
+import { tooLate } from './deadline.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
-import { tooLate } from './lock.ts';
+import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 import { isSo, UNLIMITED } from './waiting.ts';
 
@@ -34,7 +35,7 @@ export class DoubleBarrier {
   constructor(zk: Client, path: string, members: number, options: EphemeralOptions = {}) {
     this.zk = zk;
     this.path = path;
-    this.members = members;
+    this.members = numberArgument('DoubleBarrier', 'members', members);
     this.ready = childPath(path, READY);
     this.contest = {
       directory: path,
@@ -44,29 +45,32 @@ export class DoubleBarrier {
         this.czxid = stat.czxid;
         this.isInside = false;
       },
-      ...options,
+      ...recipeOptions('DoubleBarrier', options, NODE_KEYS),
     };
   }
 
   /** Who gives up, by `timeoutMs` or `signal`, is not counted any more. */
   enter(options: CallOptions = {}): Promise<void> {
-    return within(this.zk, options, this.late('enter', 'not all had entered'), async (signal) => {
-      this.place = await awaitTurn(this.zk, this.contest, signal);
-    });
+    return within(
+      this.zk,
+      options,
+      this.late('enter', 'not all members have entered'),
+      async (signal) => {
+        this.place = await awaitTurn(this.zk, this.contest, signal);
+      },
+    );
   }
 
   /** Who gives up has left; then the others may take longer. */
   leave(options: CallOptions = {}): Promise<void> {
     const { zk, path, place } = this;
-    if (place === null) return Promise.reject(new Error(`${path}: leave comes after enter`));
+    if (place === null) return Promise.reject(new Error(`${path}: call enter() before leave()`));
     this.place = null;
-    return within(zk, options, this.late('leave', 'not all had left'), async (signal) => {
-      try {
-        await unlessAborted(new Departure(zk, path, place, signal).run(), signal);
-      } catch (error) {
-        removeEphemeral(zk, place).catch(() => {});
-        throw error;
-      }
+    return within(zk, options, this.late('leave', 'not all members have left'), (signal) =>
+      unlessAborted(new Departure(zk, path, place, signal).run(), signal),
+    ).catch((error: unknown) => {
+      removeEphemeral(zk, place).catch(() => {});
+      throw error;
     });
   }
 

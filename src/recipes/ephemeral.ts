@@ -14,7 +14,7 @@ import { insistently, persistently, UNLIMITED } from './waiting.ts';
 export interface EphemeralOptions {
   /** What the znode says of its owner to people and to other clients. */
   readonly data?: Encodable<'bytes'>;
-  /** Of the znode, and of parents that have to be made. Default: everybody may do everything. */
+  /** Of the znode, and of parents that have to be made. Default: the client's ACL. */
   readonly acl?: readonly AclEntry[];
 }
 
@@ -75,15 +75,16 @@ export function discard(zk: Client, creation: Promise<CreatedNode>): void {
   creation.then((created) => removeEphemeral(zk, created)).catch(() => {});
 }
 
-/** Containers, as Curator makes them: the server removes them when nobody has used them lately. */
+/** Creates containers by default, as Curator does: the server removes them once they are empty. */
 export async function makeDirectory(
   zk: Client,
   directory: string,
   options: Pick<EphemeralOptions, 'acl'> & CallOptions = {},
+  mode: 'container' | 'persistent' = 'container',
 ): Promise<void> {
-  const containers = { mode: 'container', parents: 'container', ...UNLIMITED, ...options } as const;
+  const how = { mode, parents: mode, ...UNLIMITED, ...options };
   try {
-    await persistently(() => zk.createRecursive(directory, '', containers));
+    await persistently(() => zk.createRecursive(directory, '', how));
   } catch (error) {
     if (!(error instanceof NodeExistsError)) throw error;
   }

@@ -1,13 +1,11 @@
 import type { Client } from '../client/client.ts';
-import { ERR_CLOSING } from '../client/core/session.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { errorOf } from '../client/errors.ts';
 import type { NodeData } from '../client/reply.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import { within } from '../client/within.ts';
+import { tooLate } from './deadline.ts';
 import { LiveMap } from './live-map.ts';
-import { tooLate } from './lock.ts';
-import { Mirror, type Reach } from './mirror.ts';
-import type { PersistentNode } from './persistent-node.ts';
+import type { Reach } from './mirror.ts';
+import { Subscription } from './subscription.ts';
 
 /** Which znodes are entries of a map, and what they mean. */
 export interface View<V> {
@@ -15,22 +13,29 @@ export interface View<V> {
   /** Null: it is none of them. */
   keyOf(path: string): string | null;
   /** Throws where the data is not as it should be: then there is no such entry. */
-  valueOf(node: NodeData<Uint8Array>): V;
+  valueOf(node: NodeData<Uint8Array>, path: string): V;
 }
 
 /** Told of a znode that is there and can't be read or understood. */
 export type OnNodeError = (error: unknown, path: string) => void;
+
+/** An entry that this process maintains. */
+interface OwnEntry {
+  readonly path: string;
+  start(options: CallOptions): Promise<unknown>;
+  close(): Promise<void>;
+}
 
 /** A live map of znodes. */
 export class FollowedMap<V> extends LiveMap<V> {
   /** The znode that all of it is below. */
   readonly path: string;
   protected readonly zk: Client;
-  protected readonly mirror: Mirror;
-  /** Why it shows nothing new any more; null: it does. */
-  private failure: unknown = null;
+  protected readonly subscription: Subscription;
+  /** The errors of znodes that the initial load could not read, by path. */
+  private readonly loadErrors = new Map<string, unknown>();
 
-  constructor(zk: Client, path: string, view: View<V>, onError: OnNodeError = () => {}) {
+  constructor(zk: Client, path: string, view: View<V>, onError?: OnNodeError) {
     super();
     this.path = path;
     this.zk = zk;
@@ -40,15 +45,15 @@ export class FollowedMap<V> extends LiveMap<V> {
     };
     const refuse = (refused: string, error: unknown): void => {
       leave(refused);
-      onError(error, refused);
+      onError?.(error, refused);
     };
-    this.mirror = new Mirror(zk, path, view.reach, {
+    this.subscription = new Subscription(zk, path, view.reach, {
       seen: (seen, node) => {
         const key = view.keyOf(seen);
         if (key === null) return;
         let value: V;
         try {
-          value = view.valueOf(node);
+          value = view.valueOf(node, seen);
         } catch (error) {
           // Parents have no data as a rule: nobody has to be told that it isn't JSON.
           if (node.data.length === 0) leave(seen);
@@ -58,37 +63,44 @@ export class FollowedMap<V> extends LiveMap<V> {
         this.put(key, value);
       },
       gone: leave,
-      unreadable: refuse,
-      ended: (error) => {
-        this.failure = error ?? closed(path);
-        this.end();
+      unreadable: (refused, error) => {
+        const isHandled = onError !== undefined && refused !== path;
+        if (!this.subscription.isStarted && !isHandled) this.loadErrors.set(refused, error);
+        refuse(refused, error);
       },
+      loaded: (stop) => this.loaded(stop),
+      reset: () => {
+        this.loadErrors.clear();
+        for (const key of [...this.keys()].reverse()) this.remove(key);
+      },
+      ended: () => this.end(),
     });
   }
 
   /**
-   * Begins to follow. Resolves with the map itself when it has all that is there. Once begun it
-   * needs no looking after: it outlives connections and sessions.
+   * Loads the map and keeps it current across connections and sessions. Rejects if the path cannot
+   * be read or listed, or if no entry is readable and there is no `onError`. A failed start can be
+   * repeated.
    */
-  async start(options: CallOptions = {}): Promise<this> {
-    const late = (): Error => tooLate(this.zk, 'start', this.path);
-    try {
-      await within(this.zk, options, late, (signal) => unlessAborted(this.mirror.start(), signal));
-    } catch (error) {
-      await this.close();
-      throw error;
-    }
-    if (this.failure !== null) throw this.failure;
+  async start(options?: CallOptions): Promise<this> {
+    await this.subscription.start(options);
     return this;
   }
 
+  /** The last step of a start. A map that could not be read must not pass for an empty one. */
+  protected async loaded(_stop: AbortSignal): Promise<void> {
+    const hasEntries = this.size > (this.has(this.path) ? 1 : 0);
+    for (const [path, error] of this.loadErrors) if (path === this.path || !hasEntries) throw error;
+    this.loadErrors.clear();
+  }
+
   /** Starts a znode that is an entry of this map, which shows it then. */
-  protected async showing(node: PersistentNode, options: CallOptions): Promise<void> {
+  protected async showing(node: OwnEntry, options: CallOptions): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', node.path);
     await within(this.zk, options, late, async (signal) => {
       await node.start({ signal });
       try {
-        await this.mirror.caughtUp(node.path, 0, { signal });
+        await this.subscription.caughtUp(node.path, 0, { signal });
       } catch (error) {
         node.close().catch(() => {});
         throw error;
@@ -97,15 +109,11 @@ export class FollowedMap<V> extends LiveMap<V> {
   }
 
   /** Ends the watch. What the map has can still be read, and is not kept up any more. */
-  close(): Promise<void> {
-    return this.mirror.close();
+  close(options?: CallOptions): Promise<void> {
+    return this.subscription.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function closed(path: string): Error {
-  return errorOf({ code: ERR_CLOSING, operation: 'start', path });
 }

@@ -1,6 +1,8 @@
 import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError } from '../client/errors.ts';
 import type { CreatedNode } from '../client/reply.ts';
+import { awaitCleanup } from './deadline.ts';
 import { removeEphemeral } from './ephemeral.ts';
 import { SessionGuard } from './session-guard.ts';
 import { persistently, UNLIMITED } from './waiting.ts';
@@ -17,8 +19,9 @@ export interface Holding {
   readonly fencingToken: number;
   /**
    * Fires when it may be another's from now on: before any server can have expired the session, and
-   * when somebody deletes the znode. The reason is a {@link LockLostError}. A release does not fire
-   * it. With Apache ZooKeeper it may come late: its followers vouch for sessions by themselves.
+   * when somebody deletes the znode. The reason is a {@link LockLostError}. Releasing a lock does
+   * not fire it; a leader's signal fires whenever it stops leading.
+   * With Apache ZooKeeper it may come late: its followers vouch for sessions by themselves.
    */
   readonly signal: AbortSignal;
   /** Whether it is yours for certain, by the clock, at this moment: look before what can't wait. */
@@ -34,7 +37,7 @@ export interface Grant extends Holding, AsyncDisposable {
    * Gives it back. Resolves when others can have it: where the connection is gone, or the server's
    * disk is full, when that is over or the session is. Twice does no harm, and helps if it failed.
    */
-  release(): Promise<void>;
+  release(options?: CallOptions): Promise<void>;
 }
 
 /** A grant that is an ephemeral znode of this client's session. */
@@ -78,8 +81,9 @@ export class HeldNode implements Grant {
     this.guard.fire(why);
   }
 
-  release(): Promise<void> {
-    return this.releaseBy(() => removeEphemeral(this.zk, this.created));
+  release(options?: CallOptions): Promise<void> {
+    const released = this.releaseBy(() => removeEphemeral(this.zk, this.created));
+    return awaitCleanup(this.zk, 'release', this.path, released, options);
   }
 
   /** As {@link release}, with something else that deletes the znode. */
@@ -114,7 +118,7 @@ export class HeldNode implements Grant {
   }
 
   private readonly noticed = ({ type }: { readonly type: string }): void => {
-    if (type === 'deleted') this.guard.fire('somebody has deleted it');
+    if (type === 'deleted') this.guard.fire('its znode was deleted');
     else void this.watch();
   };
 }

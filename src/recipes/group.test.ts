@@ -37,7 +37,7 @@ describe('a group', () => {
 
   it('refuses an id that would make a member of a member', async () => {
     const group = await new Group(zk, '/group').start();
-    await expect(group.join('http://a:1', 'here')).rejects.toThrow('can have no slash');
+    await expect(group.join('http://a:1', 'here')).rejects.toThrow('must not contain a slash');
     expect([...group]).toEqual([]);
     await group.close();
   });

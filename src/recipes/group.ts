@@ -2,10 +2,11 @@ import type { Client } from '../client/client.ts';
 import { type As, type Decoded, decodeBytes, type Encodable, encodeData } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
+import { type AclOptions, recipeOptions } from './options.ts';
 import { entryPath, nameOf } from './paths.ts';
 import { PersistentNode } from './persistent-node.ts';
 
-export interface GroupOptions<A extends As> {
+export interface GroupOptions<A extends As> extends AclOptions {
   /** What members say of themselves, as for `getData`. Default: `string`. */
   readonly as?: A;
   /** Told of a member whose data is something else; it is left out. */
@@ -18,9 +19,11 @@ export interface GroupOptions<A extends As> {
  * id, as Curator's GroupMember has it.
  */
 export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>> {
+  protected readonly acl: AclOptions;
   private readonly as: A;
 
-  constructor(zk: Client, path: string, { as, onError }: GroupOptions<A> = {}) {
+  constructor(zk: Client, path: string, options: GroupOptions<A> = {}) {
+    const { as, onError, ...acl } = recipeOptions('Group', options, ['as', 'onError', 'acl']);
     const codec = as ?? ('string' as A);
     const view = {
       reach: 'children',
@@ -29,6 +32,7 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
     } as const;
     super(zk, path, view, onError);
     this.as = codec;
+    this.acl = acl;
   }
 
   /**
@@ -38,7 +42,7 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
   async join(id: string, value: Encodable<A>, options: CallOptions = {}): Promise<Member<A>> {
     const path = entryPath(this.path, id);
     const data = encodeData(value, this.as);
-    const node = new PersistentNode(this.zk, path, { data });
+    const node = new PersistentNode(this.zk, path, { data, ...this.acl });
     await this.showing(node, options);
     return new Member(id, node, this.as);
   }
@@ -63,8 +67,8 @@ export class Member<A extends As> implements AsyncDisposable {
     return this.node.set(encodeData(value, this.as), options);
   }
 
-  leave(): Promise<void> {
-    return this.node.close();
+  leave(options?: CallOptions): Promise<void> {
+    return this.node.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -6,7 +6,8 @@ const REFUSED = /[%/\p{Cc}\p{Cs}\p{Co}\ufff0-\uffff]|[\u{10000}-\u{10ffff}]/gu;
  * name, which is written as in an address of the web. Throws for the empty key and broken text.
  */
 export function nameOfKey(key: string): string {
-  if (key === '') throw new TypeError('a key has at least one character');
+  if (typeof key !== 'string' || key === '')
+    throw new TypeError('a key must be a non-empty string');
   if (key === '.' || key === '..') return key.replaceAll('.', '%2E');
   return key.replaceAll(REFUSED, encodeURIComponent);
 }

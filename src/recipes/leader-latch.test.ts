@@ -24,7 +24,7 @@ describe('a leader latch', () => {
     expect((await first.participants()).map(({ data }) => data)).toEqual(['a', 'b']);
     const { signal, fencingToken } = await first.leading();
     await first.close();
-    expect(signal.aborted).toBe(false);
+    expect(signal.aborted).toBe(true);
     expect((await second.leading()).fencingToken).toBeGreaterThan(fencingToken);
     await expect(first.leading()).rejects.toThrow('closed');
     await second.close();
@@ -72,11 +72,11 @@ describe('a leader latch', () => {
   it('says that it does not stand again once it has been closed', async () => {
     const latch = await new LeaderLatch(zk, '/leader').start();
     await latch.close();
-    await expect(latch.start()).rejects.toThrow('make another one');
+    await expect(latch.start()).rejects.toThrow('create a new one');
     const client = await scene.client();
     const other = await new LeaderLatch(client, '/leader').start();
     await client.close();
-    await expect(other.start()).rejects.toThrow('make another one');
+    await expect(other.start()).rejects.toThrow('create a new one');
   });
 
   it('says at once that it can not stand', async () => {

@@ -5,10 +5,11 @@ import { unlessAborted, within } from '../client/within.ts';
 import type { Background } from './background.ts';
 import { candidacy } from './candidacy.ts';
 import { lineAt } from './contender.ts';
+import { awaitCleanup, tooLate } from './deadline.ts';
 import type { Holding } from './grant.ts';
 import { curatorName, kazooName } from './line.ts';
-import { tooLate } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
+import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 import { firstOf } from './waiting.ts';
 
@@ -28,26 +29,23 @@ export class LeaderLatch {
   /** Those that wait for a change of any kind. */
   private readonly waiters = new Listeners<void>();
   private held: Holding | null = null;
-  private hasEnded = false;
 
-  constructor(zk: Client, path: string, { names = 'curator', ...options }: LockOptions = {}) {
+  constructor(zk: Client, path: string, options: LockOptions = {}) {
+    const { names = 'curator', ...node } = recipeOptions('LeaderLatch', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    const contest = lineAt(zk, path, { own: OWN[names], rivals: RIVALS }, options);
-    this.candidacy = candidacy(zk, contest, async (leadership, closing) => {
+    const contest = lineAt(zk, path, { own: OWN[names], rivals: RIVALS }, node);
+    this.candidacy = candidacy(zk, contest, async (leadership) => {
       this.changed(leadership);
-      await firstOf([leadership.signal, closing]);
+      await firstOf([leadership.signal]);
       this.changed(null);
     });
-    void this.candidacy.ended.then(() => {
-      this.hasEnded = true;
-      this.waiters.tell();
-    });
+    this.candidacy.stops.add(() => this.waiters.tell());
   }
 
   /** Resolves when it stands for election, and rejects if it can't. */
-  async start(): Promise<this> {
-    await this.candidacy.start();
+  async start(options?: CallOptions): Promise<this> {
+    await this.candidacy.start(options);
     return this;
   }
 
@@ -68,10 +66,11 @@ export class LeaderLatch {
    * client is.
    */
   leading(options: CallOptions = {}): Promise<Holding> {
-    const late = (): Error => tooLate(this.zk, 'lead', this.path, 'others led');
+    const late = (): Error =>
+      tooLate(this.zk, 'leading', this.path, 'another candidate is the leader');
     return within(this.zk, options, late, async (signal) => {
       while (this.held?.isHeld !== true) {
-        if (this.hasEnded) throw new Error(`${this.path}: closed, it won't lead again`);
+        this.candidacy.throwIfStopped('leading');
         let stop = (): void => {};
         const changed = new Promise<void>((resolve) => {
           stop = this.waiters.add(resolve);
@@ -93,10 +92,10 @@ export class LeaderLatch {
   }
 
   /**
-   * Gives up the leadership, or the place in the line. The signal of the leadership stays silent.
+   * Gives up the leadership, or the place in the line. The leadership's signal fires first.
    */
-  close(): Promise<void> {
-    return this.candidacy.close();
+  close(options?: CallOptions): Promise<void> {
+    return awaitCleanup(this.zk, 'close', this.path, this.candidacy.close(), options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

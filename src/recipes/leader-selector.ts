@@ -3,8 +3,10 @@ import type { CallOptions } from '../client/engine.ts';
 import type { Background } from './background.ts';
 import { candidacy } from './candidacy.ts';
 import { lineAt } from './contender.ts';
+import { awaitCleanup } from './deadline.ts';
 import type { Holding } from './grant.ts';
 import { type LockOptions, MUTEX_NAMES } from './mutex.ts';
+import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 
 /**
@@ -26,15 +28,15 @@ export class LeaderSelector {
     zk: Client,
     path: string,
     task: (leadership: Holding) => Promise<void>,
-    { names = 'curator', ...options }: LockOptions = {},
+    options: LockOptions = {},
   ) {
+    const { names = 'curator', ...node } = recipeOptions('LeaderSelector', options, LOCK_KEYS);
+    if (typeof task !== 'function')
+      throw new TypeError('LeaderSelector: `task` must be a function');
     this.zk = zk;
     this.path = path;
-    const contest = lineAt(zk, path, MUTEX_NAMES[names], options);
-    this.candidacy = candidacy(zk, contest, async (leadership, closing) => {
-      const revoke = (): void => leadership.revoke('its candidate is being closed');
-      closing.addEventListener('abort', revoke);
-      if (closing.aborted) revoke();
+    const contest = lineAt(zk, path, MUTEX_NAMES[names], node);
+    this.candidacy = candidacy(zk, contest, async (leadership) => {
       try {
         await task(leadership);
       } catch (error) {
@@ -42,15 +44,13 @@ export class LeaderSelector {
         queueMicrotask(() => {
           throw error;
         });
-      } finally {
-        closing.removeEventListener('abort', revoke);
       }
     });
   }
 
   /** Resolves when it stands for election, and rejects if it can't. */
-  async start(): Promise<this> {
-    await this.candidacy.start();
+  async start(options?: CallOptions): Promise<this> {
+    await this.candidacy.start(options);
     return this;
   }
 
@@ -60,8 +60,8 @@ export class LeaderSelector {
   }
 
   /** Gives up its place. If it leads, the signal fires and this waits until the task returns. */
-  close(): Promise<void> {
-    return this.candidacy.close();
+  close(options?: CallOptions): Promise<void> {
+    return awaitCleanup(this.zk, 'close', this.path, this.candidacy.close(), options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Client } from '../client/client.ts';
-import { type Codec, json } from '../client/data.ts';
+import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { BadVersionError, errorOf, NodeExistsError, NoNodeError } from '../client/errors.ts';
 import type { NodeData } from '../client/reply.ts';
@@ -8,18 +8,19 @@ import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { Change } from './change-queue.ts';
 import { LiveMap } from './live-map.ts';
-import { tooLate } from './lock.ts';
-import { Mirror } from './mirror.ts';
+import { type AclOptions, codecOf, recipeOptions } from './options.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
+import { Subscription } from './subscription.ts';
+import { awaitStep, queueUpdate } from './update-queue.ts';
 
 /** What a write is told where another has written, created or deleted meanwhile. */
 const RACES = [BadVersionError, NodeExistsError, NoNodeError] as const;
 
-export interface LiveConfigOptions<Output> {
+export interface LiveConfigOptions<Output> extends AclOptions {
   /** In force until there is a valid one. Without it, `start` throws if there is none. */
   readonly fallback?: Output;
   /** How the document is written. Default: JSON. */
-  readonly as?: Codec<unknown>;
+  readonly as?: Codec<unknown> | 'json' | 'string' | 'bytes';
   /** Told why a document is not taken: an {@link InvalidConfigError}, or the client's error. */
   readonly onError?: (error: Error) => void;
 }
@@ -48,7 +49,8 @@ export class LiveConfig<Input, Output = Input> {
   private readonly schema: StandardSchema<Input, Output>;
   private readonly codec: Codec<unknown>;
   private readonly onError: (error: Error) => void;
-  private readonly mirror: Mirror;
+  private readonly acl: AclOptions;
+  private readonly subscription: Subscription;
   private readonly inForce: Slot<Output>;
   private failure: Error | null = null;
   /** Validators may take their time: only the newest document counts. */
@@ -61,17 +63,31 @@ export class LiveConfig<Input, Output = Input> {
     schema: StandardSchema<Input, Output>,
     options: LiveConfigOptions<Output> = {},
   ) {
+    const checked = recipeOptions('LiveConfig', options, ['fallback', 'as', 'onError', 'acl']);
+    const { fallback, as = 'json', onError = () => {}, ...acl } = checked;
+    if (typeof schema?.['~standard']?.validate !== 'function') {
+      throw new TypeError('LiveConfig: `schema` must be a Standard Schema, such as a zod schema');
+    }
     this.zk = zk;
     this.path = path;
     this.schema = schema;
-    this.codec = options.as ?? json();
-    this.onError = options.onError ?? (() => {});
+    this.codec = codecOf('LiveConfig', as);
+    this.acl = acl;
+    this.onError = onError;
     this.inForce = new Slot(path);
-    if (options.fallback !== undefined) this.inForce.fill(options.fallback);
-    this.mirror = new Mirror(zk, path, 'node', {
+    if (fallback !== undefined) this.inForce.fill(fallback);
+    this.subscription = new Subscription(zk, path, 'node', {
       seen: (_, node) => this.take(node),
       gone: () => this.refuse(missing(path)),
       unreadable: (_, error) => this.refuse(error as Error),
+      loaded: async () => {
+        await this.validated();
+        if (!this.inForce.has(path)) throw this.failure ?? missing(path);
+      },
+      reset: () => {
+        this.documents += 1;
+        this.judging = Promise.resolve();
+      },
       ended: (error) => {
         if (error !== null) this.failure = error as Error;
         this.inForce.finish();
@@ -82,7 +98,8 @@ export class LiveConfig<Input, Output = Input> {
   /** What is in force. Throws before `start` has resolved, unless there is a fallback. */
   get value(): Output {
     const value = this.inForce.get(this.path);
-    if (value === undefined) throw new Error(`start() has not read ${this.path} yet`);
+    if (value === undefined)
+      throw new Error(`configuration ${this.path} is not loaded; await start() first`);
     return value;
   }
 
@@ -96,15 +113,7 @@ export class LiveConfig<Input, Output = Input> {
    * InvalidConfigError or NoNodeError where there is none, and no fallback.
    */
   async start(options: CallOptions = {}): Promise<this> {
-    const late = (): Error => tooLate(this.zk, 'start', this.path);
-    try {
-      await within(this.zk, options, late, (signal) => unlessAborted(this.mirror.start(), signal));
-      await this.judging;
-      if (!this.inForce.has(this.path)) throw this.failure ?? missing(this.path);
-    } catch (error) {
-      await this.close();
-      throw error;
-    }
+    await this.subscription.start(options);
     return this;
   }
 
@@ -127,15 +136,18 @@ export class LiveConfig<Input, Output = Input> {
    * Makes a new document of the present one, checks it and writes it, unless somebody was faster:
    * then it begins again with theirs. Undefined: there is none. Throws InvalidConfigError.
    */
-  update(change: (document: Input | undefined) => Input, options?: CallOptions): Promise<void> {
-    const make = (data: Uint8Array | null): Input =>
+  update(
+    change: (document: Input | undefined) => Input | PromiseLike<Input>,
+    options?: CallOptions,
+  ): Promise<void> {
+    const make = (data: Uint8Array | null): Input | PromiseLike<Input> =>
       change(data === null ? undefined : (this.decode(data) as Input));
     return this.write(make, options);
   }
 
   /** Follows no longer. What was in force can still be read. */
-  close(): Promise<void> {
-    return this.mirror.close();
+  close(options?: CallOptions): Promise<void> {
+    return this.subscription.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -143,36 +155,50 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   private async write(
-    make: (data: Uint8Array | null) => Input,
+    make: (data: Uint8Array | null) => Input | PromiseLike<Input>,
     options: CallOptions | undefined,
   ): Promise<void> {
-    const limits = withOneDeadline(this.zk, options);
-    for (;;) {
-      const stat = await this.tryWrite(make, limits);
-      if (stat === null) continue;
-      await this.mirror.caughtUp(this.path, stat.mzxid, limits);
-      return this.judging;
-    }
+    const { zk, path } = this;
+    const limits = withOneDeadline(zk, options);
+    const { mzxid } = await queueUpdate(zk, path, limits, async () => {
+      for (;;) {
+        const stat = await this.tryWrite(make, limits);
+        if (stat !== null) return stat;
+      }
+    });
+    await this.subscription.caughtUp(path, mzxid, limits);
+    const late = (): Error =>
+      errorOf({ code: Err.operationTimeout, operation: 'update', path, isOutcomeUnknown: true });
+    await within(zk, limits, late, (signal) => unlessAborted(this.validated(), signal));
+  }
+
+  /** Waits for a validation that counts: one is discarded if a newer document arrives during it. */
+  private async validated(): Promise<void> {
+    let awaited: Promise<void>;
+    do {
+      awaited = this.judging;
+      await awaited;
+    } while (awaited !== this.judging);
   }
 
   /** Null: somebody was faster. */
   private async tryWrite(
-    make: (data: Uint8Array | null) => Input,
-    options: CallOptions | undefined,
+    make: (data: Uint8Array | null) => Input | PromiseLike<Input>,
+    options: CallOptions,
   ): Promise<Pick<Stat, 'mzxid'> | null> {
     const { path, zk } = this;
     const present = await zk.getData(path, options).catch((error: unknown) => {
       if (error instanceof NoNodeError) return null;
       throw error;
     });
-    const document = make(present?.data ?? null);
-    await this.check(document);
+    const document = await awaitStep(zk, path, make(present?.data ?? null), options);
+    await awaitStep(zk, path, this.check(document), options);
     const data = this.codec.encode(document);
     try {
       if (present !== null) {
         return await zk.setData(path, data, { ...options, version: present.stat.version });
       }
-      await zk.createRecursive(path, data, options);
+      await zk.createRecursive(path, data, { ...this.acl, ...options });
       return { mzxid: 0 };
     } catch (error) {
       if (RACES.some((race) => error instanceof race)) return null;

@@ -1,9 +1,9 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { errorOf, type ZooKeeperError } from '../client/errors.ts';
+import type { ZooKeeperError } from '../client/errors.ts';
 import { within } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
+import { tooLate } from './deadline.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
 
 /** Something that some hold while others wait in a line. Made by the recipes that have one. */
@@ -41,16 +41,6 @@ export class Lock {
     return runWith(await this.acquire(options), task);
   }
 
-  private readonly late = (): ZooKeeperError => tooLate(this.zk, 'acquire', this.path);
-}
-
-/** Time is over. `why` is what was in the way, if servers were not. */
-export function tooLate(
-  zk: Client,
-  operation: string,
-  path: string,
-  why = 'others were in front',
-): ZooKeeperError {
-  const note = zk.state === 'connected' ? why : 'no server was connected';
-  return errorOf({ code: Err.operationTimeout, operation, path, note });
+  private readonly late = (): ZooKeeperError =>
+    tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
 }

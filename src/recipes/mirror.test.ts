@@ -11,7 +11,7 @@ import {
 import type { NodeData } from '../client/reply.ts';
 import { Mirror } from './mirror.ts';
 
-type Reply = readonly [mzxid: number, data: string, numChildren?: number];
+type Reply = readonly [mzxid: number, data: string, numChildren?: number, mtime?: number];
 type Answer = Reply | (new (details: never) => ZooKeeperError);
 
 /** A client whose server answers when the test wants it to. */
@@ -46,13 +46,17 @@ class SlowClient {
   }
 
   exists(path: string): Promise<unknown> {
-    return this.ask(`exists ${path}`, ([mzxid, , numChildren = 1]) => ({ mzxid, numChildren }));
+    return this.ask(`exists ${path}`, ([mzxid, , numChildren = 1, mtime]) => ({
+      mzxid,
+      numChildren,
+      mtime,
+    }));
   }
 
   getData(path: string): Promise<unknown> {
-    return this.ask(`getData ${path}`, ([mzxid, data, numChildren = 1]) => ({
+    return this.ask(`getData ${path}`, ([mzxid, data, numChildren = 1, mtime]) => ({
       data,
-      stat: { mzxid, numChildren },
+      stat: { mzxid, numChildren, mtime },
     }));
   }
 
@@ -169,6 +173,14 @@ describe('a mirror', () => {
     zk.event('resync', '/a');
     await zk.answer([1, 'a']);
     expect(zk.asked.slice(4)).toEqual(['sync', 'exists /a']);
+  });
+
+  it('reloads a znode that a rebuilt server wrote with the same zxid', async () => {
+    const { zk, told } = await follow('node');
+    await zk.answer([1, 'old', 0, 1_000]);
+    zk.event('resync', '/a');
+    for (let i = 0; i < 2; i++) await zk.answer([1, 'new', 0, 2_000]);
+    expect(told).toEqual(['/a is old', 'complete', '/a is new']);
   });
 
   it('leaves a server alone for a while that has no room for its watch', async () => {

@@ -14,6 +14,7 @@ import type { NodeData } from '../client/reply.ts';
 import type { Watch } from '../client/watch.ts';
 import { unlessAborted, within } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
+import type { Stat } from '../protocol/records.ts';
 import { childPath, nameOf, parentPath } from './paths.ts';
 import { UNLIMITED } from './waiting.ts';
 
@@ -32,9 +33,14 @@ export interface MirrorOwner {
   ended(error: unknown): void;
 }
 
+/** Identifies a write. The zxid alone does not: a rebuilt or restored server reuses zxids. */
+type Revision = Pick<Stat, 'mzxid' | 'mtime'>;
+
+const UNREADABLE: Revision = { mzxid: -1, mtime: 0 };
+
 interface Entry {
-  /** The transaction that wrote the data; -1: it can't be read. */
   mzxid: number;
+  mtime: number;
   /** Names; null: none. */
   children: Set<string> | null;
 }
@@ -73,6 +79,7 @@ export class Mirror {
   private deepLooks = 0;
   private onComplete: (() => void)[] = [];
   private watch: Watch | null = null;
+  private readonly closing = new AbortController();
   private stopListening: () => void = () => {};
   /** The session is lost, and the watch has not been set again. */
   private isSuspended = false;
@@ -118,7 +125,7 @@ export class Mirror {
         operation: 'follow',
         path,
         isOutcomeUnknown: true,
-        note: 'the connection broke before it could be shown here',
+        note: 'the write succeeded, but the local copy did not catch up in time',
       });
     return within(this.zk, options, late, (signal) =>
       unlessAborted(this.catchUp(path, mzxid), signal),
@@ -129,6 +136,8 @@ export class Mirror {
     // Who does not follow shows nothing, rather than what was there once.
     if (this.watch === null) return;
     const isShown = (): boolean => {
+      // During a resync an entry may still carry a higher zxid from before a restore.
+      if (this.deepLooks > 0) return false;
       const entry = this.entries.get(path);
       return mzxid === null ? entry === undefined : entry !== undefined && entry.mzxid >= mzxid;
     };
@@ -142,6 +151,8 @@ export class Mirror {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.end(null);
+    // Repeated starts during an outage must not pile up requests. A sent one is undone in `start`.
+    if (this.zk.state !== 'connected') this.closing.abort();
     const removed = this.watch?.close().catch(() => {});
     // A server that is not there has no watch any more, and the next one gets none.
     if (this.zk.state === 'connected') await removed;
@@ -149,7 +160,8 @@ export class Mirror {
 
   private async setWatch(): Promise<Watch> {
     const onEvent = (event: WatchEvent): void => this.heard(event);
-    const options = { recursive: this.reach !== 'node', onEvent, ...UNLIMITED };
+    const { signal } = this.closing;
+    const options = { recursive: this.reach !== 'node', onEvent, signal, ...UNLIMITED };
     for (;;) {
       try {
         return await this.zk.watch(this.path, options);
@@ -233,22 +245,22 @@ export class Mirror {
     const known = this.entries.get(path);
     if (isDeep && known !== undefined) {
       const stat = await this.zk.exists(path, UNLIMITED);
-      if (stat?.mzxid === known.mzxid) return { data: null, stat };
+      if (stat !== null && isSameRevision(known, stat)) return { data: null, stat };
     }
     return this.zk.getData(path, UNLIMITED);
   }
 
   private found(look: Look, node: NodeData<Uint8Array>): void {
-    const { mzxid } = node.stat;
-    if (this.entries.get(look.path)?.mzxid === mzxid) return;
-    if (this.enter(look, mzxid)) this.owner.seen(look.path, node);
+    if (isSameRevision(this.entries.get(look.path), node.stat)) return;
+    if (this.enter(look, node.stat)) this.owner.seen(look.path, node);
   }
 
   /** False: its parent is not known. */
-  private enter({ path, isDeep }: Look, mzxid: number): boolean {
+  private enter({ path, isDeep }: Look, { mzxid, mtime }: Revision): boolean {
     const entry = this.entries.get(path);
     if (entry !== undefined) {
       entry.mzxid = mzxid;
+      entry.mtime = mtime;
       return true;
     }
     if (path !== this.path) {
@@ -262,7 +274,7 @@ export class Mirror {
       parent.children ??= new Set();
       parent.children.add(nameOf(path));
     }
-    this.entries.set(path, { mzxid, children: null });
+    this.entries.set(path, { mzxid, mtime, children: null });
     return true;
   }
 
@@ -280,7 +292,12 @@ export class Mirror {
     if (error instanceof NoNodeError) this.leave(path);
     else if (isPassing(error)) this.want(path, isDeep);
     else if (error instanceof ClosedError) this.end(this.zk.closeReason);
-    else if (this.enter(look, -1)) this.owner.unreadable(path, error);
+    else if (this.enter(look, UNREADABLE)) {
+      // The children cannot be listed, but those already known must not go stale.
+      const known = isDeep ? this.entries.get(path)?.children : null;
+      for (const name of known ?? []) this.want(childPath(path, name), true);
+      this.owner.unreadable(path, error);
+    }
   }
 
   /** Where there is no parent there are no children, whether we have heard of them or not. */
@@ -320,6 +337,10 @@ export class Mirror {
     this.completed();
     this.owner.ended(error);
   }
+}
+
+function isSameRevision(known: Revision | undefined, stat: Revision): boolean {
+  return known?.mzxid === stat.mzxid && known.mtime === stat.mtime;
 }
 
 function ended(look: Look): Promise<void> {

@@ -4,6 +4,7 @@ import { lineAt } from './contender.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
+import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 
 export interface LockOptions extends EphemeralOptions {
@@ -26,8 +27,9 @@ export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', LineNames>> = {
  * who holds it and acquires it again waits for itself. Curator calls it InterProcessMutex.
  */
 export class Mutex extends Lock {
-  constructor(zk: Client, path: string, { names = 'curator', ...options }: LockOptions = {}) {
-    super(zk, lineAt(zk, path, MUTEX_NAMES[names], options));
+  constructor(zk: Client, path: string, options: LockOptions = {}) {
+    const { names = 'curator', ...node } = recipeOptions('Mutex', options, LOCK_KEYS);
+    super(zk, lineAt(zk, path, MUTEX_NAMES[names], node));
   }
 
   /** Who holds it, and behind it those that wait. */

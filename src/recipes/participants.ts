@@ -1,6 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError } from '../client/errors.ts';
+import { withOneDeadline } from '../client/within.ts';
 import { childPath } from './paths.ts';
 
 /** One of those that stand in a line: the first holds what the others wait for. */
@@ -19,12 +20,13 @@ export async function participantsOf(
   names: RegExp,
   options?: CallOptions,
 ): Promise<Participant[]> {
-  const children = await zk.getChildren(directory, options).catch(missing([]));
+  const limits = withOneDeadline(zk, options);
+  const children = await zk.getChildren(directory, limits).catch(missing([]));
   const found = children
     .filter((name) => names.test(name))
     .map(async (name) => {
       const path = childPath(directory, name);
-      const read = await zk.getData(path, { ...options, as: 'string' }).catch(missing(null));
+      const read = await zk.getData(path, { ...limits, as: 'string' }).catch(missing(null));
       return read === null ? [] : [{ path, data: read.data, fencingToken: read.stat.czxid }];
     });
   return (await Promise.all(found)).flat().sort((a, b) => a.fencingToken - b.fencingToken);

@@ -3,8 +3,9 @@ import { Err } from '../protocol/constants.ts';
 
 /** The path of a child whose name others chose: with a slash in it, it would be another's child. */
 export function entryPath(parent: string, id: string): string {
+  if (typeof id !== 'string') throw new TypeError(`\`id\` must be a string, got ${typeof id}`);
   if (!id.includes('/')) return childPath(parent, id);
-  const note = 'an id is the name of a znode, and can have no slash';
+  const note = 'an id is a znode name and must not contain a slash';
   throw errorOf({ code: Err.badArguments, operation: 'create', path: `${parent}/${id}`, note });
 }
 

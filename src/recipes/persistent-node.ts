@@ -1,10 +1,9 @@
 import type { Client } from '../client/client.ts';
-import { ERR_CLOSING } from '../client/core/session.ts';
 import type { Encodable } from '../client/data.ts';
+import { encodeData } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import {
   ConnectionLossError,
-  errorOf,
   NodeExistsError,
   NoNodeError,
   NotReadOnlyError,
@@ -14,10 +13,16 @@ import { Listeners } from '../client/listeners.ts';
 import { unlessAborted, within } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
 import { Background } from './background.ts';
+import { awaitCleanup, tooLate } from './deadline.ts';
 import { type EphemeralOptions, makeDirectory, untilGone } from './ephemeral.ts';
-import { tooLate } from './lock.ts';
+import { NODE_KEYS, recipeOptions } from './options.ts';
 import { parentPath } from './paths.ts';
 import { isRefusedForNow, persistently, UNLIMITED } from './waiting.ts';
+
+export interface PersistentNodeOptions extends EphemeralOptions {
+  /** The mode of parents that have to be created. Default: `container`. */
+  readonly parents?: 'container' | 'persistent';
+}
 
 /** What the znode is to have, since a call of `set`. */
 interface Content {
@@ -46,9 +51,9 @@ export class PersistentNode {
   /** Resolves when nobody keeps it up any more: it was closed, or the client was. */
   readonly ended: Promise<void>;
   private readonly zk: Client;
-  private readonly options: EphemeralOptions;
+  private readonly options: PersistentNodeOptions;
   private readonly background: Background;
-  private readonly stopListening: () => void;
+  private stopListening: (() => void) | null = null;
   private calls = 0;
   private wanted: Content;
   /** The newest that a server has taken. What comes after it may be refused: then this stays. */
@@ -60,37 +65,32 @@ export class PersistentNode {
   private hasSent = false;
   /** The session of the znode that was seen last; 0: there was none, or it has changed since. */
   private owner = 0n;
-  private hasEnded = false;
   private wake: () => void = () => {};
   /** Told when a write has been taken or refused, and at the end. */
   private readonly outcomes: Listeners<void> = new Listeners();
 
-  constructor(zk: Client, path: string, options: EphemeralOptions = {}) {
+  constructor(zk: Client, path: string, options: PersistentNodeOptions = {}) {
     this.zk = zk;
     this.path = path;
-    this.options = options;
-    this.wanted = { data: options.data ?? '', number: 0, isAwaited: false, refusal: null };
+    this.options = recipeOptions('PersistentNode', options, [...NODE_KEYS, 'parents']);
+    this.wanted = { data: this.options.data ?? '', number: 0, isAwaited: false, refusal: null };
     this.taken = this.wanted;
-    this.background = new Background(zk, () => this.tend());
-    this.background.closing.addEventListener('abort', () => this.wake());
-    this.stopListening = zk.onState(() => this.wake());
-    this.ended = this.background.ended.then(() => {
-      this.hasEnded = true;
+    this.background = new Background(
+      zk,
+      path,
+      () => this.tend(),
+      () => this.cleanUp(),
+    );
+    this.ended = this.background.ended;
+    this.background.stops.add(() => {
+      this.wake();
       this.outcomes.tell();
     });
   }
 
   /** Resolves with itself when the znode is there, and this client's. Rejects if it can't be. */
   async start(options: CallOptions = {}): Promise<this> {
-    const late = (): Error => tooLate(this.zk, 'start', this.path);
-    try {
-      const up = (signal: AbortSignal): Promise<void> =>
-        unlessAborted(this.background.start(), signal);
-      await within(this.zk, options, late, up);
-    } catch (error) {
-      this.close().catch(() => {});
-      throw error;
-    }
+    await this.background.start(options);
     return this;
   }
 
@@ -103,7 +103,9 @@ export class PersistentNode {
   set(data: Encodable<'bytes'>, options: CallOptions = {}): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'set', this.path);
     return within(this.zk, options, late, async (signal) => {
-      const content = this.want(data);
+      this.background.throwIfStopped('set');
+      // Rejects streams, which could not be sent again when the znode is recreated.
+      const content = this.want(encodeData(data, undefined));
       try {
         await this.settled(content, signal);
       } finally {
@@ -113,17 +115,24 @@ export class PersistentNode {
   }
 
   /** Deletes it, for good. */
-  async close(): Promise<void> {
-    this.stopListening();
-    await this.background.close();
-    this.zk.unwatch(this.path, this.noticed);
-    // Without a session there is none of ours, whatever was sent.
-    if (!this.hasSent || this.zk.sessionId === 0n) return;
-    await untilGone(this.zk, this.zk.sessionId, () => this.remove());
+  close(options?: CallOptions): Promise<void> {
+    const closed = this.background.close().then(() => this.cleanUp());
+    return awaitCleanup(this.zk, 'close', this.path, closed, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  private async cleanUp(): Promise<void> {
+    this.stopListening?.();
+    this.stopListening = null;
+    this.owner = 0n;
+    this.zk.unwatch(this.path, this.noticed);
+    // Without a session there is none of ours, whatever was sent.
+    if (!this.hasSent || this.zk.sessionId === 0n) return;
+    await untilGone(this.zk, this.zk.sessionId, () => this.remove());
+    this.hasSent = false;
   }
 
   /**
@@ -154,7 +163,7 @@ export class PersistentNode {
   private async settled(content: Content, signal: AbortSignal): Promise<void> {
     while (this.taken.number < content.number) {
       if (content.refusal !== null) throw content.refusal;
-      if (this.hasEnded) throw errorOf({ code: ERR_CLOSING, operation: 'set', path: this.path });
+      this.background.throwIfStopped('set');
       let stop = (): void => {};
       const outcome = new Promise<void>((resolve) => {
         stop = this.outcomes.add(resolve);
@@ -179,6 +188,7 @@ export class PersistentNode {
 
   /** Does what has to be done about the znode, or waits until it changes, or what it is to have. */
   private async tend(): Promise<void> {
+    this.stopListening ??= this.zk.onState(() => this.wake());
     if (this.isOurs && this.isBehind) await this.write();
     const woken = new Promise<void>((resolve) => {
       this.wake = resolve;
@@ -220,7 +230,9 @@ export class PersistentNode {
       try {
         await this.zk.create(this.path, data, how);
       } catch (error) {
-        if (error instanceof NoNodeError) await makeDirectory(this.zk, parentPath(this.path), acl);
+        if (error instanceof NoNodeError) {
+          await makeDirectory(this.zk, parentPath(this.path), acl, this.options.parents);
+        }
         throw error;
       }
     });

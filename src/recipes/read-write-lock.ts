@@ -4,6 +4,7 @@ import { lineAt } from './contender.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
+import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;
@@ -31,11 +32,12 @@ export class ReadWriteLock {
   readonly write: Lock;
   private readonly zk: Client;
 
-  constructor(zk: Client, path: string, { names = 'curator', ...options }: LockOptions = {}) {
+  constructor(zk: Client, path: string, options: LockOptions = {}) {
+    const { names = 'curator', ...node } = recipeOptions('ReadWriteLock', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    this.read = new Lock(zk, lineAt(zk, path, OWN[names].read, options));
-    this.write = new Lock(zk, lineAt(zk, path, OWN[names].write, options));
+    this.read = new Lock(zk, lineAt(zk, path, OWN[names].read, node));
+    this.write = new Lock(zk, lineAt(zk, path, OWN[names].write, node));
   }
 
   /** Who reads, writes or waits, in the order in which they came. */

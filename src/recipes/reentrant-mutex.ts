@@ -1,8 +1,8 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { unlessAborted, within } from '../client/within.ts';
+import { tooLate } from './deadline.ts';
 import { type Grant, runWith } from './grant.ts';
-import { tooLate } from './lock.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
 
 /**
@@ -28,10 +28,10 @@ export class ReentrantMutex {
    * as shares of a lock are held that has been lost: their work has to stop first.
    */
   acquire(options: CallOptions = {}): Promise<Grant> {
-    const late = (): Error => tooLate(this.zk, 'acquire', this.path);
+    const late = (): Error => tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
     return within(this.zk, options, late, async (signal) => {
       const holding = await this.share(signal);
-      return new Share(holding, () => this.giveBack(holding));
+      return new Share(holding, (limits) => this.giveBack(holding, limits));
     });
   }
 
@@ -66,10 +66,10 @@ export class ReentrantMutex {
     }
   }
 
-  private async giveBack(holding: Shared): Promise<void> {
+  private async giveBack(holding: Shared, options?: CallOptions): Promise<void> {
     if (holding.count > 0) return;
     if (this.holding === holding) this.holding = null;
-    await holding.grant.release();
+    await holding.grant.release(options);
   }
 }
 
@@ -83,10 +83,10 @@ interface Shared {
 class Share implements Grant {
   private readonly grant: Grant;
   private readonly shared: Shared;
-  private readonly giveBack: () => Promise<void>;
+  private readonly giveBack: (options?: CallOptions) => Promise<void>;
   private isReleased = false;
 
-  constructor(shared: Shared, giveBack: () => Promise<void>) {
+  constructor(shared: Shared, giveBack: (options?: CallOptions) => Promise<void>) {
     this.grant = shared.grant;
     this.shared = shared;
     this.giveBack = giveBack;
@@ -108,10 +108,10 @@ class Share implements Grant {
     return !this.isReleased && this.grant.isHeld;
   }
 
-  release(): Promise<void> {
+  release(options?: CallOptions): Promise<void> {
     if (!this.isReleased) this.shared.count -= 1;
     this.isReleased = true;
-    return this.giveBack();
+    return this.giveBack(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -4,10 +4,11 @@ import type { ReadOptions } from '../client/operations.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { within } from '../client/within.ts';
 import { awaitTurn, type Contest, type Gate, lineAt, tryTurn } from './contender.ts';
+import { tooLate } from './deadline.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
 import { curatorName, inFrontOf } from './line.ts';
-import { tooLate } from './lock.ts';
+import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 import { childPath } from './paths.ts';
 import { isSo } from './waiting.ts';
@@ -40,16 +41,17 @@ export class Semaphore {
     leases: number | LeaseCount,
     options: EphemeralOptions = {},
   ) {
-    const count = typeof leases === 'number' ? { value: leases, onChange: () => () => {} } : leases;
+    const node = recipeOptions('Semaphore', options, NODE_KEYS);
+    const count = leaseCountOf(leases);
     const directory = childPath(path, 'leases');
     this.zk = zk;
     this.path = path;
-    this.door = lineAt(zk, childPath(path, 'locks'), DOOR, options);
+    this.door = lineAt(zk, childPath(path, 'locks'), DOOR, node);
     this.leases = {
       directory,
       own: curatorName('lease-'),
       gate: leaseGate(zk, directory, count),
-      ...options,
+      ...node,
     };
   }
 
@@ -90,7 +92,13 @@ export class Semaphore {
     removeEphemeral(this.zk, door).catch(() => {});
   }
 
-  private readonly late = (): Error => tooLate(this.zk, 'acquire', this.path);
+  private readonly late = (): Error =>
+    tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
+}
+
+function leaseCountOf(leases: number | LeaseCount): LeaseCount {
+  if (typeof leases === 'object' && typeof leases?.onChange === 'function') return leases;
+  return { value: numberArgument('Semaphore', 'leases', leases), onChange: () => () => {} };
 }
 
 /** Any lease may be the next that comes back, and there may be more of them: so all are watched. */

@@ -1,4 +1,5 @@
 import { type Balancer, NoInstanceError } from './balancer.ts';
+import { recipeOptions } from './options.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
 export interface ServiceFetchOptions {
@@ -20,6 +21,12 @@ export type ServiceFetch = (path: string | URL, request?: ServiceRequest) => Pro
 const IDEMPOTENT = /^(GET|HEAD|OPTIONS|TRACE|PUT|DELETE)$/i;
 /** Nobody has seen the request. */
 const UNREACHED = /^(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT)$/;
+/** The connection or the response failed. */
+const BROKEN =
+  /^(ECONNRESET|EPIPE|ETIMEDOUT|EAI_AGAIN|UND_ERR_SOCKET|UND_ERR_HEADERS_\w+|HPE_\w+)$/;
+/** fetch refused to send the request. */
+const MALFORMED = /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
+const REPLAYABLE = /^\[object (ArrayBuffer|Blob|File|FormData|URLSearchParams)]$/;
 const UNAVAILABLE = 503;
 
 /** An instance says that it can't serve now. */
@@ -27,7 +34,7 @@ class Unavailable extends Error {
   readonly response: Response;
 
   constructor(response: Response) {
-    super('unavailable');
+    super('the instance answered 503 Service Unavailable');
     this.response = response;
   }
 }
@@ -39,18 +46,25 @@ class Unavailable extends Error {
  */
 export function serviceFetch<P>(
   balancer: Balancer<P>,
-  { attempts = 3, fetch = globalThis.fetch }: ServiceFetchOptions = {},
+  options: ServiceFetchOptions = {},
 ): ServiceFetch {
+  const checked = recipeOptions('serviceFetch', options, ['attempts', 'fetch']);
+  const { attempts = 3, fetch = globalThis.fetch } = checked;
   const send = async (
     instance: ServiceInstance<P>,
-    path: string | URL,
+    target: string,
     request: RequestInit,
   ): Promise<Response> => {
-    const response = await fetch(urlAt(instance, path), request);
+    const response = await fetch(instance.url.replace(/\/$/, '') + target, request);
     if (response.status === UNAVAILABLE) throw new Unavailable(response);
     return response;
   };
   return async (path, { key = '', ...request } = {}) => {
+    const target = targetOf(path);
+    // An iterator of headers would be empty on the second attempt.
+    if (typeof Object(request.headers).next === 'function')
+      request.headers = [...new Headers(request.headers)];
+    const isFailure = (error: unknown): boolean => isInstanceFailure(request, error);
     const tried = new Set<string>();
     let failure: unknown = null;
     while (tried.size < attempts) {
@@ -58,9 +72,9 @@ export function serviceFetch<P>(
         const response = await balancer.run(
           (instance) => {
             tried.add(instance.id);
-            return send(instance, path, request);
+            return send(instance, target, request);
           },
-          { key, except: tried },
+          { key, except: tried, signal: request.signal, isFailure },
         );
         discard(failure);
         return response;
@@ -69,7 +83,7 @@ export function serviceFetch<P>(
         if (error instanceof NoInstanceError && failure !== null) break;
         discard(failure);
         failure = error;
-        if (!isRepeatable(request, error)) break;
+        if (!isFailure(error) || !isRepeatable(request, error)) break;
       }
     }
     if (failure instanceof Unavailable) return failure.response;
@@ -77,9 +91,12 @@ export function serviceFetch<P>(
   };
 }
 
-function urlAt({ url }: ServiceInstance, path: string | URL): string {
+function targetOf(path: string | URL): string {
+  if (typeof path !== 'string' && typeof path?.href !== 'string') {
+    throw new TypeError('serviceFetch: `path` must be a string or a URL');
+  }
   const { pathname, search } = new URL(path, 'http://service');
-  return url.replace(/\/$/, '') + pathname + search;
+  return pathname + search;
 }
 
 /** An answer that nobody reads would keep its connection busy. */
@@ -88,8 +105,31 @@ function discard(failure: unknown): void {
 }
 
 function isRepeatable({ method = 'GET', body, signal }: RequestInit, error: unknown): boolean {
-  if (body instanceof ReadableStream || signal?.aborted === true) return false;
+  if (!isReplayable(body) || signal?.aborted === true) return false;
   if (error instanceof NoInstanceError) return false;
-  const { cause } = error as { readonly cause?: { readonly code?: string } };
-  return IDEMPOTENT.test(method) || UNREACHED.test(cause?.code ?? '');
+  return IDEMPOTENT.test(method) || UNREACHED.test(codeOf(error));
+}
+
+/** Streams and iterators are consumed by the first attempt, so only known types qualify. */
+function isReplayable(body: RequestInit['body']): boolean {
+  if (typeof body !== 'object' || body === null || ArrayBuffer.isView(body)) return true;
+  return REPLAYABLE.test(Object.prototype.toString.call(body));
+}
+
+/** False if the request itself is at fault: it is malformed, or its body stream failed. */
+function isInstanceFailure(request: RequestInit, error: unknown): boolean {
+  const code = codeOf(error);
+  if (error instanceof Unavailable || UNREACHED.test(code) || BROKEN.test(code)) return true;
+  if ((error as Error | null)?.name === 'TimeoutError') return true;
+  if (MALFORMED.test(code) || !isReplayable(request.body)) return false;
+  try {
+    new Request('http://service', { ...request, signal: null });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as { readonly cause?: { readonly code?: string } } | null)?.cause?.code ?? '';
 }

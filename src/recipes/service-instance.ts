@@ -4,6 +4,8 @@ export interface ServiceInstance<P = unknown> {
   readonly name: string;
   readonly id: string;
   readonly address: string;
+  /** Only in Dubbo's layout: `dubbo`, `tri` or another RPC protocol. */
+  readonly protocol?: string;
   /** Null: it has none without TLS. */
   readonly port: number | null;
   /** With TLS. */
@@ -24,9 +26,11 @@ export interface InstanceOptions<P> {
   readonly port?: number;
   readonly sslPort?: number;
   readonly payload?: P;
-  /** Default: one that nobody else has. */
+  /** Default: a unique id. In Dubbo's layout the id is always the encoded URL. */
   readonly id?: string;
   readonly isEnabled?: boolean;
+  /** Only in Dubbo's layout. Default: `dubbo`. */
+  readonly protocol?: string;
 }
 
 /** As Curator's `JsonInstanceSerializer` writes it. */
@@ -73,7 +77,7 @@ export function decodeInstance<P>(data: Uint8Array): ServiceInstance<P> {
   const record = JSON.parse(new TextDecoder().decode(data)) as Partial<CuratorInstance> | null;
   const { name, id, address, port = null, sslPort = null, payload = null } = record ?? {};
   if (typeof name !== 'string' || typeof id !== 'string' || typeof address !== 'string') {
-    throw new TypeError('an instance of a service has a name, an id and an address');
+    throw new TypeError('a service instance must have a name, an id and an address');
   }
   const instance = { name, id, address, port, sslPort };
   return {
@@ -92,7 +96,7 @@ function urlOf(
 ): string {
   const { name, id, port, sslPort } = instance;
   const scheme = sslPort === null ? 'http' : 'https';
-  const address = instance.address.includes(':') ? `[${instance.address}]` : instance.address;
+  const address = hostOf(instance.address);
   if (parts === undefined) {
     const number = sslPort ?? port;
     return `${scheme}://${address}${number === null ? '' : `:${number}`}`;
@@ -106,4 +110,9 @@ function urlOf(
     'ssl-port': sslPort,
   };
   return parts.map((part) => (part.variable ? (variables[part.value] ?? '') : part.value)).join('');
+}
+
+/** An address as it appears in a URL. */
+export function hostOf(address: string): string {
+  return address.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
 }

@@ -2,6 +2,8 @@ import type { Client } from '../client/client.ts';
 
 /** A tenth of the session's time-out is left for whoever has to stop. */
 const MARGIN = 0.1;
+/** Timers stop while the machine sleeps, so one long timer would fire long after it resumes. */
+const CHECK_INTERVAL_MS = 1_000;
 
 /** What was held may be another's from now on: the reason of a signal that has fired. */
 export class LockLostError extends Error {
@@ -9,7 +11,7 @@ export class LockLostError extends Error {
   readonly path: string;
 
   constructor(path: string, why: string) {
-    super(`${path} may be another's from now on: ${why}. Stop, and acquire it again`);
+    super(`${path} is no longer held: ${why}; stop the work that it protects`);
     this.name = 'LockLostError';
     this.path = path;
   }
@@ -40,7 +42,7 @@ export class SessionGuard {
     this.sessionId = sessionId;
     this.endings = [
       zk.onState(() => this.watch()),
-      zk.onClosing(() => this.fire('the client is being closed')),
+      zk.onClosing(() => this.fire('the client is closing')),
     ];
     this.watch();
   }
@@ -77,7 +79,8 @@ export class SessionGuard {
     const danger = this.danger();
     if (danger !== null) this.fire(danger);
     else if (this.endings.length > 0) {
-      this.stopTimer = this.zk.clock.after(Math.ceil(this.leftMs), () => this.watch());
+      const delayMs = Math.min(Math.ceil(this.leftMs), CHECK_INTERVAL_MS);
+      this.stopTimer = this.zk.clock.after(delayMs, () => this.watch());
     }
   }
 
@@ -89,6 +92,6 @@ export class SessionGuard {
     if (this.zk.sessionId !== this.sessionId) return 'its session has ended';
     if (this.zk.state === 'closed') return 'the client has closed';
     if (this.leftMs > 0) return null;
-    return 'no server has confirmed its session for nearly the time-out';
+    return 'no server has confirmed the session for 90% of the session timeout';
   }
 }

@@ -1,15 +1,17 @@
 import type { Client } from '../client/client.ts';
-import { type Codec, json } from '../client/data.ts';
+import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../client/errors.ts';
 import { withOneDeadline } from '../client/within.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import { keyOfName, nameOfKey } from './key-names.ts';
+import { type AclOptions, codecOf, recipeOptions } from './options.ts';
 import { childPath, nameOf } from './paths.ts';
+import { awaitStep, queueUpdate } from './update-queue.ts';
 
-export interface SharedMapOptions<V> {
+export interface SharedMapOptions<V> extends AclOptions {
   /** How values become data. Default: JSON. */
-  readonly as?: Codec<V>;
+  readonly as?: Codec<V> | 'json' | 'string' | 'bytes';
   /** Told of a znode whose data is no value. */
   readonly onError?: OnNodeError;
 }
@@ -37,9 +39,15 @@ interface Current<V> {
  */
 export class SharedMap<V> extends FollowedMap<V> {
   private readonly codec: Codec<V>;
+  private readonly acl: AclOptions;
 
   constructor(zk: Client, path: string, options: SharedMapOptions<V> = {}) {
-    const { as: codec = json<V>(), onError } = options;
+    const {
+      as = 'json',
+      onError,
+      ...acl
+    } = recipeOptions('SharedMap', options, ['as', 'onError', 'acl']);
+    const codec = codecOf<V>('SharedMap', as);
     const view = {
       reach: 'children',
       keyOf: (found: string) => (found === path ? null : keyOfName(nameOf(found))),
@@ -47,6 +55,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     } as const;
     super(zk, path, view, onError);
     this.codec = codec;
+    this.acl = acl;
   }
 
   /** Sets a value, whatever was there. This map shows it when the promise resolves. */
@@ -57,7 +66,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     for (;;) {
       try {
         const { mzxid } = await this.zk.setData(path, data, limits);
-        await this.mirror.caughtUp(path, mzxid, limits);
+        await this.subscription.caughtUp(path, mzxid, limits);
         return;
       } catch (error) {
         if (!(error instanceof NoNodeError)) throw error;
@@ -72,7 +81,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     const limits = withOneDeadline(this.zk, options);
     const deletion = this.zk.multi().delete(path).setData(this.path, '');
     const results = await unlessChanged(deletion.commit(limits));
-    await this.mirror.caughtUp(path, null, limits);
+    await this.subscription.caughtUp(path, null, limits);
     return results !== null;
   }
 
@@ -92,7 +101,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     for (;;) {
       const current = await this.read(path, limits);
       if (this.textOf(current.value) !== this.textOf(expected)) {
-        await this.mirror.caughtUp(path, current.mzxid, limits);
+        await this.subscription.caughtUp(path, current.mzxid, limits);
         return false;
       }
       if (await this.replace(path, current, value, limits)) return true;
@@ -105,16 +114,18 @@ export class SharedMap<V> extends FollowedMap<V> {
    */
   async update(
     key: string,
-    change: (current: V | undefined) => V | undefined,
+    change: (current: V | undefined) => V | undefined | PromiseLike<V | undefined>,
     options?: CallOptions,
   ): Promise<V | undefined> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
-    for (;;) {
-      const current = await this.read(path, limits);
-      const value = change(current.value);
-      if (await this.replace(path, current, value, limits)) return value;
-    }
+    return queueUpdate(this.zk, path, limits, async () => {
+      for (;;) {
+        const current = await this.read(path, limits);
+        const value = await awaitStep(this.zk, path, change(current.value), limits);
+        if (await this.replace(path, current, value, limits)) return value;
+      }
+    });
   }
 
   private pathOf(key: string): string {
@@ -139,8 +150,23 @@ export class SharedMap<V> extends FollowedMap<V> {
     return { value: undefined, version: 0, mzxid: null, deletions };
   }
 
-  /** False: it is not the current one any more. */
+  /** False: the value is no longer `current`. */
   private async replace(
+    path: string,
+    current: Current<V>,
+    value: V | undefined,
+    limits: CallOptions,
+  ): Promise<boolean> {
+    if (await this.write(path, current, value, limits)) return true;
+    // Deleting any key fails the conditional writes of all others, so their retries take turns.
+    return queueUpdate(this.zk, this.path, limits, async () => {
+      const latest = await this.read(path, limits);
+      return latest.mzxid === current.mzxid && this.write(path, latest, value, limits);
+    });
+  }
+
+  /** False: the value has changed, or some key was deleted. */
+  private async write(
     path: string,
     { mzxid, version, deletions }: Current<V>,
     value: V | undefined,
@@ -154,13 +180,13 @@ export class SharedMap<V> extends FollowedMap<V> {
     if (value === undefined) {
       const deletion = multi.delete(path, { version }).setData(this.path, '');
       if ((await unlessChanged(deletion.commit(options))) === null) return false;
-      await this.mirror.caughtUp(path, null, options);
+      await this.subscription.caughtUp(path, null, options);
       return true;
     }
     const write = multi.setData(path, this.codec.encode(value), { version });
     const results = await unlessChanged(write.commit(options));
     if (results === null) return false;
-    await this.mirror.caughtUp(path, results[1].mzxid, options);
+    await this.subscription.caughtUp(path, results[1].mzxid, options);
     return true;
   }
 
@@ -171,8 +197,8 @@ export class SharedMap<V> extends FollowedMap<V> {
     options: CallOptions | undefined,
   ): Promise<boolean> {
     try {
-      const { stat } = await this.zk.createWithStat(path, data, options);
-      await this.mirror.caughtUp(path, stat.mzxid, options);
+      const { stat } = await this.zk.createWithStat(path, data, { ...this.acl, ...options });
+      await this.subscription.caughtUp(path, stat.mzxid, options);
       return true;
     } catch (error) {
       if (error instanceof NodeExistsError) return false;
@@ -184,7 +210,7 @@ export class SharedMap<V> extends FollowedMap<V> {
 
   private async makeParent(options: CallOptions | undefined): Promise<void> {
     try {
-      await this.zk.createRecursive(this.path, '', options);
+      await this.zk.createRecursive(this.path, '', { ...this.acl, ...options });
     } catch (error) {
       if (!(error instanceof NodeExistsError)) throw error;
     }

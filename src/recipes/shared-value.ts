@@ -1,9 +1,12 @@
 import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
 import { Listeners } from '../client/listeners.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import { AtomicValue, type ValueOptions, type Versioned } from './atomic-value.ts';
 import { Background } from './background.ts';
 import { NUMBERS } from './counter.ts';
+import { awaitCleanup } from './deadline.ts';
+import { numberArgument } from './options.ts';
 import { isSo } from './waiting.ts';
 
 /**
@@ -12,7 +15,7 @@ import { isSo } from './waiting.ts';
  */
 export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
-  private readonly background = new Background(this.zk, () => this.follow());
+  private readonly background = new Background(this.zk, this.path, () => this.follow());
   private latest: Versioned<T> | null = null;
 
   /** The newest that is known here; `initial` before it has started. */
@@ -26,8 +29,8 @@ export class SharedValue<T> extends AtomicValue<T> {
   }
 
   /** Resolves when `value` is what the server has. */
-  async start(): Promise<this> {
-    await this.background.start();
+  async start(options?: CallOptions): Promise<this> {
+    await this.background.start(options);
     return this;
   }
 
@@ -37,8 +40,8 @@ export class SharedValue<T> extends AtomicValue<T> {
   }
 
   /** `value` does not follow any more. */
-  close(): Promise<void> {
-    return this.background.close();
+  close(options?: CallOptions): Promise<void> {
+    return awaitCleanup(this.zk, 'close', this.path, this.background.close(), options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -73,6 +76,6 @@ export class SharedValue<T> extends AtomicValue<T> {
  */
 export class SharedCount extends SharedValue<number> {
   constructor(zk: Client, path: string, initial = 0, options?: ValueOptions) {
-    super(zk, path, NUMBERS.int, initial, options);
+    super(zk, path, NUMBERS.int, numberArgument('SharedCount', 'initial', initial), options);
   }
 }

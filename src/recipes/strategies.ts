@@ -19,6 +19,9 @@ export type Strategy<P = unknown> = (
 ) => ServiceInstance<P>;
 
 type Chosen<P> = ServiceInstance<P>;
+type WeightOf<P> = (instance: ServiceInstance<P>) => number | string | undefined;
+
+const DEFAULT_WEIGHT = 1;
 
 /** One after the other. */
 export function roundRobin<P>(): Strategy<P> {
@@ -35,12 +38,14 @@ export function atRandom<P>(): Strategy<P> {
 }
 
 /**
- * At random, one of weight 3 three times as often as one of weight 1. Who has no weight above 0
- * gets nothing while others have.
+ * At random, one of weight 3 three times as often as one of weight 1. An instance without a
+ * valid weight has weight 1. Weight 0 gets no requests unless all instances have it.
  */
-export function weighted<P>(weightOf: (instance: ServiceInstance<P>) => number): Strategy<P> {
+export function weighted<P>(weightOf: WeightOf<P>): Strategy<P> {
+  if (typeof weightOf !== 'function')
+    throw new TypeError('weighted: `weightOf` must be a function');
   return (instances, { prng }) => {
-    const weights = instances.map((instance) => Math.max(0, weightOf(instance)));
+    const weights = instances.map((instance) => validWeight(instance, weightOf));
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     if (!(total > 0)) return prng.pick(instances);
     let left = prng.fraction() * total;
@@ -50,6 +55,18 @@ export function weighted<P>(weightOf: (instance: ServiceInstance<P>) => number):
     });
     return instances[index < 0 ? weights.length - 1 : index] as Chosen<P>;
   };
+}
+
+function validWeight<P>(instance: ServiceInstance<P>, weightOf: WeightOf<P>): number {
+  try {
+    const weight = Number(weightOf(instance));
+    if (Number.isNaN(weight)) return DEFAULT_WEIGHT;
+    return Math.min(Math.max(weight, 0), Number.MAX_SAFE_INTEGER);
+  } catch (error) {
+    // `instance.payload.weight` throws for an instance that registered without a payload.
+    if (error instanceof TypeError) return DEFAULT_WEIGHT;
+    throw error;
+  }
 }
 
 /** Of two that are drawn at random, the one with fewer requests under way. */

@@ -4,19 +4,20 @@ import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError, SessionExpiredError } from '../client/errors.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../client/reply.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
 import { awaitTurn, type Contest, lineAt } from './contender.ts';
+import { awaitCleanup, tooLate } from './deadline.ts';
 import { createOnce, discard, makeDirectory, removeEphemeral } from './ephemeral.ts';
 import type { OnNodeError } from './followed-map.ts';
 import { HeldNode, type Holding } from './grant.ts';
-import { tooLate } from './lock.ts';
 import { MUTEX_NAMES } from './mutex.ts';
+import { codecOf, recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 import { LockLostError } from './session-guard.ts';
 import { insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
 
 export interface QueueOptions {
-  /** Of all znodes. Default: everybody may do everything. */
+  /** Of all znodes. Default: the client's ACL. */
   readonly acl?: readonly AclEntry[];
   /**
    * Told of an item that the codec does not take, and that `take` passes over from then on: it
@@ -46,19 +47,15 @@ export abstract class WorkQueue<T> {
   /** The names of items that could not be decoded. */
   private readonly unreadable = new Set<string>();
 
-  constructor(
-    zk: Client,
-    path: string,
-    codec: Codec<T>,
-    { onError = refuse, ...options }: QueueOptions = {},
-  ) {
+  constructor(zk: Client, path: string, codec: Codec<T>, options: QueueOptions = {}) {
+    const { onError = refuse, ...acl } = recipeOptions('Queue', options, ['onError', 'acl']);
     this.zk = zk;
     this.path = path;
-    this.codec = codec;
-    this.options = options;
+    this.codec = codecOf('Queue', codec);
+    this.options = acl;
     this.onError = onError;
     this.items = childPath(path, 'items');
-    this.door = lineAt(zk, childPath(path, 'locks'), MUTEX_NAMES.curator, options);
+    this.door = lineAt(zk, childPath(path, 'locks'), MUTEX_NAMES.curator, acl);
   }
 
   /**
@@ -66,7 +63,7 @@ export abstract class WorkQueue<T> {
    * until it is done; if this process dies before, another gets it.
    */
   take(options: CallOptions = {}): Promise<Job<T>> {
-    const late = (): Error => tooLate(this.zk, 'take', this.path, 'there was nothing to take');
+    const late = (): Error => tooLate(this.zk, 'take', this.path, 'no item was available');
     return within(this.zk, options, late, async (signal) => {
       for (;;) {
         const job = await this.takeOne(signal);
@@ -83,15 +80,17 @@ export abstract class WorkQueue<T> {
   /** Items with the lowest key come first, and of those the oldest. */
   protected async putAt(key: number, data: T, options: CallOptions = {}): Promise<void> {
     const name = `item-${String(key).padStart(KEY_DIGITS, '0')}-`;
-    const how = { as: this.codec, sequential: true, ...this.options, ...options };
+    const limits = withOneDeadline(this.zk, options);
+    const encoded = this.codec.encode(data);
+    const how = { sequential: true, ...this.options };
     for (;;) {
       try {
-        await this.zk.create(childPath(this.items, name), data, how);
+        await this.zk.create(childPath(this.items, name), encoded, { ...how, ...limits });
         return;
       } catch (error) {
         if (!(error instanceof NoNodeError)) throw error;
       }
-      await makeDirectory(this.zk, this.items, { ...this.options, ...options });
+      await makeDirectory(this.zk, this.items, { ...this.options, ...limits });
     }
   }
 
@@ -206,13 +205,14 @@ export abstract class WorkQueue<T> {
       } catch (error) {
         if (!(error instanceof NoNodeError)) throw error;
       }
-      await makeDirectory(this.zk, this.items, { ...this.options, ...options });
+      const { watch: _, ...limits } = options ?? {};
+      await makeDirectory(this.zk, this.items, { ...this.options, ...limits });
     }
   }
 }
 
 function refuse(cause: unknown, path: string): never {
-  throw new Error(`${path} can't be decoded, and is passed over: ${cause}`, { cause });
+  throw new Error(`queue item ${path} cannot be decoded and is skipped: ${cause}`, { cause });
 }
 
 function firstFree(
@@ -257,9 +257,9 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
   }
 
   /** Removes the item. Throws LockLostError if another may have taken it. */
-  done(): Promise<void> {
+  done(options?: CallOptions): Promise<void> {
     const { zk, item, held } = this;
-    return held.releaseBy(async () => {
+    const removed = held.releaseBy(async () => {
       try {
         const removal = zk.multi().delete(item).delete(held.path);
         await insistently(zk, () => removal.commit(UNLIMITED), held.owner);
@@ -268,14 +268,15 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
         if (!isOver) throw error;
         // Of a repeated attempt, or another has been faster: either way it is done.
         if ((await persistently(() => zk.exists(item, UNLIMITED))) === null) return;
-        throw new LockLostError(held.path, 'the session in which it was taken is over');
+        throw new LockLostError(held.path, 'the session that claimed the item has ended');
       }
     });
+    return awaitCleanup(zk, 'done', item, removed, options);
   }
 
   /** Leaves the item to whoever is next; nothing happens if it is done. */
-  release(): Promise<void> {
-    return this.held.release();
+  release(options?: CallOptions): Promise<void> {
+    return this.held.release(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,0 +1,340 @@
+import { getEventListeners } from 'node:events';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import * as q from '../entry/client.ts';
+import { Scene, soon, traces } from './recipes.test-helper.ts';
+
+type Limits = q.CallOptions | undefined;
+type Finish = (limits?: Limits) => Promise<unknown>;
+
+/** A recipe, reduced to the calls that the contract covers. */
+interface Subject {
+  /** The main operation. It creates znodes; the function that it may return removes them. */
+  use?(limits?: Limits): Promise<Finish | null>;
+  readonly live?: { start(limits?: Limits): Promise<unknown>; close: Finish };
+}
+
+const anything: q.StandardSchema<number> = {
+  '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value: value as number }) },
+};
+const nothing = () => null;
+const lock = (recipe: Pick<q.Lock, 'acquire'>): Subject => ({
+  use: (limits) => recipe.acquire(limits).then((grant) => (end) => grant.release(end)),
+});
+const started = (live: NonNullable<Subject['live']>): Subject => ({
+  live,
+  use: (limits) => live.start(limits).then(() => (end) => live.close(end)),
+});
+const value = (recipe: Pick<q.LiveConfig<number>, 'update'> | q.AtomicValue<number>): Subject => ({
+  use: (limits) => recipe.update(() => 1, limits).then(nothing),
+});
+const liveValue = (live: q.LiveConfig<number> | q.SharedValue<number>) => ({
+  live,
+  ...value(live),
+});
+const group = (live: q.Group): Subject => ({
+  live,
+  use: (limits) => live.join('me', '', limits).then((me) => (end) => me.leave(end)),
+});
+const service = (live: q.Service): Subject => ({
+  live,
+  use: (limits) =>
+    live.register({ address: '127.0.0.1', port: 1 }, limits).then((me) => (end) => me.close(end)),
+});
+const queue = (
+  recipe: q.Queue<number> | q.PriorityQueue<number> | q.DelayQueue<number>,
+): Subject => ({
+  use: async (limits) => {
+    await (recipe instanceof q.Queue ? recipe.put(1, limits) : recipe.put(1, 0, limits));
+    const job = await recipe.take(limits);
+    return (end) => job.done(end);
+  },
+});
+const lead = ({ signal }: q.Holding) =>
+  new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+
+const RECIPES: Record<string, (zk: q.Client, path: string, options: object) => Subject> = {
+  Mutex: (...args) => lock(new q.Mutex(...args)),
+  ReentrantMutex: (...args) => lock(new q.ReentrantMutex(...args)),
+  ReadWriteLock: (...args) => lock(new q.ReadWriteLock(...args).write),
+  Semaphore: (zk, path, options) => lock(new q.Semaphore(zk, path, 1, options)),
+  LeaderLatch: (...args) => started(new q.LeaderLatch(...args)),
+  LeaderSelector: (zk, path, options) => started(new q.LeaderSelector(zk, path, lead, options)),
+  PersistentNode: (...args) => started(new q.PersistentNode(...args)),
+  Barrier: (...args) => {
+    const barrier = new q.Barrier(...args);
+    return { use: (limits) => barrier.set(limits).then(() => (end) => barrier.remove(end)) };
+  },
+  DoubleBarrier: (zk, path, options) => {
+    const barrier = new q.DoubleBarrier(zk, path, 1, options);
+    return { use: (limits) => barrier.enter(limits).then(() => (end) => barrier.leave(end)) };
+  },
+  Counter: (...args) => value(new q.Counter(...args)),
+  AtomicValue: (zk, path, options) =>
+    value(new q.AtomicValue<number>(zk, path, q.json(), 0, options)),
+  SharedValue: (zk, path, options) =>
+    liveValue(new q.SharedValue<number>(zk, path, q.json(), 0, options)),
+  SharedCount: (zk, path, options) => liveValue(new q.SharedCount(zk, path, 0, options)),
+  LiveConfig: (zk, path, options) =>
+    liveValue(new q.LiveConfig(zk, path, anything, { fallback: 0, ...options })),
+  Queue: (zk, path, options) => queue(new q.Queue(zk, path, q.json(), options)),
+  PriorityQueue: (zk, path, options) => queue(new q.PriorityQueue(zk, path, q.json(), options)),
+  DelayQueue: (zk, path, options) => queue(new q.DelayQueue(zk, path, q.json(), options)),
+  Cache: (...args) => ({ live: new q.Cache(...args) }),
+  SharedMap: (...args) => {
+    const live = new q.SharedMap(...args);
+    return { live, use: (limits) => live.update('key', () => 1, limits).then(nothing) };
+  },
+  Group: (...args) => group(new q.Group(...args)),
+  Cluster: (...args) => group(new q.Cluster(...args)),
+  Service: (...args) => service(new q.Service(...args)),
+  DubboService: (zk, path, options) =>
+    service(new q.Service(zk, path, { layout: 'dubbo', ...options })),
+};
+
+const auth = [{ scheme: 'digest', auth: 'owner:secret' }];
+const acl = [{ scheme: 'auth', id: '', perms: q.Perm.all }];
+let scene: Scene;
+let owner: q.Client;
+let stranger: q.Client;
+let flaky: Awaited<ReturnType<Scene['cuttable']>>;
+let paths = 0;
+const newPath = () => `/contract-${++paths}`;
+
+beforeAll(async () => {
+  scene = await Scene.start();
+  owner = await scene.client({ auth });
+  stranger = await scene.client();
+  flaky = await scene.cuttable();
+});
+afterAll(() => scene.end());
+
+async function duringOutage(test: () => Promise<void>): Promise<void> {
+  flaky.proxy.refuse();
+  await soon(() => flaky.zk.state).toBe('suspended');
+  try {
+    await test();
+  } finally {
+    flaky.proxy.accept();
+    await flaky.zk.connected();
+  }
+}
+
+/** Also checks that calls which share a signal share one listener on it. */
+async function expectLimitsHonoured(call: Finish): Promise<void> {
+  await expect(call({ timeoutMs: '5' as never })).rejects.toThrow(q.OperationTimeoutError);
+  const controller = new AbortController();
+  const { signal } = controller;
+  const calls = Promise.all(Array.from({ length: 12 }, () => call({ signal }).catch(String)));
+  await new Promise(setImmediate);
+  expect(getEventListeners(signal, 'abort').length).toBe(1);
+  controller.abort('cancelled');
+  expect(new Set(await calls)).toEqual(new Set(['cancelled']));
+  await expect(call({ signal })).rejects.toBe('cancelled');
+}
+
+it('covers every exported recipe', () => {
+  const names = Object.entries(q)
+    .filter(([, exported]) => typeof exported === 'function')
+    .filter(([, exported]) => /constructor\(zk, path\b/.test(String(exported)))
+    .map(([name]) => name);
+  expect(names).toContain('Mutex');
+  expect(Object.keys(RECIPES)).toEqual(expect.arrayContaining(names));
+});
+
+describe.each(Object.entries(RECIPES))('%s', (name, make) => {
+  // Constructors do not use the client.
+  const shape = make(null as never, '/shape', {});
+
+  it('rejects an invalid option by name, and warns once about an unknown one', () => {
+    expect(() => make(owner, '/a', { acl: 'private' })).toThrow(/acl must be/);
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    for (const path of ['/a', '/b']) make(owner, path, { [`typo${name}`]: 1, acl: null });
+    expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining('typo')]);
+    warn.mockRestore();
+  });
+
+  if (shape.use !== undefined) {
+    it.each(['recipe', 'client'])('creates every znode with the ACL of the %s', async (source) => {
+      const warn = vi.spyOn(process, 'emitWarning');
+      const zk = await scene.client(source === 'client' ? { auth, acl } : { auth });
+      const root = newPath();
+      const finish = await make(zk, `${root}/a/b`, source === 'recipe' ? { acl } : {}).use?.();
+      const schemes = new Set<string>();
+      for await (const path of zk.walk(root)) {
+        for (const { scheme } of (await zk.getACL(path)).acl) schemes.add(scheme);
+      }
+      expect([...schemes]).toEqual(['digest']);
+      await finish?.();
+      await zk.close();
+      expect(warn).not.toHaveBeenCalled();
+      warn.mockRestore();
+    });
+
+    it('honours signal and timeoutMs during an outage, and works after it', async () => {
+      const subject = make(flaky.zk, newPath(), {});
+      await duringOutage(() => expectLimitsHonoured(async (limits) => subject.use?.(limits)));
+      const finish = await subject.use?.();
+      if (!finish) return;
+      await duringOutage(async () => {
+        const outcome = await finish({ timeoutMs: 5 }).catch((error: Error) => error.name);
+        expect([undefined, 'OperationTimeoutError']).toContain(outcome);
+      });
+    });
+  }
+
+  if (shape.live !== undefined) {
+    it('can repeat a start that timed out, and leaves nothing after close', async () => {
+      await soon(() => flaky.zk.pendingCalls).toBe(0);
+      const { live } = make(flaky.zk, newPath(), {});
+      await duringOutage(() => expectLimitsHonoured(async (limits) => live?.start(limits)));
+      expect(await live?.start()).toBe(live);
+      expect(await live?.start()).toBe(live);
+      await live?.close();
+      await expect(live?.start()).rejects.toThrow(q.ClosedError);
+      await soon(() => traces(flaky.zk)).toEqual({ watches: 0, listeners: 0, calls: 0 });
+    });
+
+    it('keeps starting for one caller when another gives up', async () => {
+      const { live } = make(flaky.zk, newPath(), {});
+      let patient: Promise<unknown> | undefined;
+      await duringOutage(async () => {
+        patient = live?.start();
+        await expect(live?.start({ timeoutMs: 1 })).rejects.toThrow(q.OperationTimeoutError);
+      });
+      expect(await patient).toBe(live);
+      await live?.close();
+    });
+
+    it('fails to start on NoAuth, and starts once it has access', async () => {
+      const path = newPath();
+      await owner.createRecursive(`${path}/members`, '', { acl });
+      await owner.create(`${path}/providers`, '', { acl });
+      const isConfig = name === 'LiveConfig';
+      const { live } = make(stranger, path, isConfig ? { fallback: undefined } : {});
+      await expect(live?.start()).rejects.toThrow(q.NoAuthError);
+      await owner.deleteRecursive(path);
+      if (isConfig) await owner.create(path, '1');
+      expect(await live?.start()).toBe(live);
+      await live?.close();
+    });
+  }
+});
+
+type Change = (value?: number) => number | Promise<number>;
+
+const UPDATES: Record<string, (path: string, change: Change, limits?: Limits) => Promise<unknown>> =
+  {
+    AtomicValue: (path, ...args) =>
+      new q.AtomicValue<number>(owner, `${path}/k`, q.json(), 0).update(...args),
+    Counter: (path, ...args) =>
+      new q.Counter(owner, `${path}/k`, { format: 'text' }).update(...args),
+    LiveConfig: (path, ...args) => new q.LiveConfig(owner, `${path}/k`, anything).update(...args),
+    SharedMap: (path, ...args) => new q.SharedMap<number>(owner, path).update('k', ...args),
+  };
+
+describe.each(Object.entries(UPDATES))('%s.update', (_, update) => {
+  const stored = async (path: string) => (await owner.getData(`${path}/k`, { as: 'json' })).data;
+
+  it('awaits async callbacks, and does not contend with itself', async () => {
+    const path = newPath();
+    await update(path, () => 0);
+    const before = owner.lastZxid;
+    await Promise.all(Array.from({ length: 200 }, () => update(path, async (n = 0) => n + 1)));
+    expect(await stored(path)).toBe(200);
+    expect(owner.lastZxid - before).toBeLessThanOrEqual(400);
+  });
+
+  it('continues after a callback that hangs or throws', async () => {
+    const path = newPath();
+    const outcomes = await Promise.allSettled([
+      update(path, () => new Promise(() => {}), { timeoutMs: 50 }),
+      update(path, () => Promise.reject('failed')),
+      update(path, (n = 0) => n + 1),
+    ]);
+    expect(outcomes).toMatchObject([
+      { reason: { name: 'OperationTimeoutError', isOutcomeUnknown: false } },
+      { reason: 'failed' },
+      { status: 'fulfilled' },
+    ]);
+    expect(await stored(path)).toBe(1);
+  });
+});
+
+it('deletes many keys of a SharedMap by update in a linear number of writes', async () => {
+  const map = await new q.SharedMap<number>(owner, newPath()).start();
+  const keys = Array.from({ length: 50 }, (_, i) => `key-${i}`);
+  await Promise.all(keys.map((key) => map.set(key, 1)));
+  const before = owner.lastZxid;
+  await Promise.all(keys.map((key) => map.update(key, () => undefined)));
+  expect(map.size).toBe(0);
+  expect(owner.lastZxid - before).toBeLessThan(150);
+});
+
+describe('a live map does not start empty', () => {
+  it('if the list of children is too large', async () => {
+    const path = newPath();
+    await owner.createRecursive(`${path}/${'n'.repeat(9_000)}`);
+    const zk = await scene.client({ maxFrameBytes: 8_192 });
+    await expect(new q.Group(zk, path).start()).rejects.toThrow(q.MarshallingError);
+  });
+
+  it('if no entry is readable, unless onError handles that', async () => {
+    const path = await owner.create(newPath());
+    await owner.create(`${path}/member`, '', { acl });
+    await expect(new q.Group(stranger, path).start()).rejects.toThrow(q.NoAuthError);
+    const onError = vi.fn();
+    await new q.Group(stranger, path, { onError }).start();
+    expect(onError).toHaveBeenCalledWith(expect.any(q.NoAuthError), `${path}/member`);
+  });
+});
+
+describe("a leader's signal fires", () => {
+  it('as soon as a cluster member starts to leave', async () => {
+    const member = await new q.Cluster(owner, newPath()).join('a', '');
+    const { signal } = await member.election.leading();
+    const left = member.leave();
+    expect(signal.reason).toBeInstanceOf(q.LockLostError);
+    await left;
+  });
+
+  it("when a selector's task returns", async () => {
+    const terms: q.Holding[] = [];
+    const selector = await new q.LeaderSelector(owner, newPath(), async (term) => {
+      if (terms.push(term) > 1) await lead(term);
+    }).start();
+    await soon(() => terms.map(({ signal }) => signal.aborted)).toEqual([true, false]);
+    await selector.close();
+  });
+});
+
+describe('arguments from plain JavaScript', () => {
+  it('are converted where the meaning is clear', async () => {
+    const semaphore = new q.Semaphore(owner, newPath(), '1' as never);
+    await semaphore.acquire();
+    expect(await semaphore.tryAcquire()).toBeNull();
+    expect(await new q.Counter(owner, newPath()).add('5' as never)).toBe(5);
+    const map = await new q.SharedMap(owner, newPath(), { as: 'json' }).start();
+    await map.set('k', [1]);
+    expect(map.get('k')).toEqual([1]);
+    const users = await new q.Service(owner, newPath()).start();
+    const { id } = await users.register({
+      address: '::1',
+      port: '80',
+      isEnabled: 'false',
+    } as never);
+    expect(users.get(id)).toMatchObject({ port: 80, isEnabled: false });
+  });
+
+  it.each<[string, () => unknown]>([
+    ['leases', () => new q.Semaphore(owner, '/a', undefined as never)],
+    ['members', () => new q.DoubleBarrier(owner, '/a', Number.NaN)],
+    ['reach', () => new q.Cache(owner, '/a', { reach: 'all' as never })],
+    ['data', () => new q.Mutex(owner, '/a', { data: new ReadableStream() as never })],
+    ['delayMs', () => new q.DelayQueue(owner, '/a', q.json()).put(1, undefined as never)],
+    ['version', () => new q.Counter(owner, '/a').compareAndSet(undefined as never, 1)],
+    ['address', () => new q.Service(owner, '/a').register({ host: '127.0.0.1' } as never)],
+    ['undefined', () => new q.SharedMap(owner, '/a').set('k', undefined)],
+  ])('are otherwise rejected by name: %s', async (word, call) => {
+    await expect(async () => call()).rejects.toThrow(word);
+  });
+});

@@ -1,0 +1,34 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { errorOf, type ZooKeeperError } from '../client/errors.ts';
+import { unlessAborted, within } from '../client/within.ts';
+import { Err } from '../protocol/constants.ts';
+
+/** The error for an expired `timeoutMs`. `why` is the cause to report if the client is connected. */
+export function tooLate(
+  zk: Client,
+  operation: string,
+  path: string,
+  why = 'the operation did not finish in time',
+): ZooKeeperError {
+  const note = zk.state === 'connected' ? why : 'no server was connected';
+  return errorOf({ code: Err.operationTimeout, operation, path, note });
+}
+
+/**
+ * Waits for a release or a close. `signal` and `timeoutMs` end only the wait: other clients depend
+ * on the cleanup, so it continues in the background.
+ */
+export function awaitCleanup(
+  zk: Client,
+  operation: string,
+  path: string,
+  cleanup: Promise<void>,
+  options: CallOptions | undefined,
+): Promise<void> {
+  // These methods also serve as event handlers, which are called with arbitrary arguments.
+  if (options?.signal === undefined && options?.timeoutMs === undefined) return cleanup;
+  cleanup.catch(() => {});
+  const late = (): Error => tooLate(zk, operation, path, 'the cleanup continues in the background');
+  return within(zk, options, late, (signal) => unlessAborted(cleanup, signal));
+}

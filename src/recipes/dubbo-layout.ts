@@ -1,0 +1,87 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { decodeProvider, encodeProvider } from './dubbo-url.ts';
+import { closedError } from './lifecycle.ts';
+import type { AclOptions } from './options.ts';
+import { childPath, nameOf, parentPath } from './paths.ts';
+import { PersistentNode } from './persistent-node.ts';
+import type { InstanceRecord, Publication, ServiceLayout } from './service-layout.ts';
+
+const PROVIDERS = 'providers';
+
+/** Dubbo's interface-level registry: `/dubbo/INTERFACE/providers/URL`. */
+export function dubboLayout(zk: Client, path: string, acl: AclOptions): ServiceLayout {
+  const directory = nameOf(path) === PROVIDERS ? path : childPath(path, PROVIDERS);
+  const name = decodeURIComponent(nameOf(parentPath(directory)));
+  const nodeOf = (record: InstanceRecord): PersistentNode =>
+    new PersistentNode(zk, childPath(directory, encodeProvider(record)), {
+      data: record.address,
+      // Consumers have a child watch on the directory, which its deletion would end.
+      parents: 'persistent',
+      ...acl,
+    });
+  return {
+    name,
+    directory,
+    decode: (found) => decodeProvider(name, nameOf(found)),
+    publication: (record) => new DubboPublication(nodeOf, record),
+  };
+}
+
+/**
+ * The whole record is in the znode's name, so an update creates a new znode and then deletes the
+ * old one. A disabled provider has no znode, like a Dubbo provider that is taken offline.
+ */
+class DubboPublication implements Publication {
+  path: string;
+  private readonly nodeOf: (record: InstanceRecord) => PersistentNode;
+  private current: PersistentNode | null;
+  /** Every node that may have a znode: two during an update. */
+  private readonly nodes = new Set<PersistentNode>();
+  private updates: Promise<void> = Promise.resolve();
+  private isClosed = false;
+
+  constructor(nodeOf: (record: InstanceRecord) => PersistentNode, record: InstanceRecord) {
+    const node = nodeOf(record);
+    this.nodeOf = nodeOf;
+    this.path = node.path;
+    this.current = record.isEnabled ? node : null;
+    this.nodes.add(node);
+  }
+
+  async start(options: CallOptions): Promise<void> {
+    await this.current?.start(options);
+  }
+
+  update(record: InstanceRecord): Promise<void> {
+    const updated = this.updates.then(() => this.replace(record));
+    this.updates = updated.catch(() => {});
+    return updated;
+  }
+
+  close(): Promise<void> {
+    this.isClosed = true;
+    return this.closeAllBut(null);
+  }
+
+  private async replace(record: InstanceRecord): Promise<void> {
+    if (this.isClosed) throw closedError('update', this.path);
+    const next = this.nodeOf(record);
+    try {
+      if (!record.isEnabled) this.current = null;
+      else if (next.path !== this.current?.path) {
+        this.nodes.add(next);
+        this.current = await next.start();
+      }
+      this.path = next.path;
+    } finally {
+      await this.closeAllBut(this.current);
+    }
+  }
+
+  private async closeAllBut(kept: PersistentNode | null): Promise<void> {
+    const others = [...this.nodes].filter((node) => node !== kept);
+    await Promise.all(others.map((node) => node.close()));
+    for (const node of others) this.nodes.delete(node);
+  }
+}

@@ -1,0 +1,93 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { unlessAborted, within } from '../client/within.ts';
+import { awaitCleanup, tooLate } from './deadline.ts';
+import { checkPeriodically, type HealthCheck } from './health-check.ts';
+import { recipeOptions } from './options.ts';
+import { nameOf } from './paths.ts';
+import type { ServiceInstance } from './service-instance.ts';
+import type { InstanceRecord, Publication } from './service-layout.ts';
+
+/** This process, as an instance of a service. */
+export class Registration<P> implements AsyncDisposable {
+  private readonly zk: Client;
+  private readonly publication: Publication;
+  private wanted: InstanceRecord<P>;
+  /** The newest record that a server has accepted. */
+  private accepted: InstanceRecord<P>;
+  private isHealthy: boolean;
+  private stopChecks: () => void = () => {};
+
+  constructor(zk: Client, publication: Publication, record: InstanceRecord<P>, isHealthy: boolean) {
+    this.zk = zk;
+    this.publication = publication;
+    this.wanted = record;
+    this.accepted = record;
+    this.isHealthy = isHealthy;
+  }
+
+  /** The instance's key in the service. In Dubbo's layout it changes with the payload. */
+  get id(): string {
+    return nameOf(this.publication.path);
+  }
+
+  /**
+   * Publishes a new payload, or enables or disables the instance. If the server rejects the change,
+   * for example because the payload is too large, this throws and the instance stays as it was.
+   */
+  update(
+    change: Partial<Pick<ServiceInstance<P>, 'payload' | 'isEnabled'>>,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const late = (): Error => tooLate(this.zk, 'update', this.publication.path);
+    return within(this.zk, options, late, (signal) => {
+      const checked = recipeOptions('Registration.update', change, ['payload', 'isEnabled']);
+      const isEnabled = checked.isEnabled ?? this.wanted.isEnabled;
+      return unlessAborted(this.publish({ ...this.wanted, ...change, isEnabled }), signal);
+    });
+  }
+
+  /** Removes the instance from the registry. */
+  close(options?: CallOptions): Promise<void> {
+    this.stopChecks();
+    return awaitCleanup(this.zk, 'close', this.publication.path, this.publication.close(), options);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** For `register`. The checks end with the client, so that their timer lets the process exit. */
+  watchHealth(check: HealthCheck, everyMs: number): void {
+    if (this.zk.state === 'closed') return;
+    const stopTimer = checkPeriodically(this.zk, check, everyMs, (is) => this.setHealth(is));
+    const stopListening = this.zk.onState(({ state }) => {
+      if (state === 'closed') this.stopChecks();
+    });
+    this.stopChecks = () => {
+      stopTimer();
+      stopListening();
+    };
+  }
+
+  /** Has no deadline, so that the next change builds on what other clients see. */
+  private async publish(record: InstanceRecord<P>): Promise<void> {
+    this.wanted = record;
+    try {
+      await this.publication.update({ ...record, isEnabled: record.isEnabled && this.isHealthy });
+      this.accepted = record;
+    } catch (error) {
+      if (this.wanted === record) this.wanted = this.accepted;
+      throw error;
+    }
+  }
+
+  private setHealth(isHealthy: boolean): void {
+    if (isHealthy === this.isHealthy) return;
+    this.isHealthy = isHealthy;
+    // If the write is rejected, the next check repeats it.
+    this.update({}).catch(() => {
+      this.isHealthy = !isHealthy;
+    });
+  }
+}

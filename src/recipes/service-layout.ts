@@ -1,0 +1,48 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import type { AclOptions } from './options.ts';
+import { entryPath, nameOf } from './paths.ts';
+import { PersistentNode } from './persistent-node.ts';
+import { decodeInstance, encodeInstance, type ServiceInstance } from './service-instance.ts';
+
+/** An instance as its owner describes it. */
+export type InstanceRecord<P = unknown> = Omit<ServiceInstance<P>, 'url'>;
+
+/** Keeps one instance in the registry, across sessions. */
+export interface Publication {
+  /** The instance's current znode. */
+  readonly path: string;
+  start(options: CallOptions): Promise<unknown>;
+  /** Resolves when the registry shows the record. After a rejection it shows the previous one. */
+  update(record: InstanceRecord): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** How the instances of one service are stored in znodes. */
+export interface ServiceLayout {
+  readonly name: string;
+  /** The parent of the instances. */
+  readonly directory: string;
+  /** Throws if the znode does not describe an instance. */
+  decode(path: string, data: Uint8Array): ServiceInstance;
+  publication(record: InstanceRecord): Publication;
+}
+
+/** Curator's ServiceDiscovery: `basePath/name/id`, with JSON data. */
+export function curatorLayout(zk: Client, path: string, acl: AclOptions): ServiceLayout {
+  return {
+    name: nameOf(path),
+    directory: path,
+    decode: (_, data) => decodeInstance(data),
+    publication: (record) => {
+      const data = encodeInstance(record);
+      const node = new PersistentNode(zk, entryPath(path, record.id), { data, ...acl });
+      return {
+        path: node.path,
+        start: (options) => node.start(options),
+        update: (next) => node.set(encodeInstance(next)),
+        close: () => node.close(),
+      };
+    },
+  };
+}

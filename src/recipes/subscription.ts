@@ -1,0 +1,73 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { awaitCleanup } from './deadline.ts';
+import { closedError, Lifecycle } from './lifecycle.ts';
+import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
+
+export interface Subscriber extends MirrorOwner {
+  /** The initial load has finished. Rejecting fails the start. */
+  loaded(stop: AbortSignal): Promise<void>;
+  /** A start has failed: discard what it loaded. */
+  reset(): void;
+}
+
+/** Gives a {@link Mirror} the common lifecycle, with a new mirror for each attempt to start. */
+export class Subscription {
+  isStarted = false;
+  private readonly zk: Client;
+  private readonly path: string;
+  private readonly reach: Reach;
+  private readonly subscriber: Subscriber;
+  private readonly lifecycle: Lifecycle;
+  private mirror: Mirror | null = null;
+  private unwatched: Promise<void> = Promise.resolve();
+
+  constructor(zk: Client, path: string, reach: Reach, subscriber: Subscriber) {
+    this.zk = zk;
+    this.path = path;
+    this.reach = reach;
+    this.subscriber = subscriber;
+    this.lifecycle = new Lifecycle(zk, path, (stop) => this.load(stop));
+  }
+
+  start(options?: CallOptions): Promise<void> {
+    return this.lifecycle.start(options);
+  }
+
+  /** See {@link Mirror.caughtUp}. Resolves at once if it has not been started. */
+  async caughtUp(path: string, mzxid: number | null, options?: CallOptions): Promise<void> {
+    await this.mirror?.caughtUp(path, mzxid, options);
+  }
+
+  close(options?: CallOptions): Promise<void> {
+    this.end(null);
+    return awaitCleanup(this.zk, 'close', this.path, this.unwatched, options);
+  }
+
+  private end(error: unknown): void {
+    if (this.lifecycle.isClosed) return;
+    this.lifecycle.close();
+    this.subscriber.ended(error);
+  }
+
+  private async load(stop: AbortSignal): Promise<void> {
+    const { zk, path, reach, subscriber } = this;
+    let failure: unknown = null;
+    const ended = (error: unknown): void => {
+      if (this.isStarted) this.end(error);
+      else failure = error ?? closedError('start', path);
+    };
+    const mirror = new Mirror(zk, path, reach, { ...subscriber, ended });
+    this.mirror = mirror;
+    stop.addEventListener('abort', () => {
+      this.isStarted = false;
+      this.mirror = null;
+      this.unwatched = mirror.close();
+      if (!this.lifecycle.isClosed) subscriber.reset();
+    });
+    await mirror.start();
+    if (failure === null) await subscriber.loaded(stop);
+    if (failure !== null) throw failure;
+    this.isStarted = true;
+  }
+}

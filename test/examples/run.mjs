@@ -1,0 +1,18 @@
+// Runs each example against dist/. It must print what its `// →` comments say and exit by itself.
+import { deepEqual, ok } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const directory = join(import.meta.dirname, '../../examples');
+const isExample = (name) => name.endsWith('.mjs') && name !== 'with-server.mjs';
+const names = readdirSync(directory).filter(isExample);
+ok(names.length > 0, 'no examples found');
+
+for (const name of names) {
+  const path = join(directory, name);
+  const comments = readFileSync(path, 'utf8').matchAll(/\/\/ → (.*)$/gm);
+  const output = execFileSync(process.execPath, [path], { encoding: 'utf8', timeout: 60_000 });
+  deepEqual(output.trimEnd().split('\n'), [...comments].map(([, line]) => line));
+  console.log(`ok ${name}`);
+}
