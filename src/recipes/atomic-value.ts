@@ -11,8 +11,9 @@ import {
   type ZooKeeperError,
 } from '../client/errors.ts';
 import type { AclEntry } from '../client/reply.ts';
-import { within, withOneDeadline } from '../client/within.ts';
+import { withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
+import { withinLimits } from './deadline.ts';
 import { codecOf, numberArgument, recipeOptions } from './options.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
 import { acrossSessions } from './waiting.ts';
@@ -122,7 +123,7 @@ export class AtomicValue<T> {
         isOutcomeUnknown = false;
       }
     };
-    return within(zk, options, late, (signal) =>
+    return withinLimits(zk, options, late, (signal) =>
       queueUpdate(zk, path, { signal }, () => apply(signal)),
     );
   }

@@ -1,8 +1,8 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { NodeExistsError, NoNodeError } from '../client/errors.ts';
-import { within, withOneDeadline } from '../client/within.ts';
-import { tooLate } from './deadline.ts';
+import { withOneDeadline } from '../client/within.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from './options.ts';
 import { acrossSessions, isSo, UNLIMITED } from './waiting.ts';
@@ -48,7 +48,7 @@ export class Barrier {
   wait(options: CallOptions = {}): Promise<void> {
     const { zk, path } = this;
     const question = { path, ask: (how: CallOptions) => zk.exists(path, how) };
-    return within(
+    return withinLimits(
       zk,
       options,
       () => tooLate(zk, 'wait', path, 'the barrier is still set'),

@@ -307,6 +307,13 @@ describe("a leader's signal fires", () => {
   });
 });
 
+it("fires a lock's signal soon after a suspend, during which timers did not advance", async () => {
+  const zk = await scene.client({ sessionTimeoutMs: 40_000 });
+  const { signal } = await new q.Mutex(zk, newPath()).acquire();
+  vi.spyOn(zk, 'sessionSafeMs', 'get').mockReturnValue(-1);
+  await soon(() => signal.aborted).toBe(true);
+});
+
 describe('arguments from plain JavaScript', () => {
   it('are converted where the meaning is clear', async () => {
     const semaphore = new q.Semaphore(owner, newPath(), '1' as never);
@@ -323,6 +330,13 @@ describe('arguments from plain JavaScript', () => {
       isEnabled: 'false',
     } as never);
     expect(users.get(id)).toMatchObject({ port: 80, isEnabled: false });
+  });
+
+  it('cause a warning if a limit is misspelt', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await new q.Mutex(owner, newPath()).acquire({ timeout: 5 } as never);
+    expect(warn.mock.calls[0]?.[0]).toContain('timeoutMs');
+    warn.mockRestore();
   });
 
   it.each<[string, () => unknown]>([

@@ -1,6 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { errorOf, type ZooKeeperError } from '../client/errors.ts';
+import { CALL_RULES, checkOptions } from '../client/options.ts';
 import { unlessAborted, within } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
 
@@ -13,6 +14,16 @@ export function tooLate(
 ): ZooKeeperError {
   const note = zk.state === 'connected' ? why : 'no server was connected';
   return errorOf({ code: Err.operationTimeout, operation, path, note });
+}
+
+/** `within` for a public method. It warns about unknown keys: `{ timeout }` would wait forever. */
+export async function withinLimits<T>(
+  zk: Client,
+  options: CallOptions,
+  late: () => Error,
+  task: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  return await within(zk, checkOptions('recipe call', options, CALL_RULES), late, task);
 }
 
 /**

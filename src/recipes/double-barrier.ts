@@ -5,7 +5,7 @@ import type { CreatedNode } from '../client/reply.ts';
 import { unlessAborted, within } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
 import { awaitTurn, type Contest } from './contender.ts';
-import { tooLate } from './deadline.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
@@ -66,7 +66,7 @@ export class DoubleBarrier {
     const { zk, path, place } = this;
     if (place === null) return Promise.reject(new Error(`${path}: call enter() before leave()`));
     this.place = null;
-    return within(zk, options, this.late('leave', 'not all members have left'), (signal) =>
+    return withinLimits(zk, options, this.late('leave', 'not all members have left'), (signal) =>
       unlessAborted(new Departure(zk, path, place, signal).run(), signal),
     ).catch((error: unknown) => {
       removeEphemeral(zk, place).catch(() => {});

@@ -1,8 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { NodeData } from '../client/reply.ts';
-import { within } from '../client/within.ts';
-import { tooLate } from './deadline.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import { LiveMap } from './live-map.ts';
 import type { Reach } from './mirror.ts';
 import { Subscription } from './subscription.ts';
@@ -97,7 +96,7 @@ export class FollowedMap<V> extends LiveMap<V> {
   /** Starts a znode that is an entry of this map, which shows it then. */
   protected async showing(node: OwnEntry, options: CallOptions): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', node.path);
-    await within(this.zk, options, late, async (signal) => {
+    await withinLimits(this.zk, options, late, async (signal) => {
       await node.start({ signal });
       try {
         await this.subscription.caughtUp(node.path, 0, { signal });

@@ -1,11 +1,11 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { Listeners } from '../client/listeners.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import { unlessAborted } from '../client/within.ts';
 import type { Background } from './background.ts';
 import { candidacy } from './candidacy.ts';
 import { lineAt } from './contender.ts';
-import { awaitCleanup, tooLate } from './deadline.ts';
+import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import type { Holding } from './grant.ts';
 import { curatorName, kazooName } from './line.ts';
 import type { LockOptions } from './mutex.ts';
@@ -68,7 +68,7 @@ export class LeaderLatch {
   leading(options: CallOptions = {}): Promise<Holding> {
     const late = (): Error =>
       tooLate(this.zk, 'leading', this.path, 'another candidate is the leader');
-    return within(this.zk, options, late, async (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       while (this.held?.isHeld !== true) {
         this.candidacy.throwIfStopped('leading');
         let stop = (): void => {};

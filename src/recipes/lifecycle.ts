@@ -1,9 +1,9 @@
 import type { Client } from '../client/client.ts';
-import { ERR_CLOSING } from '../client/core/session.ts';
+import { ERR_CLOSING } from '../client/core/call.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { errorOf } from '../client/errors.ts';
-import { unlessAborted, within } from '../client/within.ts';
-import { tooLate } from './deadline.ts';
+import { unlessAborted } from '../client/within.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 
 /** Starts the work and resolves when it is ready. The work must be undone when `stop` fires. */
 type Begin = (stop: AbortSignal) => Promise<void>;
@@ -34,7 +34,7 @@ export class Lifecycle {
 
   start(options: CallOptions = {}): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', this.path);
-    return within(this.zk, options, late, async (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       if (this.isClosed) throw closedError('start', this.path);
       this.attempt ??= this.newAttempt();
       const { attempt } = this;

@@ -1,9 +1,8 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { ZooKeeperError } from '../client/errors.ts';
-import { within } from '../client/within.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
-import { tooLate } from './deadline.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
 
 /** Something that some hold while others wait in a line. Made by the recipes that have one. */
@@ -23,14 +22,14 @@ export class Lock {
    * after `timeoutMs`, and the reason of `signal`: then it has given up its place in the line.
    */
   acquire(options: CallOptions = {}): Promise<Grant> {
-    return within(this.zk, options, this.late, async (signal) => {
+    return withinLimits(this.zk, options, this.late, async (signal) => {
       return new HeldNode(this.zk, await awaitTurn(this.zk, this.contest, signal));
     });
   }
 
   /** As {@link acquire}, but null at once if others have it. */
   tryAcquire(options: CallOptions = {}): Promise<Grant | null> {
-    return within(this.zk, options, this.late, async (signal) => {
+    return withinLimits(this.zk, options, this.late, async (signal) => {
       const turn = await tryTurn(this.zk, this.contest, signal);
       return turn === null ? null : new HeldNode(this.zk, turn);
     });

@@ -75,7 +75,7 @@ describe('a mutex', () => {
     const lock = await mutex.acquire();
     const late = await mutex.acquire({ timeoutMs: 30 }).catch((error: unknown) => error);
     expect(late).toBeInstanceOf(OperationTimeoutError);
-    expect(String(late)).toContain('acquire /lock; others were in front');
+    expect(String(late)).toContain('acquire /lock; it is held by another owner');
     const controller = new AbortController();
     const waiting = mutex.acquire({ signal: controller.signal });
     await untilChildren(zk, '/lock', 2);

@@ -10,10 +10,10 @@ import {
   SessionExpiredError,
 } from '../client/errors.ts';
 import { Listeners } from '../client/listeners.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import { unlessAborted } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
 import { Background } from './background.ts';
-import { awaitCleanup, tooLate } from './deadline.ts';
+import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { type EphemeralOptions, makeDirectory, untilGone } from './ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from './options.ts';
 import { parentPath } from './paths.ts';
@@ -102,7 +102,7 @@ export class PersistentNode {
    */
   set(data: Encodable<'bytes'>, options: CallOptions = {}): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'set', this.path);
-    return within(this.zk, options, late, async (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       this.background.throwIfStopped('set');
       // Rejects streams, which could not be sent again when the znode is recreated.
       const content = this.want(encodeData(data, undefined));

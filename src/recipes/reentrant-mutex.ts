@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { unlessAborted, within } from '../client/within.ts';
-import { tooLate } from './deadline.ts';
+import { unlessAborted } from '../client/within.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import { type Grant, runWith } from './grant.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
 
@@ -29,7 +29,7 @@ export class ReentrantMutex {
    */
   acquire(options: CallOptions = {}): Promise<Grant> {
     const late = (): Error => tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
-    return within(this.zk, options, late, async (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       const holding = await this.share(signal);
       return new Share(holding, (limits) => this.giveBack(holding, limits));
     });

@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { unlessAborted, within } from '../client/within.ts';
-import { awaitCleanup, tooLate } from './deadline.ts';
+import { unlessAborted } from '../client/within.ts';
+import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { checkPeriodically, type HealthCheck } from './health-check.ts';
 import { recipeOptions } from './options.ts';
 import { nameOf } from './paths.ts';
@@ -40,7 +40,7 @@ export class Registration<P> implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'update', this.publication.path);
-    return within(this.zk, options, late, (signal) => {
+    return withinLimits(this.zk, options, late, (signal) => {
       const checked = recipeOptions('Registration.update', change, ['payload', 'isEnabled']);
       const isEnabled = checked.isEnabled ?? this.wanted.isEnabled;
       return unlessAborted(this.publish({ ...this.wanted, ...change, isEnabled }), signal);

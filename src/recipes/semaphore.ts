@@ -2,9 +2,8 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { CreatedNode } from '../client/reply.ts';
-import { within } from '../client/within.ts';
 import { awaitTurn, type Contest, type Gate, lineAt, tryTurn } from './contender.ts';
-import { tooLate } from './deadline.ts';
+import { tooLate, withinLimits } from './deadline.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
 import { curatorName, inFrontOf } from './line.ts';
@@ -59,7 +58,7 @@ export class Semaphore {
    * Waits for a lease, by default for as long as that takes; throws as `acquire` of a lock does.
    */
   acquire(options: CallOptions = {}): Promise<Grant> {
-    return within(this.zk, options, this.late, async (signal) => {
+    return withinLimits(this.zk, options, this.late, async (signal) => {
       const door = await awaitTurn(this.zk, this.door, signal);
       const lease = awaitTurn(this.zk, this.leases, signal);
       return new HeldNode(this.zk, await lease.finally(() => this.leave(door)));
@@ -68,7 +67,7 @@ export class Semaphore {
 
   /** As {@link acquire}, but null at once if there is no lease left or others wait for one. */
   tryAcquire(options: CallOptions = {}): Promise<Grant | null> {
-    return within(this.zk, options, this.late, async (signal) => {
+    return withinLimits(this.zk, options, this.late, async (signal) => {
       const door = await tryTurn(this.zk, this.door, signal);
       if (door === null) return null;
       const lease = tryTurn(this.zk, this.leases, signal);

@@ -5,7 +5,8 @@ import type { Client } from '../client/client.ts';
 import { BadArgumentsError } from '../client/errors.ts';
 import { Balancer, NoInstanceError } from './balancer.ts';
 import { CYCLES, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
-import { type Registration, Service } from './service.ts';
+import type { Registration } from './registration.ts';
+import { Service } from './service.ts';
 import { type ServiceFetch, serviceFetch } from './service-fetch.ts';
 import { sticky } from './strategies.ts';
 

@@ -4,9 +4,9 @@ import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError, SessionExpiredError } from '../client/errors.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../client/reply.ts';
-import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
+import { unlessAborted, withOneDeadline } from '../client/within.ts';
 import { awaitTurn, type Contest, lineAt } from './contender.ts';
-import { awaitCleanup, tooLate } from './deadline.ts';
+import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { createOnce, discard, makeDirectory, removeEphemeral } from './ephemeral.ts';
 import type { OnNodeError } from './followed-map.ts';
 import { HeldNode, type Holding } from './grant.ts';
@@ -64,7 +64,7 @@ export abstract class WorkQueue<T> {
    */
   take(options: CallOptions = {}): Promise<Job<T>> {
     const late = (): Error => tooLate(this.zk, 'take', this.path, 'no item was available');
-    return within(this.zk, options, late, async (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       for (;;) {
         const job = await this.takeOne(signal);
         if (job !== null) return job;

@@ -13,6 +13,9 @@ for (const name of names) {
   const path = join(directory, name);
   const comments = readFileSync(path, 'utf8').matchAll(/\/\/ → (.*)$/gm);
   const output = execFileSync(process.execPath, [path], { encoding: 'utf8', timeout: 60_000 });
-  deepEqual(output.trimEnd().split('\n'), [...comments].map(([, line]) => line));
+  deepEqual(
+    output.trimEnd().split('\n'),
+    [...comments].map(([, line]) => line),
+  );
   console.log(`ok ${name}`);
 }

@@ -15,6 +15,13 @@ const nodeClient = 'node-zookeeper-client@1.1.3';
 const kafkaLibraries = ['org.apache.kafka:kafka_2.13:3.9.1', 'org.slf4j:slf4j-reload4j:1.7.36'];
 const kafkaJars = join(projectRoot, '.tmp/interop-kafka');
 
+const dubboLibraries = [
+  'org.apache.dubbo:dubbo:3.3.4',
+  'org.apache.curator:curator-x-discovery:5.7.1',
+  'org.slf4j:slf4j-simple:1.7.36',
+];
+const dubboJars = join(projectRoot, '.tmp/interop-dubbo');
+
 const javaJars = [
   'zookeeper',
   'zookeeper-jute',
@@ -109,6 +116,12 @@ async function compileKafkaSuite(workDirectory) {
   const sources = ['KafkaBroker', 'KafkaMessages', 'KafkaSuite'].map((name) => `kafka/${name}`);
   const paths = [...sources, 'java/Suite'].map((name) => join(here, `${name}.java`));
   await run('javac', ['-nowarn', '-d', classes, '-cp', `${kafkaJars}/*`, ...paths]);
+}
+
+async function compileDubboPeer(workDirectory) {
+  const sources = ['Greeter', 'DubboPeer'].map((name) => join(here, `dubbo/${name}.java`));
+  const classes = join(workDirectory, 'dubbo-classes');
+  await run('javac', ['-proc:none', '-d', classes, '-cp', `${dubboJars}/*`, ...sources]);
 }
 
 async function compileC(workDirectory) {
@@ -217,6 +230,24 @@ export const suites = [
       '-cp',
       `${join(workDirectory, 'kafka-classes')}:${join(here, 'kafka')}:${kafkaJars}/*`,
       'interop.KafkaSuite',
+      workDirectory,
+    ],
+  },
+  {
+    name: 'dubbo',
+    needs: [
+      needProgram('javac', 'openjdk-17-jdk-headless'),
+      needProgram('mvn', 'maven'),
+      clientNeed,
+    ],
+    fetch: () => jarsFromMaven(dubboJars, dubboLibraries),
+    fetchedBy: `mvn -f ${dubboJars}/pom.xml dependency:copy-dependencies`,
+    prepare: compileDubboPeer,
+    command: (workDirectory, server) => [
+      process.execPath,
+      join(here, 'dubbo/main.mjs'),
+      server,
+      `${join(workDirectory, 'dubbo-classes')}:${dubboJars}/*`,
       workDirectory,
     ],
   },

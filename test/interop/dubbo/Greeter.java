@@ -1,0 +1,5 @@
+package interop;
+
+public interface Greeter {
+  String greet(String name);
+}
