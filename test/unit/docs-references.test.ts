@@ -1,0 +1,94 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const exists = (path: string) => existsSync(join(ROOT, path));
+const captures = (text: string, pattern: RegExp) =>
+  [...text.matchAll(pattern)].map(([, capture = '']) => capture);
+
+function filesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder), { withFileTypes: true })
+    .filter(({ name }) => name !== 'node_modules' && !name.startsWith('.'))
+    .flatMap((entry) => {
+      const path = `${folder}/${entry.name}`;
+      return entry.isDirectory() ? filesIn(path) : [path];
+    });
+}
+
+const files = [...readdirSync(ROOT), ...['docs', 'src', 'test', 'bench', 'tools'].flatMap(filesIn)];
+const pages = files.filter((path) => path.endsWith('.md'));
+const manual = pages.filter((path) => path.startsWith('docs/') || !path.includes('/'));
+const sources = files.filter((path) => /\.(ts|mjs)$/.test(path));
+
+const proseOf = (page: string) => read(page).replace(/^ *```[\s\S]*?^ *```$/gm, '');
+
+/** The anchors that GitHub generates for a page's headings. */
+function anchorsOf(page: string): string[] {
+  return captures(proseOf(page), /^#+ (.*)$/gm).map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+/** A page's local links, relative to the repository root. */
+function linksOf(page: string): string[] {
+  return captures(proseOf(page).replace(/`[^`\n]*`/g, ''), /\]\(([^)\s:]+)\)/g).map((link) =>
+    link.startsWith('#') ? page + link : join(dirname(page), link),
+  );
+}
+
+function resolves(target: string): boolean {
+  const [path = '', anchor] = target.split('#');
+  return exists(path) && (anchor === undefined || anchorsOf(path).includes(anchor));
+}
+
+function brokenReferences(paths: string[], find: (path: string) => string[], isValid = resolves) {
+  const found = paths.flatMap((path) => find(path).map((target) => ({ path, target })));
+  expect(found.length).toBeGreaterThan(5);
+  return found.filter(({ target }) => !isValid(target)).map((bad) => `${bad.path}: ${bad.target}`);
+}
+
+it('links and anchors in Markdown files resolve', () => {
+  expect(brokenReferences(pages, linksOf)).toEqual([]);
+});
+
+it('manual pages named in source files and READMEs exist', () => {
+  const named = (path: string) => captures(read(path), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g);
+  expect(brokenReferences([...sources, ...pages], named)).toEqual([]);
+});
+
+it('source paths named in the manual exist', () => {
+  const named = (page: string) => captures(read(page), /`((?:src|test|bench|tools)\/[\w./-]+)`/g);
+  expect(brokenReferences(manual, named)).toEqual([]);
+});
+
+it('npm scripts named in the manual exist', () => {
+  const { scripts } = JSON.parse(read('package.json'));
+  const named = (page: string) => captures(read(page), /npm run (\w[\w:-]*)/g);
+  expect(brokenReferences(manual, named, (name) => name in scripts)).toEqual([]);
+});
+
+it('the README lists every page of the manual', () => {
+  const listed = linksOf('README.md');
+  expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
+});
+
+it('messages quoted in the troubleshooting page exist in the source', () => {
+  const code = sources
+    .filter((path) => path.startsWith('src/') && !/\.test|\/(sim|testing)\//.test(path))
+    .map(read)
+    .join('\n')
+    .replace(/^ *(\/\/|\/?\*).*$/gm, '')
+    // Long messages are split into concatenated literals.
+    .replace(/['"`] \+\s+['"`]/g, '');
+  const quoted = (page: string) =>
+    captures(read(page), /^\| (`.*?) \|/gm).flatMap((cell) => captures(cell, /`(.*?)`/g));
+  const page = 'docs/operating/troubleshooting.md';
+  expect(brokenReferences([page], quoted, (message) => code.includes(message))).toEqual([]);
+});
