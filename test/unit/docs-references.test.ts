@@ -19,7 +19,10 @@ function filesIn(folder: string): string[] {
     });
 }
 
-const files = [...readdirSync(ROOT), ...['docs', 'src', 'test', 'bench', 'tools'].flatMap(filesIn)];
+const files = [
+  ...readdirSync(ROOT),
+  ...['docs', 'examples', 'src', 'test', 'bench', 'tools'].flatMap(filesIn),
+];
 const pages = files.filter((path) => path.endsWith('.md'));
 const manual = pages.filter((path) => path.startsWith('docs/') || !path.includes('/'));
 const sources = files.filter((path) => /\.(ts|mjs)$/.test(path));
