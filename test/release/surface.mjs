@@ -22,14 +22,22 @@ function valuesOf(name, value) {
   return [[name, { type: 'object' }], ...fields];
 }
 
+/** The file that a target in package.json's `exports` gives to an ES module. */
+function forImport(target) {
+  return typeof target === 'string' ? target : forImport(target.import ?? target.default);
+}
+
 async function exportsOf({ root }) {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const rows = [];
   for (const [path, target] of Object.entries({ ...exports, browser: exports['.'].browser })) {
     if (target?.types === undefined) continue;
     const entry = path.replace('.', 'quoll');
-    const source = join(root, target.types.replace('dist/types/', '').replace('.d.ts', '.ts'));
-    const values = await import(pathToFileURL(join(root, target.default)).href);
+    const source = join(
+      root,
+      forImport(target.types).replace('dist/types/', '').replace('.d.ts', '.ts'),
+    );
+    const values = await import(pathToFileURL(join(root, forImport(target))).href);
     for (const [name, row] of declarationsOf(source)) {
       // A class exported only as a type has no reachable constructor or static member.
       const className = /^(\w+)(\.|#constructor$)/.exec(name)?.[1];
