@@ -12,7 +12,7 @@ import type { Call } from './core/call.ts';
 import type { StateChange } from './core/deliveries.ts';
 import type { Session } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
-import { CALL_RULES, type CallOptions } from './options.ts';
+import { CALL_RULES, type CallOptions, checkValue, Option } from './options.ts';
 import { SuspendDetector } from './suspend.ts';
 
 export type { CallOptions };
@@ -128,6 +128,8 @@ export class Engine {
     const promise = this.prepare<T>(call, options);
     if (call.isSettled) return promise;
     try {
+      if (typeof call.path !== 'string')
+        checkValue(detailsOf(call).operation, 'path', call.path, Option.string);
       this.session.submit(call, this.turnMs);
     } catch (error) {
       // The argument was not even of the right type: nothing has been sent.

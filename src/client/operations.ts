@@ -279,11 +279,12 @@ export class Operations {
     const { type, kinds } =
       SELECTIONS[checkValue('removeWatches', 'selection', selection, SELECTION)];
     const { session } = this.engine;
+    const limits = checkOptions('removeWatches', options, CALL_RULES);
     const hasAny = kinds.some((kind) => session.watching.table.tables[kind].has(path));
     if (!hasAny) throw errorOf({ code: Err.noWatcher, operation: 'removeWatches', path });
     session.dropWatches(path, kinds);
     this.engine.perform();
-    await this.removeOnServer(path, type, options);
+    await this.removeOnServer(path, type, limits);
   }
 
   /**
@@ -296,7 +297,7 @@ export class Operations {
     const removed = ONE_SHOT.filter((kind) => session.watching.table.remove(kind, path, target));
     // A read that is under way would lose its watch: what comes behind it would take it away.
     if (removed.length === 0 || session.isWatched(path)) return;
-    this.removeOnServer(path, WatcherType.any, undefined).catch(() => {});
+    this.removeOnServer(path, WatcherType.any).catch(() => {});
   }
 
   /** Whether the server has a watch of this connection of that kind. */
@@ -414,7 +415,7 @@ export class Operations {
     // Servers before 3.9 know no other way to remove a lasting watch than with all on its path.
     const { type } = session.isWatched(watch.path) ? SELECTIONS[kind] : SELECTIONS.any;
     try {
-      await this.removeOnServer(watch.path, type, undefined);
+      await this.removeOnServer(watch.path, type);
     } catch (error) {
       // There it stays with the others, and what it tells finds nobody here.
       if (!(error instanceof MarshallingError)) throw error;
@@ -425,13 +426,13 @@ export class Operations {
   private async removeOnServer(
     path: string,
     type: number,
-    options: CallOptions | undefined,
+    options: CallOptions = {},
   ): Promise<void> {
     if (this.engine.session.isClosed) return;
     const call = new Call(Op.removeWatches, path, nothing);
     call.argument = type;
     try {
-      await this.engine.submit<void>(call, options);
+      await this.submitWatching(call, options);
     } catch (error) {
       if (!(error instanceof NoWatcherError)) throw error;
     }

@@ -65,6 +65,7 @@ describe('options', () => {
     await expect(zk.create('/kept/a', '', { ephemeral: true, mode: 'container' })).rejects.toThrow(
       'conflicts',
     );
+    await expect(zk.delete(undefined as never)).rejects.toThrow('delete: path must be a string');
     expect(() => digestMd5({ user: 'bob' } as never)).toThrow('password must be');
     expect(await zk.exists('/kept')).toMatchObject({ version: 0, numChildren: 0 });
   });
@@ -98,6 +99,14 @@ describe('options', () => {
     expect(getEventListeners(signal, 'abort')).toHaveLength(1);
     controller.abort('stop');
     expect(await Promise.all(calls)).toEqual(Array(50).fill('stop'));
+  });
+
+  it('limit the wait for a watch event, without losing the event', async () => {
+    const watch = await zk.watch('/later');
+    await expect(watch.next({ timeoutMs: 1 })).rejects.toThrow('OperationTimeout');
+    await expect(watch.next({ signal: AbortSignal.timeout(1) })).rejects.toThrow('aborted');
+    await zk.create('/later');
+    expect((await watch.next())?.type).toBe('created');
   });
 
   it('send the host name by SNI when TLS is on', async () => {

@@ -4,9 +4,9 @@ import type { Engine } from './engine.ts';
 import { nothing } from './reply.ts';
 
 /**
- * ZooKeeper 3.6 to 3.8 keep one watch mode per connection and path, so a call that sets a watch
- * replaces a persistent or recursive watch there. This sets the widest watch again right after such
- * a call; its events also serve the narrower watches. Newer servers ignore the repetition.
+ * ZooKeeper 3.6 to 3.8 keep one watch mode per connection and path, so a call that sets or removes
+ * a watch also ends a persistent or recursive watch there. This sets the widest watch again right
+ * after such a call; its events also serve the narrower ones. Newer servers ignore the repetition.
  */
 export function restoreWidestWatch(engine: Engine, call: Call): void {
   const { watching } = engine.session;

@@ -1,5 +1,12 @@
 import { CLIENT_EVENTS_MAX } from '../base/limits.ts';
+import { Err } from '../protocol/constants.ts';
+import { onAbort } from './abort.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
+import { errorOf } from './errors.ts';
+import { CALL_RULES, type CallOptions, checkOptions } from './options.ts';
+
+/** A longer timer would fire immediately. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
  * Events of watches, to be taken one by one: `for await (const event of queue)`. Give it to a read
@@ -31,9 +38,35 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
     for (const waiter of this.waiting.splice(0)) waiter({ value: undefined, done: true });
   }
 
-  /** The next event; undefined when there won't be another. */
-  async next(): Promise<WatchEvent | undefined> {
-    return (await this.take()).value;
+  /** The next event, or undefined at the end. A timeout or an abort loses no event. */
+  async next(options?: CallOptions): Promise<WatchEvent | undefined> {
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = checkOptions(
+      'next',
+      options,
+      CALL_RULES,
+    );
+    signal?.throwIfAborted();
+    if (this.isEnded || this.taken < this.events.length) return (await this.take()).value;
+    return new Promise((resolve, reject) => {
+      const stop = (): void => {
+        clearTimeout(timer);
+        unsubscribe();
+      };
+      const waiter = ({ value }: IteratorResult<WatchEvent, undefined>): void => {
+        stop();
+        resolve(value);
+      };
+      const fail = (reason: unknown): void => {
+        stop();
+        this.waiting = this.waiting.filter((other) => other !== waiter);
+        reject(reason);
+      };
+      const late = (): void =>
+        fail(errorOf({ code: Err.operationTimeout, operation: 'next watch event', path: null }));
+      const timer = timeoutMs > TIMER_MAX_MS ? undefined : setTimeout(late, Math.max(timeoutMs, 0));
+      const unsubscribe = onAbort(signal, () => fail(signal?.reason));
+      this.waiting.push(waiter);
+    });
   }
 
   [Symbol.asyncIterator](): AsyncIterator<WatchEvent, undefined> {

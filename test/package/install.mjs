@@ -20,7 +20,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
 /** The TypeScript version is the minimum that docs/client/client.md states. */
-const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.2.2', '@types/node@20.11.30'];
+const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.6.3', '@types/node@20.17.6'];
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
 const TYPESCRIPT_PROGRAM = `
 import { connect } from 'quoll';

@@ -144,6 +144,8 @@ describe('style', () => {
     'server',
     'state',
     'storage',
+    'client',
+    'testing',
   ])('has no import cycle in %s', (folder) => {
     expect(importCycles(folder)).toEqual([]);
   });

@@ -14,6 +14,8 @@ export class Watching {
   readonly table: WatchTable = new WatchTable();
   /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
   hasSeparateModes = false;
+  /** Paths in recursive mode on the server. Before 3.9 that can outlast the client's watch. */
+  private recursiveOnServer = new Set<string>();
   private readonly chroot: string;
   private readonly deliveries: Delivery[];
   /** What each unanswered setWatches sets again. */
@@ -47,8 +49,13 @@ export class Watching {
   }
 
   answered(call: Call): void {
-    if (call.watcher === null) return;
     const { op, err } = call;
+    if (err === Err.ok && (op === Op.addWatch || op === Op.removeWatches)) {
+      if (op === Op.addWatch && lastingKind(call) === 'recursive')
+        this.recursiveOnServer.add(call.path);
+      else this.recursiveOnServer.delete(call.path);
+    }
+    if (call.watcher === null) return;
     if (op === Op.addWatch) {
       if (err !== Err.ok) this.failed(call);
     } else if (op === Op.exists && err === Err.noNode) {
@@ -71,7 +78,7 @@ export class Watching {
     if (type !== 'created' && type !== 'deleted') return;
     // Before ZooKeeper 3.9, a recursive watch suppresses the child events of its own path.
     const parent = path.slice(0, Math.max(path.lastIndexOf('/'), 1));
-    if (this.table.tables.recursive.has(parent)) this.fire('childrenChanged', parent, zxid);
+    if (this.recursiveOnServer.has(parent)) this.fire('childrenChanged', parent, zxid);
   }
 
   /** Tells the persistent watches of a path that they may have missed events. */
@@ -102,6 +109,7 @@ export class Watching {
    * the old one: what the server answers meanwhile says nothing about paths of later batches.
    */
   resume(writer: Writer, relativeZxid: number): void {
+    this.recursiveOnServer = new Set(this.table.tables.recursive.keys());
     this.resets = watchBatches(this.table, this.chroot);
     for (const batch of this.resets) {
       const type = isLasting(batch) ? Op.setWatches2 : Op.setWatches;

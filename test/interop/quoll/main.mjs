@@ -58,16 +58,20 @@ check(
       (kind) =>
       ({ type }) =>
         type === 'resync' || seen[kind].push(type);
-    await zk.watch(root, { recursive: true, onEvent: record('recursive') });
+    const recursive = await zk.watch(root, { recursive: true, onEvent: record('recursive') });
     await zk.watch(root, { onEvent: record('persistent') });
     await zk.getData(root, { watch: record('data') });
     await zk.getChildren(root, { watch: record('children') });
     await zk.setData(root, '1');
     await zk.create(`${root}/child`);
+    await zk.getData(root, { watch: record('data') });
+    await zk.removeWatches(root, 'data');
     await zk.setData(root, '2');
+    await recursive.close();
+    await zk.delete(`${root}/child`);
     equal(seen, {
       recursive: ['dataChanged', 'created', 'dataChanged'],
-      persistent: ['dataChanged', 'childrenChanged', 'dataChanged'],
+      persistent: ['dataChanged', 'childrenChanged', 'dataChanged', 'childrenChanged'],
       data: ['dataChanged'],
       children: ['childrenChanged'],
     });
