@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 
 /** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
@@ -6,42 +7,53 @@ const PURE = [
   'src/{replica,cluster/gossip,io/memory}/**/*.test.ts',
   'src/client/core/*.test.ts',
 ];
-const SCENARIOS = 'src/sim/scenarios/*.test.ts';
-const ENTRY = ['src/{entry,runtime,datadir}/**/*.test.ts', SCENARIOS];
+
+/** Searches that are too long for `npm test`. `npm run test:seeded` runs them. */
+const SEEDED = [
+  'src/gossip/{cluster,gossip.fuzz}.test.ts',
+  'src/paxos/planted-bugs.test.ts',
+  'src/sim/{simulation,recipes}.test.ts',
+  'src/storage/torn.test.ts',
+  ...(process.env.QUOLL_SEEDED === 'full' ? sampledTests() : []),
+];
+
+/** Tests of which `npm test` runs only a sample. */
+function sampledTests(): string[] {
+  return readdirSync('src', { recursive: true, encoding: 'utf8' })
+    .map((name) => `src/${name}`)
+    .filter((path) => path.endsWith('.test.ts'))
+    .filter((path) => readFileSync(path, 'utf8').includes('/runs.test-helper.ts'));
+}
 
 export default defineConfig({
   test: {
     testTimeout: 60_000,
     hookTimeout: 60_000,
     pool: 'forks',
+    // Modules keep no state between test files, so each worker loads them once.
+    isolate: false,
+    maxWorkers: '100%',
+    setupFiles: ['test/unit/setup.ts'],
     projects: [
       {
         extends: true,
-        test: {
-          name: 'pure',
-          include: PURE,
-          exclude: [SCENARIOS],
-          // Their modules keep nothing from one file to the next, and are loaded once this way.
-          isolate: false,
-          maxWorkers: '100%',
-          sequence: { groupOrder: 1 },
-        },
+        test: { name: 'pure', include: PURE, exclude: SEEDED, sequence: { groupOrder: 1 } },
       },
       {
-        // Whole servers, which wait for each other most of the time.
-        extends: true,
-        test: { name: 'entry', include: ENTRY, maxWorkers: '100%', sequence: { groupOrder: 2 } },
-      },
-      {
-        // Sessions of 300 ms want room: Vitest leaves one processor free.
+        // These tests use real clocks, so they do not share the CPUs with the pure ones.
         extends: true,
         test: {
           name: 'real',
-          include: ['src/**/*.test.ts', 'test/{unit,budgets}/**/*.test.ts', 'bench/**/*.test.mjs'],
-          exclude: ['**/node_modules/**', ...PURE, ...ENTRY],
-          sequence: { groupOrder: 3 },
+          include: [
+            'src/**/*.test.ts',
+            'test/{unit,budgets,release}/**/*.test.{ts,mjs}',
+            'bench/**/*.test.mjs',
+          ],
+          exclude: ['**/node_modules/**', ...PURE, ...SEEDED],
+          sequence: { groupOrder: 2 },
         },
       },
+      { extends: true, test: { name: 'seeded', include: SEEDED, sequence: { groupOrder: 3 } } },
     ],
   },
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../base/prng.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { decodeFrame, encodeFrame, frameBytes } from './codec.ts';
 import { countBytes, putCount, takeCount } from './codec-parts.ts';
@@ -12,7 +13,7 @@ import * as arbitrary from './testing/arbitraries.ts';
 const CLUSTER = 0x51554f4c;
 const A = '000102030405060708090a0b0c0d0e0f';
 const B = 'f0f1f2f3f4f5f6f7f8f9fafbfcfdfeff';
-const FUZZ_COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 20_000);
+const FUZZ_COUNT = fuzzCount(20_000);
 
 const META: Meta = {
   role: 'observer',

@@ -2,11 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../base/prng.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { decodeMessage, encodeMessage } from './codec.ts';
 import type { Message } from './messages.ts';
 
-const FUZZ_COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 20_000);
+const FUZZ_COUNT = fuzzCount(20_000);
 const FUZZ_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
 const count = fc.nat({ max: 2 ** 40 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { EPISODES, run } from './testing/chaos.ts';
 
-const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 2_000);
+const COUNT = fuzzCount(2_000);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 /** They take five times as long as others. */
 const EPISODES_EVERY = 16;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DecodeError, Reader } from '../base/reader.ts';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { decodeRecord, encodeRecord } from './codec.ts';
 import { decodeReply, decodeRequest, encodeReply, encodeRequest, type Request } from './frames.ts';
@@ -8,7 +9,7 @@ import { decodeMultiReply, decodeMultiRequest, encodeMultiRequest, type MultiOp 
 import { operations } from './operations.ts';
 import { type FieldType, type RecordName, type RecordOf, records } from './records.ts';
 
-const FUZZ_COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 500);
+const FUZZ_COUNT = fuzzCount(500);
 const names = Object.keys(records) as RecordName[];
 
 const int = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });

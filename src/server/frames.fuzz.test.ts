@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import type { Writer } from '../base/writer.ts';
 import { Op } from '../protocol/constants.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
 /** `npm run test:long` sets a million; the share here keeps `npm test` short. */
-const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 20_000);
+const COUNT = fuzzCount(20_000);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const FRAMES_PER_CONNECTION = 20;
 

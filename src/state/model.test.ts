@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { CommandKind } from './command.ts';
 import { StateLoader } from './loader.ts';
 import { Verdict } from './outcome.ts';
@@ -92,7 +93,7 @@ describe('apply against the model', () => {
         for (const intended of sequence) seen.add(pair.run(intended).error);
         expect(dumpState(pair.harness.state)).toEqual(dumpModel(pair.model));
       }),
-      { numRuns: 500 },
+      { numRuns: sampleOf(500) },
     );
     // Without this the property could pass because nothing much ever happened.
     expect([...seen].sort((a, b) => b - a)).toEqual(ALL_CODES);
@@ -106,7 +107,7 @@ describe('apply against the model', () => {
         for (const intended of sequence) pair.run(intended);
         expect(dumpState(pair.harness.state)).toEqual(dumpModel(pair.model));
       }),
-      { numRuns: 200 },
+      { numRuns: sampleOf(200) },
     );
   });
 });
@@ -141,7 +142,7 @@ describe('an image', () => {
         }
         expect(replayed.length).toBe(during.length);
       }),
-      { numRuns: 150 },
+      { numRuns: sampleOf(150) },
     );
   });
 });
@@ -170,7 +171,7 @@ describe('a multi that fails', () => {
         }
         expect(dumpState(copyByImage(state))).toEqual(dumpState(state));
       }),
-      { numRuns: 100 },
+      { numRuns: sampleOf(100) },
     );
   });
 });

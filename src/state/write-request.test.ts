@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeWrite, type Write } from './testing/commands.ts';
 import { wellFormedWrite } from './write-request.ts';
@@ -54,7 +55,7 @@ describe('the check at the edge', () => {
       fc.property(opcodes, fc.uint8Array({ maxLength: 80 }), (opcode, body) => {
         isWellFormed(opcode, body);
       }),
-      { numRuns: 2_000 },
+      { numRuns: sampleOf(2_000) },
     );
   });
 

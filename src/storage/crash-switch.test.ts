@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import { GENESIS_HASH } from './record.ts';
@@ -20,8 +21,8 @@ import type { Anchor, LogEntry, StorageOptions } from './types.ts';
 
 /** Crash points per schedule; a long run sets 1 and more schedules. */
 const STRIDE = Number(process.env.QUOLL_CRASH_STRIDE ?? 8);
-const SCHEDULES = Number(process.env.QUOLL_CRASH_SCHEDULES ?? 3);
-const SEEDS = Number(process.env.QUOLL_CRASH_SEEDS ?? 3);
+const SCHEDULES = Number(process.env.QUOLL_CRASH_SCHEDULES ?? sampleOf(3));
+const SEEDS = Number(process.env.QUOLL_CRASH_SEEDS ?? sampleOf(3));
 const OPTIONS: Partial<StorageOptions> = { snapRetainCount: 2 };
 
 const GENESIS: Anchor = { slot: 0, hash: GENESIS_HASH };

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import type { Storage } from './storage.ts';
 import {
@@ -14,7 +15,7 @@ import type { LogEntry, StorageOptions } from './types.ts';
 
 /** Crash points per schedule; a long run sets 1 and more schedules. */
 const STRIDE = Number(process.env.QUOLL_CRASH_STRIDE ?? 5);
-const SCHEDULES = Number(process.env.QUOLL_CRASH_SCHEDULES ?? 3);
+const SCHEDULES = Number(process.env.QUOLL_CRASH_SCHEDULES ?? sampleOf(3));
 
 /** What was asked of the disk, and what was reported durable. */
 class Witness {

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import { StorageError } from './errors.ts';
@@ -16,7 +17,7 @@ import {
 } from './test-fixture.ts';
 import type { LogEntry } from './types.ts';
 
-const SAMPLES = Number(process.env.QUOLL_FUZZ_COUNT ?? 400);
+const SAMPLES = fuzzCount(400);
 
 let disk: SimDisk;
 let entries: readonly LogEntry[];

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { StorageError } from './errors.ts';
 import { writeAll } from './files.ts';
@@ -17,7 +18,7 @@ import { readSlices } from './snapshot-reader.ts';
 import { BLANK_CONTENT, decodeSuperblock, encodeSuperblock } from './superblock.ts';
 import { checksums, entriesBehind, joined, random, snapshotsIn, sourceOf } from './test-fixture.ts';
 
-const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 500);
+const COUNT = fuzzCount(500);
 const CLUSTER = new Uint8Array(16).fill(3);
 
 /** Mangles bytes as disks and people do: flips, stretches overwritten, cut, doubled. */

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
+import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
 import {
@@ -16,7 +17,7 @@ import {
 } from './test-fixture.ts';
 import type { LogEntry } from './types.ts';
 
-const SAMPLES = Number(process.env.QUOLL_FUZZ_COUNT ?? 200);
+const SAMPLES = fuzzCount(200);
 const STRIDE = Number(process.env.QUOLL_CRASH_STRIDE ?? 3);
 const REPAIR = { repair: true };
 const STATE = new Uint8Array(9);

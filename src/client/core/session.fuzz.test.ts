@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { Writer } from '../../base/writer.ts';
 import { Op } from '../../protocol/constants.ts';
 import { Call } from './call.ts';
@@ -8,7 +9,7 @@ import { ModelConnection, ModelServer } from './model-server.test-helper.ts';
 import { Session } from './session.ts';
 import type { WatchEvent, WatchTarget } from './watch-table.ts';
 
-const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? 300);
+const RUNS = fuzzCount(300);
 const STEPS = 400;
 const PATHS = ['/a', '/b', '/c'] as const;
 

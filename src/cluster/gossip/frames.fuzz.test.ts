@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_PACKET_BYTES_MAX } from '../../base/limits.ts';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { message as messages } from '../../gossip/testing/arbitraries.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
@@ -8,7 +9,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Encryption } from './encryption.ts';
 import { Frames } from './frames.ts';
 
-const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? 500);
+const RUNS = fuzzCount(500);
 const KEY = new Uint8Array(32).fill(1);
 const OURS = new Uint8Array(16).fill(1);
 const THEIRS = new Uint8Array(16).fill(2);

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { connect } from '../../entry/client.ts';
@@ -15,7 +16,7 @@ import {
 } from '../../recipes/witness.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
-const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? 2);
+const RUNS = fuzzCount(2);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const SEEDS = Array.from({ length: RUNS }, (_, i) => SEED + i);
 const REACHES = ['node', 'children', 'tree'] as const;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DecodeError } from '../../base/reader.ts';
+import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Item } from './format.ts';
 import { ACL, LIST, PATH_HASH, ROW_BYTES, ROW_WORDS, SIDE_WORDS } from './layout.ts';
@@ -172,7 +173,7 @@ describe('the loader', () => {
         for (const [at, value] of changes) bytes[at] = value;
         expectSoundOrRefused(bytes);
       }),
-      { numRuns: 600 },
+      { numRuns: sampleOf(600) },
     );
   });
 
@@ -213,7 +214,7 @@ describe('the loader', () => {
         new DataView(bytes.buffer).setInt32(at * 4, value, true);
         expectSoundOrRefused(bytes);
       }),
-      { numRuns: 1000 },
+      { numRuns: sampleOf(1000) },
     );
   });
 });

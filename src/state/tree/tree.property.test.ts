@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { utf8Encode, utf8Length } from '../../base/utf8.ts';
 import { type Model, type ModelNode, readTree, rowOf } from './model.ts';
 import type { Tree, TreeOptions } from './tree.ts';
@@ -97,7 +98,7 @@ function run(
         expectDescendants(tree, model);
       }
     }),
-    { numRuns: runs },
+    { numRuns: sampleOf(runs) },
   );
 }
 

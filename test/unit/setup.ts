@@ -1,0 +1,10 @@
+import { expect } from 'vitest';
+
+// Vitest compares typed arrays element by element, which dominates tests of whole trees and logs.
+// Arrays that differ take the default path, so failures keep their diff.
+expect.addEqualityTesters([
+  (a, b) =>
+    a instanceof Uint8Array && a.constructor === b?.constructor && Buffer.compare(a, b) === 0
+      ? true
+      : undefined,
+]);
