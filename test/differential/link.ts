@@ -1,5 +1,4 @@
 import { connect, type Socket } from 'node:net';
-// @ts-expect-error test/lib is untyped
 import { readFrames } from '../lib/wire.mjs';
 
 /** One connection to a server: sends bytes, keeps what came back in order, reads none of it. */

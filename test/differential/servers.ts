@@ -1,10 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-// @ts-expect-error test/lib is untyped
 import { scratchDirectory } from '../lib/builds.mjs';
-// @ts-expect-error test/lib is untyped
 import { Ensemble } from '../lib/ensemble.mjs';
-// @ts-expect-error test/lib is untyped
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import type { Address } from './link.ts';
 
