@@ -127,7 +127,7 @@ export {
 export type { InstanceOptions, ServiceInstance } from '../recipes/service-instance.ts';
 export { LockLostError } from '../recipes/session-guard.ts';
 export { SharedMap, type SharedMapOptions } from '../recipes/shared-map.ts';
-export { SharedCount, SharedValue } from '../recipes/shared-value.ts';
+export { SharedCount, SharedValue, type SharedValueOptions } from '../recipes/shared-value.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../recipes/standard-schema.ts';
 export {
   atRandom,

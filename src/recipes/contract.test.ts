@@ -270,6 +270,17 @@ it('deletes many keys of a SharedMap by update in a linear number of writes', as
   expect(owner.lastZxid - before).toBeLessThan(150);
 });
 
+it('reports a SharedValue that can no longer be decoded, and recovers', async () => {
+  const onError = vi.fn();
+  const count = await new q.SharedCount(owner, newPath(), 7, { onError }).start();
+  await owner.create(count.path, 'not four bytes');
+  await soon(() => onError.mock.calls).toEqual([[expect.any(RangeError), count.path]]);
+  expect(count.value).toBe(7);
+  await count.set(8);
+  await soon(() => count.value).toBe(8);
+  await count.close();
+});
+
 describe('a live map does not start empty', () => {
   it('if the list of children is too large', async () => {
     const path = newPath();

@@ -121,7 +121,10 @@ export class Departure {
     const sign = await acrossSessions(() => zk.exists(ready, UNLIMITED));
     const isOver = (await this.children()).length === 1;
     if (parent === null || sign === null || !isOver) return;
-    const removal = zk.multi().check(path, parent).delete(ready, sign);
+    const removal = zk
+      .multi()
+      .check(path, { version: parent.version })
+      .delete(ready, { version: sign.version });
     await acrossSessions(() => unlessOvertaken(removal.commit(UNLIMITED)));
   }
 }

@@ -1,13 +1,21 @@
 import type { Client } from '../client/client.ts';
+import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
+import { ClosedError } from '../client/errors.ts';
 import { Listeners } from '../client/listeners.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import { AtomicValue, type ValueOptions, type Versioned } from './atomic-value.ts';
 import { Background } from './background.ts';
 import { NUMBERS } from './counter.ts';
 import { awaitCleanup } from './deadline.ts';
-import { numberArgument } from './options.ts';
+import type { OnNodeError } from './followed-map.ts';
+import { numberArgument, recipeOptions } from './options.ts';
 import { isSo } from './waiting.ts';
+
+export interface SharedValueOptions extends ValueOptions {
+  /** Called when the znode can no longer be read or decoded. `value` keeps the last good one. */
+  readonly onError?: OnNodeError;
+}
 
 /**
  * An atomic value of which every process has a copy that follows: `value` is there without asking.
@@ -17,6 +25,21 @@ export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
   private readonly background = new Background(this.zk, this.path, () => this.follow());
   private latest: Versioned<T> | null = null;
+  private readonly onError: OnNodeError | undefined;
+  /** The read is retried every second, but only its first failure is reported. */
+  private isFailing = false;
+
+  constructor(
+    zk: Client,
+    path: string,
+    codec: Codec<T>,
+    initial: T,
+    options: SharedValueOptions = {},
+  ) {
+    const { onError, ...acl } = recipeOptions('SharedValue', options, ['onError', 'acl']);
+    super(zk, path, codec, initial, acl);
+    this.onError = onError;
+  }
 
   /** The newest that is known here; `initial` before it has started. */
   get value(): T {
@@ -55,11 +78,21 @@ export class SharedValue<T> extends AtomicValue<T> {
       const isOther = now.version !== this.version || now.value !== this.value;
       const isNews = background.isUp && isOther;
       this.latest = now;
+      this.isFailing = false;
       background.up();
       if (isNews) this.listeners.tell(now.value);
       return false;
     };
-    await isSo(this.zk, { path, ask }, learn, background.closing);
+    try {
+      await isSo(this.zk, { path, ask }, learn, background.closing);
+    } catch (error) {
+      const isClosed = background.closing.aborted || error instanceof ClosedError;
+      if (background.isUp && !isClosed && !this.isFailing) {
+        this.isFailing = true;
+        this.onError?.(error, path);
+      }
+      throw error;
+    }
   }
 
   /** Where there is no znode its coming is watched. */
@@ -75,7 +108,7 @@ export class SharedValue<T> extends AtomicValue<T> {
  * A whole number that follows. Curator has it under the same name; kazoo's Counter can change it.
  */
 export class SharedCount extends SharedValue<number> {
-  constructor(zk: Client, path: string, initial = 0, options?: ValueOptions) {
+  constructor(zk: Client, path: string, initial = 0, options?: SharedValueOptions) {
     super(zk, path, NUMBERS.int, numberArgument('SharedCount', 'initial', initial), options);
   }
 }
