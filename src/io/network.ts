@@ -25,6 +25,9 @@ export interface Stream {
 export interface Listener {
   readonly address: string;
   readonly port: number;
+  /** Frees the port and keeps the accepted connections. Absent: only `close` frees it. */
+  stopAccepting?(): void;
+  /** Also closes the accepted connections. */
   close(): Promise<void>;
 }
 

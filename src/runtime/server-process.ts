@@ -6,6 +6,7 @@ import { isDiskError } from '../io/disk.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import type { Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
+import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
 import { ReplicaInstance } from './instance/replica-instance.ts';
@@ -39,32 +40,38 @@ export class ServerProcess implements RunningServer {
   private readonly directory: DataDirectory;
   private instance: ReplicaInstance | null = null;
   private storage: Storage | null = null;
-  private clientPort: number;
+  private readonly listener: ClientListener;
   private closing = false;
   private hasFailed = false;
   private pendingRestart: Promise<void> = Promise.resolve();
 
-  constructor(config: ServerConfig, io: Io, role: ServerRole, status: ProcessStatus) {
+  constructor(
+    config: ServerConfig,
+    io: Io,
+    role: ServerRole,
+    status: ProcessStatus,
+    listener: ClientListener,
+  ) {
     this.config = config;
     this.io = io;
     this.role = role;
     this.status = status;
     this.directory = new DataDirectory(config, io, role);
-    this.clientPort = config.clientPort;
+    this.listener = listener;
     this.done = new Promise((resolve) => {
       this.settle = (error) => {
         status.stop();
-        resolve(error);
+        void listener.close().then(() => resolve(error));
       };
     });
   }
 
   get address(): string {
-    return this.instance?.address ?? '';
+    return this.listener.address;
   }
 
   get port(): number {
-    return this.clientPort;
+    return this.listener.port;
   }
 
   async start(): Promise<void> {
@@ -78,7 +85,9 @@ export class ServerProcess implements RunningServer {
     try {
       const recovered = await directory.recover(storage);
       status.enter('bootstrapping');
-      await this.startInstance(storage, await role.bootstrap(storage, recovered));
+      const bootstrapped = await role.bootstrap(storage, recovered);
+      await this.listener.ensureOpen();
+      await this.startInstance(storage, bootstrapped);
     } catch (error) {
       await storage.close();
       throw error;
@@ -114,7 +123,7 @@ export class ServerProcess implements RunningServer {
       // A snapshot install may have started a restart meanwhile; it opens no new instance.
       await this.pendingRestart;
     } finally {
-      await this.role.close();
+      await Promise.all([this.listener.close(), this.role.close()]);
     }
   }
 
@@ -127,7 +136,7 @@ export class ServerProcess implements RunningServer {
       recovered,
       role,
       status,
-      clientPort: this.clientPort,
+      listener: this.listener,
       hasRoom: () => directory.hasRoom,
       onFatal: (error) => {
         this.hasFailed = true;
@@ -145,7 +154,6 @@ export class ServerProcess implements RunningServer {
     const { clusterId } = storage.identity;
     role.serveBootstrap(clusterId, genesis, () => state.membership);
     await instance.open();
-    this.clientPort = instance.port;
     status.enter('running');
   }
 

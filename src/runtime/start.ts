@@ -2,6 +2,7 @@ import { ProcessStatus } from '../admin/process-status.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
+import { ClientListener } from './client-listener.ts';
 import { refuseMissingDirectories } from './disk/data-directory.ts';
 import { usesGossip } from './gossip/meta.ts';
 import type { Io } from './io.ts';
@@ -19,6 +20,7 @@ const UNENCRYPTED =
 /** Recovers the data directory and serves clients, in the role that the configuration selects. */
 export async function startReplica(config: ServerConfig, baseIo: Io): Promise<RunningServer> {
   const status = new ProcessStatus(config, baseIo.clock, baseIo.process);
+  const listener = new ClientListener(config, baseIo, status);
   let io = baseIo;
   let role: ServerRole | undefined;
   try {
@@ -26,15 +28,28 @@ export async function startReplica(config: ServerConfig, baseIo: Io): Promise<Ru
     if (!config.dataDirAutocreate) await refuseMissingDirectories(io.disk, config);
     await refuseUnfinished(io.disk, config.dataDir);
     io = await withKeys(config, io);
+    // A failure is reported after recovery, so that a second server on the same directory and port
+    // fails on the directory lock.
+    listener.holdsClients = config.ensemble === null;
+    await listener.listen();
     role = await openRole(config, io);
+    listener.holdsClients = !role.isReplicated;
+    // A member has waited for its own name to resolve, which may be the client address too.
+    if (role.isReplicated) await listener.listen();
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
     if ((gossips || role.isReplicated) && config.keyFile === null) io.logger.warn({}, UNENCRYPTED);
-    const server = new ServerProcess({ ...config, ensemble: role.config }, io, role, status);
+    const server = new ServerProcess(
+      { ...config, ensemble: role.config },
+      io,
+      role,
+      status,
+      listener,
+    );
     await server.start();
     return server;
   } catch (error) {
     status.stop();
-    await role?.close();
+    await Promise.all([listener.close(), role?.close()]);
     io.keyFile?.stop();
     throw error;
   }

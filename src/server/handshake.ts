@@ -11,7 +11,20 @@ const AHEAD =
   'connection rejected: the client has seen a later zxid than this server; if the data directory was reset, restart the client';
 
 /** `PortServices.fourLetterWord`, bound to one connection. */
-type WordHandler = (word: string, traceMask?: bigint) => string | null | undefined;
+export type WordHandler = (word: string, traceMask?: bigint) => string | null | undefined;
+
+/** The answer to the four-letter word at `at`; null: it is none; undefined: bytes are missing. */
+export function readWord(
+  view: DataView,
+  at: number,
+  to: number,
+  answer: WordHandler,
+): ReturnType<WordHandler> {
+  if (to - at < WORD_BYTES) return undefined;
+  const word = String.fromCharCode(...[0, 1, 2, 3].map((i) => view.getUint8(at + i)));
+  const hasMask = to - at >= WORD_BYTES + MASK_BYTES;
+  return answer(word, hasMask ? view.getBigInt64(at + WORD_BYTES) : undefined);
+}
 
 /** ConnectRequest and ConnectResponse of one connection (see ZooKeeper's zookeeper.jute). */
 export class Handshake {
@@ -29,16 +42,8 @@ export class Handshake {
 
   /** Answers a four-letter word, if that is what the first four bytes are. */
   takeWord(view: DataView, at: number, to: number): 'none' | 'incomplete' | 'answered' {
-    const word = String.fromCharCode(
-      view.getUint8(at),
-      view.getUint8(at + 1),
-      view.getUint8(at + 2),
-      view.getUint8(at + 3),
-    );
     const { caller } = this;
-    const hasMask = to - at >= WORD_BYTES + MASK_BYTES;
-    const mask = hasMask ? view.getBigInt64(at + WORD_BYTES) : undefined;
-    const answer = this.answerWord(word, mask);
+    const answer = readWord(view, at, to, this.answerWord);
     if (answer === null) return 'none';
     if (answer === undefined) return 'incomplete';
     const writer = caller.replies.raw();

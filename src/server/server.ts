@@ -1,4 +1,4 @@
-import type { Listener, ListenOptions, Network, Stream } from '../io/network.ts';
+import type { Stream } from '../io/network.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 
@@ -9,11 +9,10 @@ const ADDRESS_FULL =
 /** How often connections without a session are looked at. */
 const HANDSHAKE_SWEEP_MS = 1_000;
 
-/** The client port: accepts connections, within limits. */
+/** The client connections of one replica instance, within limits. */
 export class ClientPort {
   private readonly context: ServerContext;
   private readonly perAddress = new Map<string, number>();
-  private listener: Listener | null = null;
   private stopSweep: () => void = () => {};
   private accepting = true;
 
@@ -21,18 +20,9 @@ export class ClientPort {
     this.context = context;
   }
 
-  get port(): number {
-    return this.listener?.port ?? 0;
-  }
-
-  get address(): string {
-    return this.listener?.address ?? '';
-  }
-
-  async open(network: Network, options: ListenOptions): Promise<void> {
+  start(): void {
     const { clock } = this.context.replica;
     this.stopSweep = clock.every(HANDSHAKE_SWEEP_MS, () => this.sweepHandshakes());
-    this.listener = await network.listen(options, (stream) => this.accept(stream));
   }
 
   /** Ends clients that have to look for another server, or for this one in its other role. */
@@ -51,13 +41,13 @@ export class ClientPort {
     for (const connection of this.context.connections) connection.stopReading();
   }
 
-  async close(): Promise<void> {
+  close(): void {
     this.accepting = false;
     this.stopSweep();
-    await this.listener?.close();
+    this.drop('all');
   }
 
-  private accept(stream: Stream): Connection | null {
+  accept(stream: Stream): Connection | null {
     const { counters, connections, limits } = this.context;
     const { remoteAddress } = stream;
     const fromHere = this.perAddress.get(remoteAddress) ?? 0;

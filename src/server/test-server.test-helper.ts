@@ -105,7 +105,10 @@ export class TestServer {
       memoryFull: () => this.memoryFull,
     };
     this.port = new ClientPort(this.context);
-    void this.port.open(this.network, { host: '127.0.0.1', port: 2181, backlog: undefined });
+    this.port.start();
+    void this.network.listen({ host: '127.0.0.1', port: 2181, backlog: undefined }, (stream) =>
+      this.port.accept(stream),
+    );
     this.clock.every(1_000, () => this.replica.sweepSessions());
   }
 

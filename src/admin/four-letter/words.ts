@@ -13,37 +13,39 @@ import { monitorText } from './monitor.ts';
 import { readOnlyText, resetServer, serverText, statusText } from './status.ts';
 import { watchesByConnection, watchesByPath, watchSummary } from './watch-lists.ts';
 
-/** What `fourLetterWord` of ServerContext does. */
+/** What `fourLetterWord` of ServerContext does. `connection` is null while no replica runs. */
 export type FourLetterWords = (
   word: string,
-  connection: Connection,
+  connection: Connection | null,
   traceMask?: bigint,
 ) => string | null | undefined;
 
-type Answer = (status: ServerStatus, connection: Connection, traceMask: bigint) => string;
+type Answer = (status: ServerStatus, connection: Connection) => string;
+type ProcessAnswer = (status: ServerStatus, traceMask: bigint) => string;
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
-  ruok: () => 'imok',
-  isro: readOnlyText,
   srvr: serverText,
   stat: statusText,
   cons: (_, connection) => connectionLines(connection, false),
   crst: (_, connection) => resetConnections(connection),
   srst: resetServer,
   conf: configurationText,
-  envi: environmentText,
   dump: (_, { context }) => dumpText(context),
   wchs: (_, { context }) => watchSummary(context),
   wchc: (_, { context }) => watchesByConnection(context),
   wchp: (_, { context }) => watchesByPath(context),
   dirs: directoriesText,
   hash: (_, { context }) => digestsText(context),
-  mbrs: membersText,
   mntr: (status, { context }) => monitorText(status, context),
 };
 
-/** They answer without a leader, too. */
-const ALWAYS_SERVED = new Set(['ruok', 'envi', 'isro', 'gtmk', 'stmk', 'mbrs']);
+/** These need neither a leader nor a replica. */
+const PROCESS_ANSWERS: Readonly<Record<string, ProcessAnswer>> = {
+  ruok: () => 'imok',
+  isro: readOnlyText,
+  envi: environmentText,
+  mbrs: membersText,
+};
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 /** What telnet sends for an interrupt: IAC IP IAC DM. It ends the connection. */
 const TELNET_CLOSE = '\xff\xf4\xff\xfd';
@@ -53,18 +55,23 @@ const TRACE_MASK_DEFAULT = 306n;
 /** The answers of one server. */
 export function createFourLetterWords(status: ServerStatus): FourLetterWords {
   const enabled = new Set(['srvr', ...status.whitelist]);
-  const answers = { ...ANSWERS, ...traceAnswers() };
+  const always = { ...PROCESS_ANSWERS, ...traceAnswers() };
+  const answer = (word: string, connection: Connection | null, traceMask = 0n): string => {
+    if (!enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;
+    const isServing = connection !== null && status.serving();
+    const text = isServing ? ANSWERS[word]?.(status, connection) : undefined;
+    return text ?? always[word]?.(status, traceMask) ?? NOT_SERVING + (word === 'hash' ? '' : '\n');
+  };
   return (word, connection, traceMask) => {
     if (word === TELNET_CLOSE) return '';
-    const answer = Object.hasOwn(answers, word) ? answers[word] : undefined;
-    if (answer === undefined) return null;
+    if (!Object.hasOwn(ANSWERS, word) && !Object.hasOwn(always, word)) return null;
     if (word === 'stmk' && traceMask === undefined && enabled.has(word)) return undefined;
+    if (connection === null) return answer(word, null, traceMask);
     const { traffic, context } = connection;
     // Counted around the answer: the asker sees itself with one packet received and none sent.
     traffic.packetsReceived++;
     context.traffic.packetsReceived++;
-    const refusal = refusalOf(word, status, enabled);
-    const text = refusal ?? answer(status, connection, traceMask ?? 0n);
+    const text = answer(word, connection, traceMask);
     traffic.packetsSent++;
     context.traffic.packetsSent++;
     return text;
@@ -72,21 +79,13 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
 }
 
 /** The trace mask is kept and told; there is no trace that it could switch. */
-function traceAnswers(): Readonly<Record<string, Answer>> {
+function traceAnswers(): Readonly<Record<string, ProcessAnswer>> {
   let kept = TRACE_MASK_DEFAULT;
   return {
     gtmk: () => `${kept}`,
-    stmk: (_status, _connection, traceMask) => {
+    stmk: (_status, traceMask) => {
       kept = traceMask;
       return `${kept}`;
     },
   };
-}
-
-function refusalOf(word: string, status: ServerStatus, enabled: Set<string>): string | null {
-  if (!enabled.has(word)) {
-    return `${word} is not executed because it is not in the whitelist.\n`;
-  }
-  if (status.serving() || ALWAYS_SERVED.has(word)) return null;
-  return word === 'hash' ? NOT_SERVING : `${NOT_SERVING}\n`;
 }

@@ -53,6 +53,7 @@ export class NodeNetwork implements Network {
     return {
       address: bound.address,
       port: bound.port,
+      stopAccepting: () => void server.close(),
       close: async () => {
         const closed = new Promise<void>((resolve) => server.close(() => resolve()));
         const gone = [...sockets].map(

@@ -1,4 +1,3 @@
-import { createFourLetterWords } from '../../admin/four-letter/words.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
@@ -8,6 +7,7 @@ import { Snapshotter } from '../../replica/snapshotter.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { ClientPort } from '../../server/server.ts';
 import type { ScrubbedDamage } from '../../storage/types.ts';
+import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { handleCorruption } from '../disk/corruption.ts';
 import { DiskPolicy } from '../disk/policy.ts';
@@ -22,7 +22,7 @@ const SERVING_POLL_MS = 1;
 
 export interface ReplicaInstanceOptions extends ReplicaInputs {
   readonly status: ProcessStatus;
-  readonly clientPort: number;
+  readonly listener: ClientListener;
   readonly hasRoom: () => boolean;
   readonly onFatal: (error: Error) => void;
   /** The process must start a new instance, from the snapshot of a peer. */
@@ -91,9 +91,8 @@ export class ReplicaInstance {
       snapshotter: this.snapshotter,
       gossip: this.gossip,
       isConnected: (id) => peering.isConnected(id),
-      clientPort: () => this.port,
+      clientPort: () => options.listener.port,
     });
-    const fourLetterWord = createFourLetterWords(status);
     this.context = createContext({
       config,
       replica,
@@ -103,29 +102,19 @@ export class ReplicaInstance {
       descriptorsMax: status.maxFileDescriptors(),
       hasRoom: () => disk.acceptsWrites,
       isExhausted: () => disk.isExhausted,
-      fourLetterWord,
+      fourLetterWord: options.listener.fourLetterWord,
       availability: this.availability,
     });
     this.clientPort = new ClientPort(this.context);
   }
 
-  get address(): string {
-    return this.clientPort.address;
-  }
-
-  get port(): number {
-    return this.clientPort.port;
-  }
-
   async open(): Promise<void> {
-    const { config, io, clientPort, role } = this.options;
+    const { config, io, listener, role } = this.options;
     // A standalone server leads as soon as its first fsync completes.
     if (!role.isReplicated) await this.serving();
-    await this.clientPort.open(io.network, {
-      host: config.clientPortAddress,
-      port: clientPort,
-      backlog: config.listenBacklog,
-    });
+    if (this.ended) return;
+    this.clientPort.start();
+    listener.attach((stream) => this.clientPort.accept(stream));
     this.peering.start(this.replica, config, this.gossip);
     this.gossip?.start();
     this.availability.start((which) => this.clientPort.drop(which));
@@ -168,7 +157,7 @@ export class ReplicaInstance {
     const left = this.gossip?.leave();
     // In the middle of a slot an image would be exact at none.
     if (isIdle) await this.snapshotter.finish(() => this.snapshotPoint());
-    await this.clientPort.close();
+    this.clientPort.close();
     await left;
     // The others went on meanwhile: what they sent before the links were cut is being written.
     if (isIdle && (await this.drain.diskWrites())) await storage.close();
@@ -186,7 +175,9 @@ export class ReplicaInstance {
     this.ended = true;
     this.stopTimers();
     this.peering.stop();
-    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
+    this.options.listener.detach();
+    this.clientPort.close();
+    await this.gossip?.stop();
   }
 
   private createPeering(): Peering {
@@ -239,7 +230,9 @@ export class ReplicaInstance {
   private async stopForRestart(): Promise<void> {
     this.stopTimers();
     this.clientPort.quiesce();
-    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
+    this.options.listener.detach();
+    this.clientPort.close();
+    await this.gossip?.stop();
     this.peering.disconnect();
     await new Promise<void>((resolve) => this.replica.whenWritten(resolve));
     await this.snapshotter.settled();
@@ -254,7 +247,7 @@ export class ReplicaInstance {
       replica: this.replica,
       membership: () => state.membership,
       applied: () => ({ slot: this.lastSlot, hash: this.lastHash }),
-      clientPort: () => this.port,
+      clientPort: () => this.options.listener.port,
     });
   }
 

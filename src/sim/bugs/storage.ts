@@ -25,20 +25,15 @@ const LIES_ABOUT_THE_LOG = [
 /** The next life takes over what clients are attached to, but not what they watch and wait for. */
 const CONNECTIONS_STAY = [
   edit(
-    'io/memory/network.ts',
-    'for (const end of ends) end.destroy();',
-    'for (const end of ends) if (end.isKept !== true) end.destroy();',
-  ),
-  edit(
     'runtime/instance/replica-instance.ts',
     `    this.clientPort.quiesce();
-    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
-    this.peering.disconnect();`,
+    this.options.listener.detach();
+    this.clientPort.close();`,
     `    const { role } = this.options;
     role.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
-    for (const { stream } of role.kept) stream.isKept = true;
-    await Promise.all([this.clientPort.close(), this.gossip?.stop()]);
-    this.peering.disconnect();`,
+    for (const connection of role.kept) this.clientPort.context.connections.delete(connection);
+    this.options.listener.detach();
+    this.clientPort.close();`,
   ),
   edit(
     'runtime/instance/replica-instance.ts',
