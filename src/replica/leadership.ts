@@ -233,8 +233,7 @@ export class Leadership {
     });
     // The rest is proposed again until it has been decided: not while nothing is.
     if (isStuck) return;
-    this.found();
-    this.raiseLevel();
+    this.upgradeLog([]);
     if (!this.paxos.isAlone) this.logAges();
   }
 
@@ -260,6 +259,12 @@ export class Leadership {
     return true;
   }
 
+  /** Proposes genesis and the next feature level if due. `absent` voters are not waited for. */
+  upgradeLog(absent: readonly number[]): void {
+    this.found();
+    this.raiseLevel(absent);
+  }
+
   /** Its log began when it was alone; others may join now, and look there for who is a member. */
   private found(): void {
     const { conversionCommand, state, proposals } = this;
@@ -272,13 +277,14 @@ export class Leadership {
    * All begin to behave as a later version does at one slot, once every voter can, and whoever else
    * is connected. Who is away and can't ends when it gets there, rather than to differ.
    */
-  private raiseLevel(): void {
+  private raiseLevel(absent: readonly number[]): void {
     const { state, peers, serverId, proposals } = this;
     if (state.levelSupported <= state.level) return;
     const levels = new Map(peers.levels).set(serverId, state.levelSupported);
     const { voters } = this.paxos.configuration.quorums;
     const level = Math.min(...levels.values());
-    if (level <= state.level || voters.some(({ id }) => !levels.has(id))) return;
+    if (level <= state.level || voters.some(({ id }) => !levels.has(id) && !absent.includes(id)))
+      return;
     const writer = proposals.begin(CommandKind.openEpoch, 0, 0, 0);
     writer.i32(0);
     writer.i32(level);

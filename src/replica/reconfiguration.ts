@@ -3,11 +3,19 @@ import { Writer } from '../base/writer.ts';
 import { beginStopSign, type Configuration } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
+import type { Progress } from '../paxos/progress.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import { Err } from '../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../state/command.ts';
+import { Level } from '../state/ensemble.ts';
 import { withIdentities } from '../state/ensemble-commands.ts';
 import { Identities } from '../state/identities.ts';
+import {
+  encodeMembership,
+  type Membership,
+  membershipToQuorumSpec,
+  UNBOUND,
+} from '../state/membership.ts';
 import type { ReconfigPlan } from '../state/reconfig.ts';
 import type { State } from '../state/state.ts';
 
@@ -43,16 +51,51 @@ export function proposalFor(
   const plan = state.planReconfig(reader);
   if (typeof plan === 'number') return { kind: EntryKind.batch, body: command };
   const identities = new Map<number, Uint8Array>();
+  const bindsLater = state.level >= Level.reconciler && !plan.isReplacement;
   for (const id of plan.joiners) {
-    const identity = identityOf(id);
+    const identity = identityOf(id) ?? (bindsLater ? UNBOUND : undefined);
     if (identity !== undefined) identities.set(id, identity);
   }
-  const isCovered = identities.size === plan.joiners.length && hasQuorum(plan, paxos, serverId);
+  const follows = ({ id, isSynced, match }: Progress): boolean =>
+    isSynced && match > 0 && identities.get(id) !== UNBOUND;
+  const isCovered =
+    identities.size === plan.joiners.length && hasQuorum(plan, paxos, serverId, follows);
   if (!isCovered) return { kind: EntryKind.batch, body: rejection(command) };
   const writer = new Writer(1_024);
   beginStopSign(writer, nextConfiguration(paxos.configuration, plan));
   appendWithIdentities(writer, command, identities);
   return { kind: EntryKind.configuration, body: writer.written() };
+}
+
+/** True if the reconfig lacks a quorum only until the live followers have synced with the leader. */
+export function awaitsFollowers(
+  command: Uint8Array,
+  state: State,
+  paxos: Reconfigured,
+  serverId: number,
+): boolean {
+  const plan = state.planReconfig(new Reader(command.subarray(LENGTH_BYTES)));
+  if (typeof plan === 'number' || !willRun(command, state)) return false;
+  const isSynced = (peer: Progress): boolean => peer.isSynced && peer.match > 0;
+  return (
+    !hasQuorum(plan, paxos, serverId, isSynced) && hasQuorum(plan, paxos, serverId, () => true)
+  );
+}
+
+/** The stop-sign for a change that the leader makes itself. */
+export function stopSignFor(present: Configuration, next: Membership, wallMs: number): Uint8Array {
+  const writer = new Writer(1_024);
+  const quorums = membershipToQuorumSpec(next);
+  beginStopSign(writer, nextConfiguration(present, { servers: next.members, quorums }));
+  const { at } = writer;
+  writer.i32(0);
+  const header = new CommandHeader();
+  header.kind = CommandKind.setMembership;
+  header.timeMs = wallMs;
+  header.encode(writer, Identities.none.encoded);
+  encodeMembership(writer, next);
+  writer.patchI32(at, writer.at - at - LENGTH_BYTES);
+  return writer.written();
 }
 
 /**
@@ -74,7 +117,10 @@ function willRun(command: Uint8Array, state: State): boolean {
   );
 }
 
-function nextConfiguration(present: Configuration, plan: ReconfigPlan): Configuration {
+function nextConfiguration(
+  present: Configuration,
+  plan: Pick<ReconfigPlan, 'servers' | 'quorums'>,
+): Configuration {
   const observers = plan.servers.filter(({ role }) => role === 'observer').map(({ id }) => id);
   return { id: present.id + 1, quorums: plan.quorums, observers };
 }
@@ -83,10 +129,15 @@ function nextConfiguration(present: Configuration, plan: ReconfigPlan): Configur
  * New voters have to be here and to have followed: they elect a leader right behind the stop-sign,
  * and decide the next slot. Who has died stays in sync by the leader's books, and is silent.
  */
-function hasQuorum(plan: ReconfigPlan, paxos: Reconfigured, serverId: number): boolean {
+function hasQuorum(
+  plan: ReconfigPlan,
+  paxos: Reconfigured,
+  serverId: number,
+  follows: (peer: Progress) => boolean,
+): boolean {
   const here = new Set([serverId]);
   for (const peer of paxos.progress) {
-    if (peer.isSynced && peer.match > 0 && !paxos.isSilent(peer)) here.add(peer.id);
+    if (follows(peer) && !paxos.isSilent(peer)) here.add(peer.id);
   }
   // Who is replaced may run on, and votes no more.
   const successors = plan.isReplacement ? plan.joiners : [];

@@ -1,7 +1,9 @@
 import type { Clock } from '../io/clock.ts';
 import type { Ballot } from '../paxos/ballot.ts';
-import type { Anchor, Unchained } from '../paxos/entry.ts';
+import { type Anchor, EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
+import { Level } from '../state/ensemble.ts';
+import type { Membership } from '../state/membership.ts';
 import type { State } from '../state/state.ts';
 import { DigestCheck } from './digests/digest-check.ts';
 import { DigestPoints } from './digests/digest-points.ts';
@@ -19,6 +21,7 @@ import { Proposer } from './pipeline/proposer.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import { Relay } from './pipeline/relay.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
+import { stopSignFor } from './reconfiguration.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
 import type { Expiry } from './sessions/expiry.ts';
 import { Freshness } from './sessions/freshness.ts';
@@ -229,6 +232,26 @@ export class Replica {
     if (!this.leader.tracksSessions) return 'notLeading';
     this.turn.wake();
     return this.leadership.expire(high, low) ? 'proposed' : 'noSession';
+  }
+
+  /** See `Leadership.upgradeLog`. */
+  upgradeLog(absent: readonly number[]): void {
+    if (!this.leader.tracksSessions || this.digests.isDisputed) return;
+    this.leadership.upgradeLog(absent);
+    this.turn.wake();
+  }
+
+  /**
+   * Proposes the successor of the current membership; false if that is not possible now. Unlike a
+   * client's reconfig it need not wait for earlier slots, which cannot affect its outcome.
+   */
+  proposeMembership(next: Membership): boolean {
+    const { paxos, state, clock } = this;
+    if (!this.leader.tracksSessions || this.digests.isDisputed) return false;
+    if (state.level < Level.reconciler || next.number !== paxos.configuration.id + 1) return false;
+    paxos.propose(EntryKind.configuration, stopSignFor(paxos.configuration, next, clock.wallMs()));
+    this.turn.wake();
+    return true;
   }
 
   /** Time passes for the consensus; call it every `periodMs`. */

@@ -22,7 +22,7 @@ export interface LoggedCommand extends PlainCommand {
   /** The client's xid. */
   readonly cxid: number;
   readonly session: bigint;
-  /** Of genesis. */
+  /** Of genesis and setMembership. */
   readonly membership?: Membership;
   /** With the identities that the leader has put behind it. */
   readonly reconfig?: {
@@ -116,6 +116,8 @@ function bodyOf(kind: number, opcode: number, reader: Reader): CommandBody {
       return opcode === Op.reconfig ? reconfigOf(reader) : { write: writeOf(opcode, reader) };
     case CommandKind.genesis:
       decodeId(reader);
+      return { membership: decodeMembership(reader) };
+    case CommandKind.setMembership:
       return { membership: decodeMembership(reader) };
     case CommandKind.reapNode:
       return { path: reader.ustring() ?? '' };

@@ -1,9 +1,10 @@
 import { Err, Perm } from '../protocol/constants.ts';
-import { CommandFlag } from '../state/command.ts';
+import { CommandFlag, CommandKind } from '../state/command.ts';
+import { Level } from '../state/ensemble.ts';
 import { type Membership, membershipText } from '../state/membership.ts';
-import { evaluateReconfig, membershipOf } from '../state/reconfig.ts';
+import { evaluateReconfig, membershipOf, replacedServer } from '../state/reconfig.ts';
 import { Model } from '../state/testing/model.ts';
-import { ensure } from '../state/testing/model-parts.ts';
+import { ensure, type ModelOutcome } from '../state/testing/model-parts.ts';
 import type { LoggedCommand } from './commands.ts';
 
 /**
@@ -13,10 +14,17 @@ import type { LoggedCommand } from './commands.ts';
  */
 export class EnsembleModel extends Model {
   private membership: Membership | null = null;
+  private level = 1;
 
   /** Who belongs to the ensemble; null before it is founded, and for a lone server. */
   get members(): Membership | null {
     return this.membership;
+  }
+
+  override apply(command: LoggedCommand): ModelOutcome {
+    this.level = Math.max(this.level, command.level ?? 0);
+    if (command.kind === CommandKind.setMembership) this.membership = command.membership ?? null;
+    return super.apply(command);
   }
 
   protected override found(): void {
@@ -35,10 +43,13 @@ export class EnsembleModel extends Model {
     ensure(reconfig !== undefined, Err.marshallingError);
     const present = this.membership;
     const plan = evaluateReconfig(present, reconfig.request, flags);
+    const isAvailable = plan !== Err.reconfigDisabled && present !== null;
+    if (this.level >= Level.reconciler ? isAvailable : typeof plan !== 'number') {
+      if (replacedServer(reconfig.request) !== null) ensure(this.mayReplace(), Err.noAuth);
+      else this.require(this.node('/zookeeper/config'), Perm.write);
+    }
     ensure(typeof plan !== 'number', typeof plan === 'number' ? plan : Err.ok);
     ensure(present !== null, Err.unimplemented);
-    if (plan.isReplacement) ensure(this.mayReplace(), Err.noAuth);
-    else this.require(this.node('/zookeeper/config'), Perm.write);
     const next = membershipOf(plan, present, reconfig.identities, this.zxid);
     ensure(next !== null, Err.newConfigNoQuorum);
     this.membership = next;

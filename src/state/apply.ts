@@ -3,7 +3,14 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandKind } from './command.ts';
 import type { Context } from './context.ts';
-import { genesis, leaderCommand, openEpoch, reconfig, sessionAges } from './ensemble-commands.ts';
+import {
+  genesis,
+  leaderCommand,
+  openEpoch,
+  reconfig,
+  sessionAges,
+  setMembership,
+} from './ensemble-commands.ts';
 import { multi } from './multi.ts';
 import { execute } from './operations.ts';
 import { type Outcome, Verdict } from './outcome.ts';
@@ -45,6 +52,9 @@ export function applyCommand(c: Context, command: Reader): Outcome {
       break;
     case CommandKind.sessionAges:
       leaderCommand(c, command, sessionAges);
+      break;
+    case CommandKind.setMembership:
+      leaderCommand(c, command, setMembership);
       break;
     case CommandKind.mark:
       c.outcome.verdict = Verdict.applied;

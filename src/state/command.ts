@@ -33,7 +33,7 @@ export const CommandKind = {
   reapNode: 5,
   /** body: code:i32. A write that the leader refuses for a reason only it knows. Takes a zxid. */
   reject: 6,
-  /** body: clusterId:16, membership. Founds the ensemble. Takes no zxid, like all that follow. */
+  /** body: clusterId:16, membership. Founds the ensemble. Takes no zxid, like the next three. */
   genesis: 7,
   /** body: flags:i32, level:i32 (0: stays). A leader's first entry. */
   openEpoch: 8,
@@ -47,6 +47,8 @@ export const CommandKind = {
    * time-out, 0 to 3, each session has been silent.
    */
   sessionAges: 10,
+  /** body: membership. The leader's own reconfiguration, in a stop-sign. Takes a zxid. Level 2. */
+  setMembership: 11,
 } as const;
 
 /** Configuration that changes an outcome, stamped by the leader so that all replicas agree. */

@@ -5,6 +5,7 @@ import { Err, Perm } from '../protocol/constants.ts';
 import { permits } from './acl-rules.ts';
 import { CommandFlag, CommandHeader } from './command.ts';
 import type { Context } from './context.ts';
+import { Level } from './ensemble.ts';
 import type { Identities } from './identities.ts';
 import { IdentitiesCache } from './identities-cache.ts';
 import { decodeId, decodeMembership, type Membership, membershipText } from './membership.ts';
@@ -16,6 +17,7 @@ import {
   membershipOf,
   type ReconfigPlan,
   type ReconfigRequest,
+  replacedServer,
 } from './reconfig.ts';
 import type { Row } from './tree/layout.ts';
 
@@ -77,15 +79,21 @@ export function sessionAges(c: Context, body: Reader): void {
   }
 }
 
+/** The leader's own reconfiguration. Its stop-sign has changed the voters, so it cannot fail. */
+export function setMembership(c: Context, body: Reader): void {
+  c.outcome.verdict = Verdict.applied;
+  const membership = decodeMembership(body);
+  c.takeZxid();
+  changeMembership(c, { ...membership, version: c.zxid });
+}
+
 /** A client's reconfig; the identities of those who join come from the leader. */
 export function reconfig(c: Context, body: Reader): number {
   const { tree, ensemble, outcome } = c;
   const request = decodeReconfig(body);
   const present = ensemble.membership;
-  const plan = evaluateReconfig(present, request, c.header.flags);
+  const plan = authorizedPlan(c, request, c.identities(), c.header.flags);
   if (typeof plan === 'number' || present === null) return plan as number;
-  // The leader gathers no identities for who may not ask, so that comes before their lack.
-  if (!mayReconfigure(c, plan, c.identities(), c.header.flags)) return Err.noAuth;
   const membership = membershipOf(plan, present, decodeIdentities(body), c.zxid);
   if (membership === null) return Err.newConfigNoQuorum;
   const row = configRow(c);
@@ -101,11 +109,22 @@ export function planReconfig(c: Context, command: Reader): ReconfigPlan | number
   header.decode(command);
   const request = readReconfig(command);
   if (request === null) return Err.marshallingError;
-  const plan = evaluateReconfig(c.ensemble.membership, request, header.flags);
-  if (typeof plan === 'number') return plan;
   const { identitiesAt, identitiesLength, flags } = header;
   const identities = new IdentitiesCache().get(command.bytes, identitiesAt, identitiesLength);
-  return mayReconfigure(c, plan, identities, flags) ? plan : Err.noAuth;
+  return authorizedPlan(c, request, identities, flags);
+}
+
+function authorizedPlan(
+  c: Context,
+  request: ReconfigRequest,
+  identities: Identities,
+  flags: number,
+): ReconfigPlan | number {
+  const { membership, level } = c.ensemble;
+  const plan = evaluateReconfig(membership, request, flags);
+  if (plan === Err.reconfigDisabled || plan === Err.unimplemented) return plan;
+  if (typeof plan === 'number' && level < Level.reconciler) return plan;
+  return mayReconfigure(c, request, identities, flags) ? plan : Err.noAuth;
 }
 
 function readReconfig(body: Reader): ReconfigRequest | null {
@@ -123,11 +142,12 @@ function readReconfig(body: Reader): ReconfigRequest | null {
  */
 function mayReconfigure(
   c: Context,
-  plan: ReconfigPlan,
+  request: ReconfigRequest,
   identities: Identities,
   flags: number,
 ): boolean {
-  if (!plan.isReplacement) return permits(c.aclOf(configRow(c)), Perm.write, identities, flags);
+  if (replacedServer(request) === null)
+    return permits(c.aclOf(configRow(c)), Perm.write, identities, flags);
   return identities.isSuper || identities.isLocal || (flags & CommandFlag.skipACL) !== 0;
 }
 

@@ -6,7 +6,13 @@ import { encodeMembership, type Membership } from './membership.ts';
  * What apply of this version can do. Any change of an outcome gets the next number and is gated by
  * `level`: a log means the same to every version that may run it.
  */
-export const LEVEL_SUPPORTED = 1;
+export const LEVEL_SUPPORTED = 2;
+
+/** The first level that has each feature. */
+export const Level = {
+  /** `setMembership`, voters without an identity, and reconfig authorized before it is parsed. */
+  reconciler: 2,
+} as const;
 
 /** The ensemble has agreed on behaviour that this version does not have. */
 export class BehaviourLevelError extends Error {

@@ -35,7 +35,10 @@ describe.each(LEVELS)('the golden log of level %i', (level) => {
       header.decode(new Reader(bytes));
       kinds.add(header.kind);
     }
-    expect([...kinds].sort((a, b) => a - b)).toEqual(Object.values(CommandKind));
+    const known = Object.values(CommandKind).filter(
+      (kind) => level > 1 || kind !== CommandKind.setMembership,
+    );
+    expect([...kinds].sort((a, b) => a - b)).toEqual(known);
     expect(lines.length).toBeGreaterThan(300);
   });
 

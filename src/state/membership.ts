@@ -12,6 +12,13 @@ import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
 /** Bytes of a replica's identity and of a cluster's id. */
 export const ID_BYTES = 16;
 
+/** The identity of a member that has not started yet. No replica can vote under it. */
+export const UNBOUND: Uint8Array = new Uint8Array(ID_BYTES);
+
+export function isBound(identity: Uint8Array): boolean {
+  return identity.some((byte) => byte !== 0);
+}
+
 /** A server of the ensemble. Another identity under the same id is another replica. */
 export interface Member extends NamedServer {
   readonly identity: Uint8Array;

@@ -11,7 +11,13 @@ import {
 } from '../protocol/ensemble-text.ts';
 import { isSpecialHost, parseServerLine, type ServerLine } from '../protocol/server-line.ts';
 import { CommandFlag } from './command.ts';
-import { decodeId, type Member, type Membership, membershipToQuorumSpec } from './membership.ts';
+import {
+  decodeId,
+  isBound,
+  type Member,
+  type Membership,
+  membershipToQuorumSpec,
+} from './membership.ts';
 
 /** A client's request; a list that is null was not sent. */
 export interface ReconfigRequest {
@@ -100,7 +106,7 @@ function isNewcomer(present: Membership, server: NamedServer): boolean {
  * changes nobody's addresses or vote, so it works with reconfig disabled: without it an ensemble
  * that lost a disk could never be whole again.
  */
-function replacedServer({ joining, leaving, newMembers }: ReconfigRequest): number | null {
+export function replacedServer({ joining, leaving, newMembers }: ReconfigRequest): number | null {
   if (leaving !== null || newMembers !== null) return null;
   const match = /^replace\.(\d{1,3})$/.exec(joining ?? '');
   return match === null ? null : Number(match[1]);
@@ -149,7 +155,7 @@ export function membershipOf(
  * replica that it was. An observer of the first hour has none.
  */
 function toldBefore(known: Uint8Array | undefined): Uint8Array | undefined {
-  return known?.some((byte) => byte !== 0) === true ? known : undefined;
+  return known !== undefined && isBound(known) ? known : undefined;
 }
 
 /** Removes and adds servers: for majorities only, because nobody says which group is joined. */

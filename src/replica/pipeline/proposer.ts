@@ -5,7 +5,7 @@ import { EntryKind } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { State } from '../../state/state.ts';
 import { openingBody } from '../opening.ts';
-import { type IdentityOf, proposalFor } from '../reconfiguration.ts';
+import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
 import type { ReplicaStats } from '../stats.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
@@ -15,6 +15,11 @@ import type { ProposalQueue } from './proposal-queue.ts';
  * and several messages on every one of them.
  */
 const SLOTS_UNDECIDED_MAX = 2;
+/**
+ * Each reconfiguration is followed by an election. For this long after it, a reconfig waits for
+ * followers to sync instead of failing. Writes queued after the reconfig wait too.
+ */
+const SYNC_WAIT_MS = 1_500;
 
 /** A batch whose slot the consensus may still refer to. */
 interface Proposed {
@@ -88,9 +93,11 @@ export class Proposer {
    * leader has to know its outcome, because the slot behind it is decided by other voters.
    */
   private proposeReconfig(): boolean {
-    const { paxos, proposals, state, serverId, identityOf } = this.options;
+    const { paxos, proposals, state, serverId, identityOf, clock, stats } = this.options;
     const { pendingReconfig } = proposals;
     if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;
+    const isNewLeader = clock.monotonicMs() - stats.ledSinceMs < SYNC_WAIT_MS;
+    if (isNewLeader && awaitsFollowers(pendingReconfig.bytes, state, paxos, serverId)) return false;
     const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);
     paxos.propose(proposal.kind, proposal.body);
     proposals.resume();

@@ -3,12 +3,14 @@ import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { Op } from '../../protocol/constants.ts';
 import { CommandFlag, CommandKind } from '../command.ts';
+import { LEVEL_SUPPORTED } from '../ensemble.ts';
 import { withIdentities } from '../ensemble-commands.ts';
 import { hashBytes, LANE_LOW } from '../hash.ts';
 import { Identities } from '../identities.ts';
+import { encodeMembership, type Membership } from '../membership.ts';
 import { commandOf, encodePlain, type Intent, intent } from './arbitraries.ts';
-import { encodeCommand, identityOf, openingBody } from './commands.ts';
-import type { Harness, Result } from './harness.ts';
+import { encodeCommand, identityOf, openEpochBody, openingBody } from './commands.ts';
+import { Harness, type Result } from './harness.ts';
 import { Model } from './model.ts';
 
 const SEED = 20_261_125;
@@ -18,7 +20,9 @@ const EVERY = 40;
 /** Commands of every kind and the odd one that is refused, from one seed, for a new golden log. */
 export function goldenCommands(): Uint8Array[] {
   const model = new Model();
-  const log: Uint8Array[] = [];
+  const log = [
+    encodeCommand({ kind: CommandKind.openEpoch, body: openEpochBody(false, LEVEL_SUPPORTED) }),
+  ];
   const intents = fc.sample(intent, { seed: SEED, numRuns: COMMANDS });
   const openings = [1, 2, 3].map((session): Intent => {
     const [any] = intents as [Intent];
@@ -34,7 +38,21 @@ export function goldenCommands(): Uint8Array[] {
       model.zxid += commands.length;
     }
   }
-  return log;
+  return [...log, setMembershipAfter(log)];
+}
+
+/** Gives every member a new identity. */
+function setMembershipAfter(log: readonly Uint8Array[]): Uint8Array {
+  const harness = new Harness();
+  for (const command of log) harness.apply(command);
+  const present = harness.state.membership as Membership;
+  const members = present.members.map((member) => ({
+    ...member,
+    identity: identityOf(member.id + 200),
+  }));
+  const body = new Writer();
+  encodeMembership(body, { ...present, number: present.number + 1, members });
+  return encodeCommand({ kind: CommandKind.setMembership, body: body.written() });
 }
 
 /** Under a session of their own, so that the others' numbers stay what the model says. */
@@ -50,6 +68,7 @@ function membershipCommands(zxid: number): Uint8Array[] {
     encodeCommand({ kind: CommandKind.openSession, ...session, body: opening }),
     encodeCommand({ ...write, sequence: 1, identities, flags, body: change }),
     encodeCommand({ ...write, sequence: 2, identities, body: replace }),
+    encodeCommand({ ...write, sequence: 3, flags, body: reconfigBody('malformed', null, 3) }),
   ];
 }
 

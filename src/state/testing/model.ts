@@ -122,6 +122,10 @@ export class Model {
         if (session?.generation === this.command.generation) session.age = this.command.age ?? 0;
         return;
       }
+      case CommandKind.setMembership:
+        this.nextZxid();
+        this.showMembership(this.zxid);
+        return;
       case CommandKind.mark:
         return;
       default:
