@@ -18,6 +18,7 @@ import { Outbox } from './pipeline/outbox.ts';
 import { OwnCommands } from './pipeline/own-commands.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Proposer } from './pipeline/proposer.ts';
+import { ReadDelay } from './pipeline/read-delay.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import { Relay } from './pipeline/relay.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
@@ -57,6 +58,7 @@ export class Replica {
   private readonly sessions: LocalSessions;
   private readonly leadership: Leadership;
   private readonly readIndexes = new ReadIndexQueue();
+  private readonly readDelay = new ReadDelay();
   private readonly writes: Writes;
   readonly commands: OwnCommands;
   private readonly proposer: Proposer;
@@ -109,6 +111,7 @@ export class Replica {
         this.leader.startSessionTimers();
         options.onApplied(entry);
         // Not at the end of all that is decided: under load that may never come.
+        this.readDelay.applied(entry.slot, this.applier.appliedMs);
         readIndexes.applied(entry.slot);
         this.proposer.release(entry.slot);
       },
@@ -187,7 +190,7 @@ export class Replica {
     this.sessions.open(client, { timeoutMs, passwordHash, askedMs });
   }
 
-  /** Attaches a known session to `client`; any older connection of it is closed at apply. */
+  /** Attaches a known session to `client`; an older local connection of it is closed at apply. */
   attachSession(
     client: Client,
     high: number,
@@ -209,6 +212,13 @@ export class Replica {
   requestBarrier(client: Client): void {
     this.readIndexes.request(client);
     this.turn.wake();
+  }
+
+  /** True if a read should wait for writes in flight; `onBarrier` then ends the wait. */
+  delayRead(client: Client, nowMs: number): boolean {
+    const { paxos, state } = this;
+    if (paxos.isAlone || paxos.lastSlot <= state.slot || paxos.leaderId === null) return false;
+    return this.readDelay.begin(client, paxos.lastSlot, nowMs);
   }
 
   /** Proposes to remove an empty container or an outlived TTL node; only a leader can. */
@@ -261,6 +271,7 @@ export class Replica {
     this.lastTickMs = nowMs;
     this.paxos.tick();
     this.forwarder.relayReports();
+    this.readDelay.tick(nowMs);
     if (this.readIndexes.retryLost(nowMs)) this.turn.wake();
     this.step();
   }

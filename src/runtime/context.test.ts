@@ -17,7 +17,7 @@ function options(maxCnxns = 0) {
     replica: new TestServer().replica,
     hasRoom: () => true,
     isExhausted: () => false,
-    availability: { isReadOnly: false, refusesClients: false },
+    availability: { isReadOnly: false, refusesClients: false, leaderlessMs: 0 },
     localToken: null,
     descriptorsMax: 1_024,
     fourLetterWord: () => null,

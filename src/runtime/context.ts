@@ -28,7 +28,7 @@ export function createContext(options: {
   /** True while not even the reserve can hold what is appended. */
   isExhausted: () => boolean;
   fourLetterWord: ServerContext['fourLetterWord'];
-  availability: Pick<Availability, 'isReadOnly' | 'refusesClients'>;
+  availability: Pick<Availability, 'isReadOnly' | 'refusesClients' | 'leaderlessMs'>;
 }): ServerContext {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
   const { enforceAuthSchemes } = config;
@@ -73,6 +73,7 @@ export function createContext(options: {
     attachable: () => !isExhausted(),
     readOnly: () => options.availability.isReadOnly,
     refusesClients: () => options.availability.refusesClients,
+    leaderlessMs: () => options.availability.leaderlessMs,
     memoryFull: memoryGauge(replica.state),
     fourLetterWord,
   };

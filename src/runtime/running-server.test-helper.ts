@@ -171,6 +171,7 @@ export interface OpenedSession {
   readonly timeoutMs: number;
   readonly high: number;
   readonly low: number;
+  readonly password: Uint8Array;
   readonly readOnly: boolean;
 }
 
@@ -229,8 +230,8 @@ export class Client {
     reader.i32();
     const timeoutMs = reader.i32();
     const [high, low] = [reader.i32(), reader.i32()];
-    reader.buffer();
-    return { timeoutMs, high, low, readOnly: reader.bool() };
+    const password = reader.buffer() ?? new Uint8Array(0);
+    return { timeoutMs, high, low, password, readOnly: reader.bool() };
   }
 
   send(...frames: Uint8Array[]): void {

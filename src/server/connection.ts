@@ -74,6 +74,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
     return this.replies.traffic;
   }
 
+  /** True once its session has waited too long for a leader. */
+  get mustFailOver(): boolean {
+    return this.phase !== 'leaving' && this.handshake.mustFailOver;
+  }
+
   onData(bytes: Uint8Array): void {
     this.frames.receive(bytes);
   }

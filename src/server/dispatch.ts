@@ -30,6 +30,8 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     caller.context.replica.requestBarrier(caller);
   } else if (caller.pending.count > 0) {
     defer(caller, reader, from, PendingKind.request);
+  } else if (operation.kind === 'read' && caller.context.replica.delayRead(caller, caller.nowMs)) {
+    defer(caller, reader, from, PendingKind.barrier);
   } else {
     operation.handler(caller, reader, xid, opcode);
   }

@@ -2,6 +2,7 @@ import type { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
 import type { Caller, SessionInfo } from './caller.ts';
+import { shouldFailOver } from './leaderless.ts';
 
 const PASSWORD_BYTES = 16;
 const WORD_BYTES = 4;
@@ -34,10 +35,17 @@ export class Handshake {
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private askedMs = 0;
+  /** Null unless the client has asked for a session that needs a leader. */
+  private timeoutMs: number | null = null;
 
   constructor(caller: Caller, answerWord: WordHandler) {
     this.answerWord = answerWord;
     this.caller = caller;
+  }
+
+  get mustFailOver(): boolean {
+    const { timeoutMs, caller } = this;
+    return timeoutMs !== null && shouldFailOver(caller.context.leaderlessMs(), timeoutMs);
   }
 
   /** Answers a four-letter word, if that is what the first four bytes are. */
@@ -90,12 +98,13 @@ export class Handshake {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
       caller.context.refusals.log(AHEAD, caller.remoteAddress, seen);
     }
-    if (isRefused || isAhead) {
+    const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
+    const timeoutMs = Math.min(Math.max(wantedMs, min), max);
+    if (!readOnly) this.timeoutMs = timeoutMs;
+    if (isRefused || isAhead || this.mustFailOver) {
       caller.close();
       return;
     }
-    const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
-    const timeoutMs = Math.min(Math.max(wantedMs, min), max);
     if (readOnly) {
       this.password = secrets.randomBytes(PASSWORD_BYTES);
       caller.readOnlySession = { ...replica.newSessionId(), timeoutMs };

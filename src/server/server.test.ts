@@ -134,8 +134,18 @@ describe('sessions', () => {
     server.log.automatic = false;
     const early = server.client();
     expect(early.closed).toBe(false);
-    server.port.drop('opening');
-    expect([ready.closed, early.closed]).toEqual([false, true]);
+    const short = server.network.dial();
+    short.send(connectRequest({ timeoutMs: 4_000 }));
+    const probe = server.network.dial();
+    const closedAfter = (leaderlessMs: number) => {
+      server.leaderlessMs = leaderlessMs;
+      server.port.drop('leaderless');
+      return [short, ready, early, probe].map(({ closed }) => closed);
+    };
+    expect(closedAfter(900)).toEqual([false, false, false, false]);
+    expect(closedAfter(1_000)).toEqual([true, false, false, false]);
+    expect(closedAfter(1_400)).toEqual([true, true, true, false]);
+    expect(server.client().closed).toBe(true);
   });
 
   it('are refused to a client that has seen a later zxid than this server', () => {

@@ -26,10 +26,10 @@ export class ClientPort {
   }
 
   /** Ends clients that have to look for another server, or for this one in its other role. */
-  drop(which: 'read-only' | 'opening' | 'all'): void {
+  drop(which: 'read-only' | 'leaderless' | 'all'): void {
     for (const connection of [...this.context.connections]) {
-      const { phase, readOnlySession } = connection;
-      const isMeant = which === 'opening' ? phase === 'opening' : readOnlySession !== null;
+      const { mustFailOver, readOnlySession } = connection;
+      const isMeant = which === 'leaderless' ? mustFailOver : readOnlySession !== null;
       if (which === 'all' || isMeant) connection.close();
     }
   }

@@ -53,6 +53,8 @@ export interface Services {
   readOnly(): boolean;
   /** True for a leader that leaves clients to the others. */
   refusesClients(): boolean;
+  /** How long the server has been without a leader; 0 while it has one. */
+  leaderlessMs(): number;
   /** True while the znodes take more memory than allowed: only what frees some is accepted. */
   memoryFull(): boolean;
 }

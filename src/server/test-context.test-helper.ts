@@ -62,6 +62,7 @@ export function createServerContext(
     attachable: () => true,
     readOnly: () => false,
     refusesClients: () => false,
+    leaderlessMs: () => 0,
     memoryFull: () => false,
     fourLetterWord: (word) => (word === 'ruok' ? 'imok' : null),
   };

@@ -70,6 +70,7 @@ export class TestServer {
   memoryFull = false;
   readOnly = false;
   refusesClients = false;
+  leaderlessMs = 0;
 
   constructor(limits: Partial<ServerLimits> = {}, extra: Extra = {}) {
     const { throttle, slowAppends } = extra;
@@ -102,6 +103,7 @@ export class TestServer {
       attachable: () => this.attachable,
       readOnly: () => this.readOnly,
       refusesClients: () => this.refusesClients,
+      leaderlessMs: () => this.leaderlessMs,
       memoryFull: () => this.memoryFull,
     };
     this.port = new ClientPort(this.context);

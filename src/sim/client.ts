@@ -184,7 +184,7 @@ export class SimClient implements StreamHandler {
     this.stream = null;
     this.drop();
     await this.ready();
-    if (this.session === session) ghost.haunt(this.clock, this.timeoutMs);
+    if (this.session === session) ghost.haunt(this.clock, this.timeoutMs, this.host === host);
     else stream.destroy();
   }
 

@@ -28,6 +28,7 @@ export class Ghost {
   /** When each ping without an answer was sent; 0 for those of the client's before. */
   private readonly pingsUs: number[];
   private movedUs = 0;
+  private isSameServer = false;
 
   constructor(
     stream: Stream,
@@ -48,8 +49,9 @@ export class Ghost {
     this.pingsUs = new Array<number>(pingsBefore).fill(0);
   }
 
-  /** The session has moved: from now on nobody should answer. */
-  haunt(clock: Clock, timeoutMs: number): void {
+  /** The session has moved: to the same server, which must close this connection, or to another. */
+  haunt(clock: Clock, timeoutMs: number, isSameServer: boolean): void {
+    this.isSameServer = isSameServer;
     this.movedUs = this.nowUs();
     this.ping();
     clock.after(timeoutMs / 2 + PING_AGAIN_MS, () => this.ping());
@@ -64,11 +66,17 @@ export class Ghost {
       const sentUs = this.pingsUs.shift() ?? 0;
       const appliedSlot = this.slots.shift() ?? 0;
       const { session, movedUs } = this;
-      if (sentUs > 0) this.history.ghostPings.push({ session, movedUs, sentUs, appliedSlot });
+      if (sentUs === 0) continue;
+      if (this.isSameServer)
+        this.history.ghostPings.push({ session, movedUs, sentUs, appliedSlot });
+      else this.history.pings.push({ session, sentUs, answeredUs: this.nowUs() });
     }
   }
 
   private ping(): void {
+    // A ping on the old connection also keeps the session alive.
+    const { abandoned } = this.history;
+    if (abandoned.has(this.session)) abandoned.set(this.session, this.nowUs());
     const writer = new Writer();
     encodeRequest(writer, { xid: Xid.ping, type: Op.ping, body: null });
     this.pingsUs.push(this.nowUs());

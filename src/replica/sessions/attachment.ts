@@ -14,7 +14,7 @@ export interface Client extends Watcher {
   onBarrier(): void;
   /** What had to wait until the leader had heard of the session may go on. */
   onFresh(): void;
-  /** The session has expired, or may have, or a newer connection has taken it over. */
+  /** The session has expired, or may have, or a newer local connection has taken it over. */
   onDetached(): void;
 }
 
@@ -23,7 +23,7 @@ export class Attachment {
   readonly high: number;
   readonly low: number;
   readonly generation: number;
-  readonly timeoutMs: number;
+  timeoutMs: number;
   readonly client: Client;
   /** When the session was last heard of here. */
   lease: Lease;
@@ -45,5 +45,15 @@ export class Attachment {
     this.timeoutMs = outcome.timeoutMs;
     this.client = client;
     this.lease = lease;
+  }
+
+  /**
+   * The session was attached on another server. As in ZooKeeper, this connection stays open for
+   * reads and pings: if it were closed, its client would take the session back at once. Apply
+   * rejects its writes by their generation, which closes it.
+   */
+  moved(lease: Lease, timeoutMs: number): void {
+    this.lease = lease;
+    this.timeoutMs = Math.min(this.timeoutMs, timeoutMs);
   }
 }

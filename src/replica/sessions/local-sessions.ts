@@ -76,7 +76,7 @@ export class LocalSessions {
     this.submit({ client, ...request }, CommandKind.openSession, high, low, 0);
   }
 
-  /** Attaches a known session to `client`; any older connection of it is closed at apply. */
+  /** Attaches a known session to `client`; an older local connection of it is closed at apply. */
   attach(client: Client, high: number, low: number, request: OpeningRequest): void {
     const known = this.state.sessions.get(high, low)?.generation ?? 0;
     this.submit({ client, ...request }, CommandKind.attachSession, high, low, known);
@@ -113,11 +113,14 @@ export class LocalSessions {
     }
     const { sessionHigh: high, sessionLow: low } = outcome;
     const before = this.attachments.get(high, low);
+    if (opening === undefined) {
+      before?.moved(lease, outcome.timeoutMs);
+      return;
+    }
     if (before !== undefined) {
       this.attachments.delete(high, low);
       before.client.onDetached();
     }
-    if (opening === undefined) return;
     const attachment = new Attachment(outcome, opening.client, lease);
     // The leader's clock began when the leader applied this, here it is applied perhaps much later,
     // by a replica whose disk hung. But no clock began before somebody asked.
@@ -140,11 +143,15 @@ export class LocalSessions {
   deliverReply(outcome: Outcome): void {
     const { sessionHigh: high, sessionLow: low, verdict, sequence } = outcome;
     const attachment = this.attachments.get(high, low);
-    if (attachment === undefined || attachment.generation !== outcome.generation) return;
+    if (attachment === undefined) return;
+    if (attachment.generation !== outcome.generation) {
+      if (outcome.closedSession) this.cutOff(high, low);
+      return;
+    }
     // Sent again to a new leader after the old one had got it replicated: it was answered then.
     if (verdict === Verdict.repeat) return;
-    // Somebody else writes in the name of this session, as whoever reaches a server without a key
-    // can. What its client is to hear of its own writes can't be told any more.
+    // The session has moved, or a peer writes in its name, which is possible without a cluster key.
+    // Outcomes can no longer be matched to this client's requests.
     if (verdict !== Verdict.applied || sequence > attachment.sequence) {
       this.cutOff(high, low);
       return;

@@ -32,7 +32,11 @@ function roleOf(
       isExhausted: () => false,
     }),
     reachesLeader: () => replica.reachesLeader ?? true,
-    replica: Object.assign(replica, { paxos, handOver }) as unknown as Replica,
+    replica: Object.assign(replica, {
+      paxos,
+      handOver,
+      hasLeader: leaderId !== null,
+    }) as unknown as Replica,
   });
   role.start((which) => dropped.push(which));
   return { role, clock, asked, dropped };
@@ -83,9 +87,9 @@ it('a server that hears the leader and does not reach it leaves its clients to t
 it('a server that begins to serve reads only keeps nobody waiting for a session', () => {
   const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0 }, null);
   clock.advance(1_900);
-  expect([role.isReadOnly, dropped]).toEqual([false, []]);
+  expect([role.isReadOnly, role.leaderlessMs]).toEqual([false, 1_900]);
   clock.advance(1_000);
-  expect([role.isReadOnly, dropped]).toEqual([true, ['opening']]);
+  expect([role.isReadOnly, dropped.slice(13)]).toEqual([true, ['leaderless']]);
 });
 
 it('a leader with a full disk tries to transfer leadership once per tick', () => {

@@ -4,6 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { LEADERLESS_MS_MAX } from '../../server/leaderless.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 
 /** As in ZooKeeper: a server looks for a leader for so long before it serves reads without one. */
@@ -15,7 +16,7 @@ const CHECK_INTERVAL_MS = 100;
  */
 const CHECKS_BEFORE_UNREACHABLE = 30;
 
-type Drop = (which: 'read-only' | 'opening' | 'all') => void;
+type Drop = (which: 'read-only' | 'leaderless' | 'all') => void;
 
 export interface AvailabilityOptions {
   readonly ensemble: EnsembleConfig;
@@ -34,6 +35,8 @@ export interface Availability {
   readonly isServing: boolean;
   readonly isReadOnly: boolean;
   readonly refusesClients: boolean;
+  /** How long the server has been without a leader; 0 while it has one. */
+  readonly leaderlessMs: number;
   /** Starts the health checks; `drop` disconnects clients that should fail over. */
   start(drop: Drop): void;
   stop(): void;
@@ -42,6 +45,8 @@ export interface Availability {
 /** Derives availability from the leader, the connection to it, and the disk policy. */
 export class EnsembleAvailability implements Availability {
   private readonly options: AvailabilityOptions;
+  /** Counted in checks, so that a stall of this process is not taken for a long election. */
+  private leaderlessChecks = 0;
   private lostLeaderMs: number | null;
   private readOnly = false;
   private refusing = false;
@@ -74,6 +79,10 @@ export class EnsembleAvailability implements Availability {
     return !ensemble.leaderServes && replica.paxos.role === 'leader';
   }
 
+  get leaderlessMs(): number {
+    return this.options.replica.hasLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS;
+  }
+
   get isServing(): boolean {
     if (this.readOnly) return true;
     return this.options.replica.hasLeader && !this.refusesClients;
@@ -83,6 +92,7 @@ export class EnsembleAvailability implements Availability {
     const { clock } = this.options;
     this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => {
       this.checkLeader(drop);
+      this.checkElection(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
       const { refusesClients } = this;
@@ -93,6 +103,17 @@ export class EnsembleAvailability implements Availability {
 
   stop(): void {
     this.stopChecking();
+  }
+
+  /** The majority may have a leader, which expires the sessions that wait here. */
+  private checkElection(drop: Drop): void {
+    const { logger, replica } = this.options;
+    this.leaderlessChecks = replica.hasLeader ? 0 : this.leaderlessChecks + 1;
+    const { leaderlessMs } = this;
+    if (leaderlessMs === 0 || leaderlessMs > LEADERLESS_MS_MAX) return;
+    drop('leaderless');
+    if (leaderlessMs < LEADERLESS_MS_MAX) return;
+    logger.info({ leaderlessMs }, 'no leader: disconnecting clients so that they fail over');
   }
 
   /** Where connections pass one way only, this server hears everything and can answer nobody. */
@@ -120,7 +141,5 @@ export class EnsembleAvailability implements Availability {
     if (nowMs - this.lostLeaderMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
     this.readOnly = true;
     logger.warn({}, 'no leader: entering read-only mode');
-    // They wait for a leader to give them a session: they may come again for reads or go elsewhere.
-    drop('opening');
   }
 }

@@ -94,6 +94,7 @@ export class StandaloneRole implements ServerRole {
       mode: 'standalone',
       isReadOnly: false,
       refusesClients: false,
+      leaderlessMs: 0,
       get isServing() {
         return replica.hasLeader;
       },

@@ -26,9 +26,8 @@ export function checkPings(evidence: Evidence, lagUs: number): string[] {
 }
 
 /**
- * A session is on one connection: what it left is closed, on whatever server it was, when the move
- * is applied there (ZooKeeper's SESSION_MOVED). A server that has no space for the log
- * stays behind for as long as that takes, so what counts is what it had applied by then.
+ * A server holds one connection per session: it closes the older one when it applies the newer
+ * one's attachment. An old connection on another server stays open, and `checkPings` covers it.
  */
 export function checkGhosts(evidence: Evidence, lagUs: number): string[] {
   const bounds = boundsUs(evidence, lagUs);

@@ -1,0 +1,57 @@
+import type { Client } from '../sessions/attachment.ts';
+
+type Reader = Pick<Client, 'onBarrier'>;
+
+interface DelayedRead {
+  readonly reader: Reader;
+  readonly slot: number;
+  readonly sinceMs: number;
+}
+
+/** A slower write points to a stalled disk or a lost leader, and neither may block reads. */
+const DELAY_MS_MAX = 20;
+/** Under constant writes every read would wait, so a connection waits only this share of its time. */
+const TIME_SHARE = 1 / 10;
+/** The period over which that share is averaged. */
+const WINDOW_MS = 1_000;
+
+/**
+ * Delays a read until the entries that this server has already received are applied. Another
+ * server may have acknowledged them, and programs often read here right after a write there. This
+ * makes stale reads rare without any message; only a read index rules them out.
+ */
+export class ReadDelay {
+  private readonly delayed: DelayedRead[] = [];
+  /** For each connection, the time at which its past delays will be within its share. */
+  private readonly repaidAtMs = new WeakMap<Reader, number>();
+  /** A delay timed out, and nothing has been applied since. */
+  private isStalled = false;
+
+  /** True if the read must wait for `onBarrier`. `slot` has been received but not applied. */
+  begin(reader: Reader, slot: number, nowMs: number): boolean {
+    if (this.isStalled || (this.repaidAtMs.get(reader) ?? nowMs) > nowMs + WINDOW_MS) return false;
+    this.delayed.push({ reader, slot, sinceMs: nowMs });
+    return true;
+  }
+
+  applied(slot: number, nowMs: number): void {
+    this.isStalled = false;
+    while (this.delayed[0] !== undefined && this.delayed[0].slot <= slot) this.releaseOldest(nowMs);
+  }
+
+  tick(nowMs: number): void {
+    const oldest = this.delayed[0];
+    if (oldest === undefined || nowMs - oldest.sinceMs < DELAY_MS_MAX) return;
+    this.isStalled = true;
+    while (this.delayed.length > 0) this.releaseOldest(nowMs);
+  }
+
+  private releaseOldest(nowMs: number): void {
+    const { reader, sinceMs } = this.delayed.shift() as DelayedRead;
+    const fromMs = Math.max(this.repaidAtMs.get(reader) ?? sinceMs, sinceMs);
+    // One hiccup must not switch the delay off for seconds.
+    const delayMs = Math.min(nowMs - sinceMs, DELAY_MS_MAX);
+    this.repaidAtMs.set(reader, fromMs + delayMs / TIME_SHARE);
+    reader.onBarrier();
+  }
+}
