@@ -1,6 +1,8 @@
+import { coerceValue } from './coerce.ts';
 import type { ConfigKey } from './key.ts';
 import { CONFIG_KEYS, isFamily, keyByName, keyByProperty } from './keys.ts';
-import type { Problem, Source } from './problem.ts';
+import { formatSource, type Problem, type Source } from './problem.ts';
+import { weakensProtection } from './protections.ts';
 import { type Setting, Settings } from './settings.ts';
 import { nearest } from './suggest.ts';
 import { parseValue } from './value.ts';
@@ -24,6 +26,7 @@ interface Candidate {
  */
 export function collect(entries: readonly Entry[], problems: Problem[]): Settings {
   const winners = new Map<string, Candidate>();
+  const inFile = fileCandidates(entries);
   for (const entry of entries) {
     const candidate = recognise(entry);
     if (candidate === null) {
@@ -31,6 +34,11 @@ export function collect(entries: readonly Entry[], problems: Problem[]): Setting
       continue;
     }
     const earlier = winners.get(candidate.name);
+    const fromFile = inFile.get(candidate.name);
+    if (fromFile !== undefined && entry.source.kind === 'environment') {
+      // Variables that rank below the file come before it, and never become the winner.
+      if (!overridesFile(candidate, fromFile, earlier, problems)) continue;
+    }
     if (earlier !== undefined) noteRepetition(earlier.entry, entry, problems);
     winners.set(candidate.name, candidate);
   }
@@ -40,6 +48,39 @@ export function collect(entries: readonly Entry[], problems: Problem[]): Setting
     if (setting !== null) settings.set(setting.name, setting);
   }
   return new Settings(settings);
+}
+
+function fileCandidates(entries: readonly Entry[]): Map<string, Candidate> {
+  const lines = entries.filter((entry) => entry.source.kind === 'file');
+  return new Map(lines.flatMap((entry) => recognise(entry) ?? []).map((one) => [one.name, one]));
+}
+
+/** Decides between a variable and the file, and warns if their values differ. */
+function overridesFile(
+  variable: Candidate,
+  file: Candidate,
+  winner: Candidate | undefined,
+  problems: Problem[],
+): boolean {
+  const ranksHigher = winner !== undefined;
+  const inFile = understand(file, [])?.value ?? file.entry.text;
+  const value = understand(variable, [])?.value ?? variable.entry.text;
+  if (String(inFile) === String(value)) return ranksHigher;
+  const where = formatSource(file.entry.source);
+  const warn = (message: string): void => {
+    problems.push(problem(variable.entry, 'warning', message));
+  };
+  if (!ranksHigher) {
+    warn(`ignored: ${where} sets a different value`);
+    return false;
+  }
+  if (weakensProtection(file.name, inFile, value)) {
+    warn(`ignored: a variable cannot disable a protection that ${where} sets`);
+    return false;
+  }
+  const difference = file.key.jvmOnly ? '' : ', which ZooKeeper would use';
+  warn(`overrides the value in ${where}${difference}; remove one`);
+  return true;
 }
 
 /** A file spells keys its way, the JVM in its own; our command line takes both. */
@@ -94,7 +135,7 @@ function nearestSpelling(name: string, source: Source): string | null {
 function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void {
   if (earlier.source.kind !== 'file' || later.source.kind !== 'file') return;
   // A member that vanishes from the configuration may leave two majorities behind.
-  if (/^(server|group|weight)\./.test(later.name)) {
+  if (/^(server|group|weight)\./.test(later.name) && earlier.text !== later.text) {
     const message = `duplicate of line ${earlier.source.line}; remove one`;
     problems.push({ severity: 'error', source: later.source, key: later.name, message });
     return;
@@ -110,13 +151,35 @@ function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void
 function understand(candidate: Candidate, problems: Problem[]): Setting | null {
   const { key, name, entry } = candidate;
   const parsed = parseValue(key, entry.text);
-  if (!parsed.ok) {
-    problems.push(problem(entry, 'error', parsed.message));
-    return null;
-  }
+  if (!parsed.ok) return understandIrregular(candidate, parsed.message, problems);
   const setting = { key, name, text: entry.text, value: parsed.value, source: entry.source };
   judge(setting, entry, problems);
   return setting;
+}
+
+/** Flags and the options of a program were never written for ZooKeeper, so they stay strict. */
+function understandIrregular(
+  candidate: Candidate,
+  complaint: string,
+  problems: Problem[],
+): Setting | null {
+  const { key, entry } = candidate;
+  const coerced = coerceValue(key, entry.text);
+  if (coerced?.isSynonym !== true) {
+    if (key.status === 'accepted') {
+      problems.push(problem(entry, key.notice, `has no effect: ${key.reason ?? ''}`));
+      return null;
+    }
+    if (coerced === null || entry.source.kind === 'flag') {
+      problems.push(problem(entry, 'error', complaint));
+      return null;
+    }
+    problems.push(
+      problem(entry, 'warning', `${complaint}; using ${coerced.text ?? 'the default'}`),
+    );
+  }
+  const { text } = coerced;
+  return text === null ? null : understand({ ...candidate, entry: { ...entry, text } }, problems);
 }
 
 /** Says what comes of a key that is set. A key at its default asks for nothing. */

@@ -233,11 +233,8 @@ describe('quorums', () => {
 
   it('have sessions that outlast four heartbeats, or a server could not answer them in time', () => {
     const slow = ['quoll.electionTimeoutMs=3000', 'quoll.heartbeatIntervalMs=1000'];
-    expect(errors([...THREE, 'minSessionTimeout=399'])).toEqual([
-      'zoo.cfg:5: minSessionTimeout: session timeout of 399 ms is shorter than 4 heartbeats of 100 ms, so active sessions could expire; allow 400 ms or more, or lower ' +
-        'quoll.heartbeatIntervalMs',
-    ]);
-    expect(errors([...THREE, ...slow, 'minSessionTimeout=3999'])).toHaveLength(1);
+    expect(configOf([...THREE, 'minSessionTimeout=399']).minSessionTimeoutMs).toBe(400);
+    expect(configOf([...THREE, ...slow, 'minSessionTimeout=3999']).minSessionTimeoutMs).toBe(4_000);
     expect(errors([...THREE, ...slow, 'minSessionTimeout=4000'])).toEqual([]);
     // Where nobody has set it, ticks that are too short for it do not count.
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = configOf([...THREE, 'tickTime=10']);

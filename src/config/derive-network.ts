@@ -1,4 +1,4 @@
-import type { ConnectionThrottleLimits } from '../base/limits.ts';
+import { type ConnectionThrottleLimits, JUTE_MAXBUFFER_MAX } from '../base/limits.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import type { OwnServer } from './derive-ensemble.ts';
 import { FOUR_LETTER_WORDS } from './four-letter-words.ts';
@@ -51,14 +51,17 @@ function addressOf(d: Derivation, server: OwnServer | null): string | undefined 
   const lineHost = server?.client?.host;
   if (server === null || lineHost === undefined) return address;
   const source = d.settings.sourceOf('clientPortAddress');
-  if (source.kind === 'default') {
+  const isWildcard = address === '0.0.0.0' || address === '::';
+  if (source.kind === 'default' || (source.kind === 'file' && isWildcard)) {
     noteDerived(d, 'clientPortAddress', lineHost, server.source);
     return lineHost;
   }
   if (source.kind === 'file' && address !== lineHost) {
+    // ZooKeeper compares resolved addresses, so a host name may well agree.
+    const areLiterals = /^[\d.]+$/.test(`${address}${lineHost}`);
     report(
       d,
-      'error',
+      areLiterals ? 'error' : 'warning',
       'clientPortAddress',
       `contradicts the client address ${lineHost} of ${server.name}: remove one`,
     );
@@ -96,13 +99,8 @@ const HEARTBEATS_PER_SESSION_TIMEOUT_MIN = 4;
 export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sessions {
   const tickTimeMs = d.settings.number('tickTime');
   const leastMs = HEARTBEATS_PER_SESSION_TIMEOUT_MIN * heartbeatIntervalMs;
-  const unlessSet = (ticks: number): number => Math.max(ticks * tickTimeMs, leastMs);
-  const minSessionTimeoutMs = ticksUnlessSet(d, 'minSessionTimeout', unlessSet(2));
-  const maxSessionTimeoutMs = ticksUnlessSet(d, 'maxSessionTimeout', unlessSet(20));
-  if (minSessionTimeoutMs < leastMs) {
-    const message = `session timeout of ${minSessionTimeoutMs} ms is shorter than ${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats of ${heartbeatIntervalMs} ms, so active sessions could expire; allow ${leastMs} ms or more, or lower quoll.heartbeatIntervalMs`;
-    report(d, 'error', 'minSessionTimeout', message);
-  }
+  const minSessionTimeoutMs = sessionTimeout(d, 'minSessionTimeout', 2 * tickTimeMs, leastMs);
+  const maxSessionTimeoutMs = sessionTimeout(d, 'maxSessionTimeout', 20 * tickTimeMs, leastMs);
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
     const isMinSet = d.settings.get('minSessionTimeout') !== undefined;
     report(
@@ -120,10 +118,14 @@ export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sess
   };
 }
 
-function ticksUnlessSet(d: Derivation, key: string, unlessSet: number): number {
+function sessionTimeout(d: Derivation, key: string, unlessSet: number, leastMs: number): number {
   const value = d.settings.number(key);
+  if (value !== -1 && value < leastMs) {
+    const message = `${value} ms is shorter than ${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats, so active sessions could expire; using ${leastMs} ms (lower quoll.heartbeatIntervalMs to allow less)`;
+    report(d, 'warning', key, message);
+  }
   // The protocol has 32 bits for a time-out.
-  const timeoutMs = Math.min(value === -1 ? unlessSet : value, INT_MAX);
+  const timeoutMs = Math.min(Math.max(value === -1 ? unlessSet : value, leastMs), INT_MAX);
   noteDerived(d, key, String(timeoutMs));
   return timeoutMs;
 }
@@ -146,13 +148,27 @@ export function deriveLimits(d: Derivation): Limits {
     maxCnxns: Math.max(0, settings.number('maxCnxns')),
     connectionThrottle: connectionThrottle(d),
     globalOutstandingLimit: settings.number('globalOutstandingLimit'),
-    juteMaxbuffer: settings.number('jute.maxbuffer'),
+    juteMaxbuffer: juteMaxbuffer(d),
     largeRequest: {
       thresholdBytes: settings.number('largeRequestThreshold'),
       maxBytes: settings.number('largeRequestMaxBytes'),
     },
     maxTreeBytes: maxTreeBytes(d),
   };
+}
+
+function juteMaxbuffer(d: Derivation): number {
+  const key = 'jute.maxbuffer';
+  const bytes = d.settings.number(key);
+  if (bytes <= JUTE_MAXBUFFER_MAX) return bytes;
+  report(
+    d,
+    'warning',
+    key,
+    `${bytes} exceeds what a log record holds; using ${JUTE_MAXBUFFER_MAX}`,
+  );
+  noteDerived(d, key, String(JUTE_MAXBUFFER_MAX));
+  return JUTE_MAXBUFFER_MAX;
 }
 
 function maxTreeBytes(d: Derivation): number {
@@ -165,31 +181,26 @@ function maxTreeBytes(d: Derivation): number {
 
 function connectionThrottle(d: Derivation): ConnectionThrottleLimits {
   const number = (name: string): number => d.settings.number(`connection_throttle_${name}`);
+  const weightEnabled = d.settings.boolean('connection_throttle_weight_enabled');
+  // As in ZooKeeper, enabling weights keeps the rate of new sessions.
+  const scale = weightEnabled ? number('global_session_weight') : 1;
   const throttle = {
-    tokens: number('tokens'),
+    tokens: scale * number('tokens'),
     fillTimeMs: number('fill_time'),
-    fillCount: number('fill_count'),
+    fillCount: scale * number('fill_count'),
     freezeTimeMs: number('freeze_time'),
     dropIncrease: number('drop_increase'),
     dropDecrease: number('drop_decrease'),
     decreaseRatio: number('decrease_ratio'),
-    weightEnabled: d.settings.boolean('connection_throttle_weight_enabled'),
+    weightEnabled,
     globalSessionWeight: number('global_session_weight'),
     renewSessionWeight: number('renew_session_weight'),
   };
-  if (throttle.tokens > 0 && throttle.weightEnabled) {
-    refuseTooHeavy(d, throttle.tokens, 'global_session_weight');
-    refuseTooHeavy(d, throttle.tokens, 'renew_session_weight');
-  }
-  return throttle;
-}
-
-/** What weighs more than a full bucket has would be turned away for ever. */
-function refuseTooHeavy(d: Derivation, tokens: number, name: string): void {
-  const key = `connection_throttle_${name}`;
-  const weight = d.settings.number(key);
-  if (weight <= tokens) return;
-  const full = `connection_throttle_tokens=${tokens}`;
-  const message = `${weight} exceeds ${full}, so every such connection would be rejected; lower the weight`;
-  report(d, 'error', key, message);
+  const { tokens, renewSessionWeight } = throttle;
+  if (tokens === 0 || !weightEnabled || renewSessionWeight <= tokens) return throttle;
+  const key = 'connection_throttle_renew_session_weight';
+  const message = `${renewSessionWeight} exceeds the bucket size, so no session could be resumed; using ${tokens}`;
+  report(d, 'warning', key, message);
+  noteDerived(d, key, String(tokens));
+  return { ...throttle, renewSessionWeight: tokens };
 }

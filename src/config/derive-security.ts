@@ -28,7 +28,9 @@ function superDigest(d: Derivation, digestEnabled: boolean): string | undefined 
   const digest = d.settings.text(SUPER_DIGEST);
   if (digest === undefined) return undefined;
   if (!/^[^:]+:[A-Za-z0-9+/]+={0,2}$/.test(digest)) {
-    report(d, 'error', SUPER_DIGEST, 'must be super:<hash in base64>, not a plaintext password');
+    const message = 'ignored: must be super:<hash in base64>, not a plaintext password';
+    report(d, 'warning', SUPER_DIGEST, message);
+    return undefined;
   }
   if (!digestEnabled) {
     report(d, 'warning', SUPER_DIGEST, 'has no effect while the digest scheme is disabled');

@@ -3,7 +3,7 @@ export interface JvmFlags {
   readonly properties: readonly JvmProperty[];
   /** Flags that only a JVM understands: heap sizes, collectors, agents. */
   readonly ignored: readonly string[];
-  /** What makes the text unreadable as a whole; null when it is fine. */
+  /** Why quotes were read as ordinary characters; null if they were not. */
   readonly error: string | null;
 }
 
@@ -14,15 +14,15 @@ export interface JvmProperty {
 
 export function parseJvmFlags(text: string): JvmFlags {
   const words = splitWords(text);
-  if (words === null) return { properties: [], ignored: [], error: 'unterminated quote' };
   const properties: JvmProperty[] = [];
   const ignored: string[] = [];
-  for (const word of words) {
+  // The start scripts split at blanks only, so ZooKeeper accepts a lone quote.
+  for (const word of words ?? text.trim().split(/\s+/)) {
     const property = parseDefine(word);
     if (property === null) ignored.push(word);
     else properties.push(property);
   }
-  return { properties, ignored, error: null };
+  return { properties, ignored, error: words === null ? 'unterminated quote' : null };
 }
 
 /** `-Dname=value`; a name alone is a property with an empty value, as for the JVM. */

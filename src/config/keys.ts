@@ -44,6 +44,8 @@ export function keyByName(name: string): ConfigKey | undefined {
 
 /** A key as the JVM's command line spells it. */
 export function keyByProperty(property: string): ConfigKey | undefined {
+  // ZooKeeper also reads this one property without its prefix.
+  if (property === 'fsync.warningthresholdms') return byName.get(property);
   const exact = byProperty.get(property);
   if (exact !== undefined) return exact;
   return families.find((family) => family.property !== null && belongs(property, family.property));

@@ -122,7 +122,9 @@ describe('precedence', () => {
       const loaded = load(given);
       expect(loaded.config?.maxCnxns).toBe(maxCnxns);
       expect(sourceOf(loaded, 'maxCnxns')).toBe(source);
-      expect(loaded.problems).toEqual([]);
+      const conflict =
+        'SERVER_JVMFLAGS: zookeeper.maxCnxns: overrides the value in zoo.cfg:2, which ZooKeeper would use; remove one';
+      expect(messages(loaded)).toEqual(given.environment === undefined ? [] : [conflict]);
     }
   });
 
@@ -168,9 +170,9 @@ describe('JVM flags', () => {
     expect(loaded.config?.clientPort).toBe(2181);
   });
 
-  it('with an open quote are an error', () => {
+  it('with an open quote are a warning', () => {
     const loaded = load({ environment: { JVMFLAGS: '-Da="b' } });
-    expect(messages(loaded, 'error')).toEqual(['JVMFLAGS: unterminated quote']);
+    expect(messages(loaded, 'warning')).toEqual(['JVMFLAGS: unterminated quote']);
   });
 });
 
@@ -343,7 +345,7 @@ describe('values that depend on others', () => {
 
   it('keep requests short enough for one record of the log', () => {
     expect(configOf('jute.maxbuffer=63963136').juteMaxbuffer).toBe(63_963_136);
-    expect(errorsOf('jute.maxbuffer=65011713')).toHaveLength(1);
+    expect(warningsOf('jute.maxbuffer=65011713')).toHaveLength(1);
   });
 
   it('keep time-outs that are multiples of the tick within what the protocol can tell', () => {
@@ -353,14 +355,21 @@ describe('values that depend on others', () => {
     });
   });
 
-  it('refuse a throttle that would let nobody in', () => {
+  it('scale a weighted throttle, so that every session fits the bucket', () => {
     const weights = 'connection_throttle_weight_enabled=true';
     expect(errorsOf('connection_throttle_tokens=3', weights)).toEqual([]);
     expect(errorsOf(weights)).toEqual([]);
-    expect(errorsOf('connection_throttle_tokens=2', weights)).toEqual([
-      'connection_throttle_global_session_weight: 3 exceeds connection_throttle_tokens=2, so every such connection would be rejected; lower the weight',
-    ]);
-    expect(errorsOf('connection_throttle_tokens=1', weights)).toHaveLength(2);
+    expect(configOf('connection_throttle_tokens=2', weights).connectionThrottle).toMatchObject({
+      tokens: 6,
+      fillCount: 3,
+    });
+    const heavy = [
+      'connection_throttle_tokens=1',
+      weights,
+      'connection_throttle_renew_session_weight=9',
+    ];
+    expect(configOf(...heavy).connectionThrottle.renewSessionWeight).toBe(3);
+    expect(warningsOf(...heavy)).toHaveLength(1);
   });
 
   it('let a benchmark of 64 clients with 64 requests each pass, and obey an explicit value', () => {
@@ -425,9 +434,10 @@ describe('security', () => {
     expect(configOf('forceSync=no').forceSync).toBe(false);
   });
 
-  it('refuses a super password in clear', () => {
-    expect(errorsOf('DigestAuthenticationProvider.superDigest=admin')).toHaveLength(1);
-    expect(errorsOf('DigestAuthenticationProvider.superDigest=super:p w')).toHaveLength(1);
+  it('ignores a super password in clear', () => {
+    expect(configOf('DigestAuthenticationProvider.superDigest=admin').superDigest).toBeUndefined();
+    expect(warningsOf('DigestAuthenticationProvider.superDigest=admin')).toHaveLength(1);
+    expect(warningsOf('DigestAuthenticationProvider.superDigest=super:p w')).toHaveLength(1);
   });
 
   it('enforces schemes only where some are named that clients can have', () => {

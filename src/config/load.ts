@@ -2,7 +2,8 @@ import { parseProperties } from '../base/properties.ts';
 import { collect, type Entry } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
 import { type Derived, deriveConfig } from './derive.ts';
-import { parseJvmFlags, splitDefine } from './jvm-flags.ts';
+import { splitDefine } from './jvm-flags.ts';
+import { entriesAboveFile, entriesBelowFile } from './jvm-sources.ts';
 import type { Problem, Source } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
@@ -13,7 +14,7 @@ export interface ConfigSources {
   readonly file: string | null;
   /** Reads a text file, or throws an Error that says why it can't. */
   readonly readFile: (path: string) => string;
-  /** Where SERVER_JVMFLAGS and JVMFLAGS are looked for. */
+  /** Environment variables, which may hold Java system properties. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** What stood behind each -D of our command line. */
   readonly definitions: readonly string[];
@@ -39,17 +40,15 @@ export interface LoadedConfig {
   readonly problems: readonly Problem[];
 }
 
-/** zkServer.sh puts the second behind the first, and the JVM lets the last one win. */
-const VARIABLES = ['SERVER_JVMFLAGS', 'JVMFLAGS'];
-
 const DYNAMIC_KEYS = /^(server\.|group|weight)/;
 
-/** Flags win over -D, which win over the environment, the file and the defaults. */
+/** Flags win over -D, then come JVMFLAGS, the file, other JVM variables and the defaults. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const problems: Problem[] = [];
   const entries = [
+    ...entriesBelowFile(sources, problems),
     ...(sources.file === null ? withoutFile() : fileEntries(sources, sources.file, problems)),
-    ...VARIABLES.flatMap((name) => environmentEntries(name, sources.environment[name], problems)),
+    ...entriesAboveFile(sources, problems),
     ...sources.definitions.map(definitionEntry),
     ...sources.flags.map(flagEntry),
   ];
@@ -120,24 +119,6 @@ function readEntries(
     text: value,
     source: { kind: 'file', path, line },
   }));
-}
-
-function environmentEntries(
-  variable: string,
-  text: string | undefined,
-  problems: Problem[],
-): Entry[] {
-  if (text === undefined) return [];
-  const source: Source = { kind: 'environment', variable };
-  const flags = parseJvmFlags(text);
-  if (flags.error !== null) {
-    problems.push({ severity: 'error', source, key: null, message: flags.error });
-  }
-  if (flags.ignored.length > 0) {
-    const message = `JVM options ignored: ${flags.ignored.join(' ')}`;
-    problems.push({ severity: 'info', source, key: null, message });
-  }
-  return flags.properties.map(({ name, value }) => ({ name, text: value, source }));
 }
 
 function definitionEntry(definition: string): Entry {

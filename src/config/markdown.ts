@@ -13,10 +13,30 @@ Quoll reads ZooKeeper 3.9's \`zoo.cfg\`. Sources, from highest to lowest precede
    (\`-Djute.maxbuffer=4194304\`).
 3. \`-D\` system properties in \`JVMFLAGS\` and \`SERVER_JVMFLAGS\`. Other JVM options are ignored.
 4. The configuration file.
-5. The defaults.
+5. \`-D\` system properties that \`java.env\`, \`zookeeper-env.sh\` or Debian's \`environment\` assign to a
+   variable of 3 or 6. These files are read from \`ZOOCFGDIR\`, or else the directory of \`zoo.cfg\`.
+   They are never executed: conditional assignments, \`source\` and \`$(…)\` are skipped with a warning.
+6. \`-D\` system properties in \`_JAVA_OPTIONS\`, \`KAFKA_OPTS\`, \`KAFKA_JVM_PERFORMANCE_OPTS\`,
+   \`KAFKA_HEAP_OPTS\`, \`JAVA_OPTS\`, \`JDK_JAVA_OPTIONS\` and \`JAVA_TOOL_OPTIONS\`.
+7. The defaults.
 
-\`quoll config zoo.cfg\` prints each effective value and its source without starting a server. An
-unknown key is a warning; an invalid value is an error. Every ZooKeeper key has one status:
+In ZooKeeper, the file also overrides \`JVMFLAGS\`. Quoll warns whenever a variable and the file
+disagree. A variable never disables a protection that the file sets, such as \`skipACL=no\`,
+\`forceSync=yes\` or required authentication.
+
+Files may be UTF-8, UTF-16 or Latin-1, with any line endings. An unknown key is a warning. An
+irregular value that ZooKeeper tolerates is a warning that names the value used:
+
+| Value | Read as |
+| --- | --- |
+| Boolean system property other than \`true\` or \`false\` | \`false\` |
+| \`skipACL\`, \`forceSync\` or \`leaderServes\` other than lowercase \`yes\` or \`no\` | The default |
+| Malformed number in a system property, such as \`4M\` | The default |
+| Leading zero in a system property | Octal |
+| Number out of range | The nearest equivalent, or the default |
+
+Other invalid values are errors, unless the key has no effect. \`quoll config zoo.cfg\` prints each
+effective value and its source without starting a server. Every ZooKeeper key has one status:
 
 - **honoured**: the key takes effect.
 - **accepted**: the key has no effect, because Quoll does not have the component that it tunes. The

@@ -79,8 +79,8 @@ export interface ServerKeys {
    */
   readonly globalOutstandingLimit?: number;
   /**
-   * Maximum request size. Clients apply the same limit to responses, so raise it there too.
-   * Default: 1048575.
+   * Maximum request size; values above 63963136 are lowered to that with a warning. Clients apply
+   * the same limit to responses, so raise it there too. Default: 1048575.
    */
   readonly 'jute.maxbuffer'?: number;
   /** Size above which a request counts as large; -1 or 0 disables the check. Default: -1. */
@@ -110,7 +110,8 @@ export interface ServerKeys {
    */
   readonly connection_throttle_decrease_ratio?: number;
   /**
-   * Charges each connection the weight of its session type instead of one token. Default: false.
+   * Charges each connection the weight of its session type instead of one token, and multiplies the
+   * bucket size and fill count by the weight of a new session. Default: false.
    */
   readonly connection_throttle_weight_enabled?: boolean;
   /** Token cost of a new session. Default: 3. */
@@ -137,6 +138,8 @@ export interface ServerKeys {
     | 'SHA-256'
     | 'SHA-384'
     | 'SHA-512'
+    | 'SHA-512/224'
+    | 'SHA-512/256'
     | 'SHA3-224'
     | 'SHA3-256'
     | 'SHA3-384'

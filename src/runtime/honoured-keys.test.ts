@@ -284,19 +284,19 @@ const CASES: readonly Case[] = [
   {
     keys: ['connection_throttle_weight_enabled', 'connection_throttle_global_session_weight'],
     lines: [
-      'connection_throttle_tokens=9',
+      'connection_throttle_tokens=2',
       THROTTLED[1] as string,
       'connection_throttle_weight_enabled=true',
       'connection_throttle_global_session_weight=4',
     ],
-    probe: admitted(3),
+    probe: admitted(3, true),
     expected: [true, true, false],
     otherwise: { lines: ['connection_throttle_tokens=9'], expected: [true, true, true] },
   },
   {
     keys: ['connection_throttle_renew_session_weight'],
     lines: [
-      'connection_throttle_tokens=9',
+      'connection_throttle_tokens=3',
       THROTTLED[1] as string,
       'connection_throttle_weight_enabled=true',
       'connection_throttle_renew_session_weight=5',

@@ -1,5 +1,5 @@
 import { parseKeyLines } from '../../base/key-lines.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { decodeTextFile } from '../../base/text-file.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
@@ -103,7 +103,7 @@ export class KeyFile {
     const file = await disk.open(path, 'read');
     try {
       const bytes = new Uint8Array(FILE_BYTES_MAX);
-      return utf8Decode(bytes, 0, await file.read(bytes, 0));
+      return decodeTextFile(bytes.subarray(0, await file.read(bytes, 0)));
     } finally {
       await file.close();
     }

@@ -151,9 +151,9 @@ export const limits: KeySection = {
     ),
     honoured(
       'jute.maxbuffer',
-      { kind: 'integer', min: 128, max: JUTE_MAXBUFFER_MAX, unit: 'bytes' },
+      { kind: 'integer', min: 100, max: 2 ** 31, unit: 'bytes' },
       String(JUTE_MAXBUFFER_DEFAULT),
-      'Maximum request size. Clients apply the same limit to responses, so raise it there too.',
+      `Maximum request size; values above ${JUTE_MAXBUFFER_MAX} are lowered to that with a warning. Clients apply the same limit to responses, so raise it there too.`,
       { property: 'jute.maxbuffer', jvmOnly: true },
     ),
     accepted(
@@ -217,7 +217,7 @@ export const limits: KeySection = {
       'connection_throttle_weight_enabled',
       boolean,
       'false',
-      'Charges each connection the weight of its session type instead of one token.',
+      'Charges each connection the weight of its session type instead of one token, and multiplies the bucket size and fill count by the weight of a new session.',
     ),
     honoured(
       'connection_throttle_global_session_weight',

@@ -25,6 +25,8 @@ const DIGEST_ALGORITHMS = [
   'SHA-256',
   'SHA-384',
   'SHA-512',
+  'SHA-512/224',
+  'SHA-512/256',
   'SHA3-224',
   'SHA3-256',
   'SHA3-384',

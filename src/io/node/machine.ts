@@ -1,6 +1,7 @@
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { resolve } from 'node:path';
+import { decodeTextFile } from '../../base/text-file.ts';
 
 /** No configuration is longer, and the path may name anything, a disk included. */
 const FILE_BYTES_MAX = 1_048_576;
@@ -10,7 +11,15 @@ export function readFile(path: string): string {
   const stats = statSync(path);
   if (!stats.isFile()) throw new Error('not a file');
   if (stats.size > FILE_BYTES_MAX) throw new Error(`longer than ${FILE_BYTES_MAX} bytes`);
-  return readFileSync(path, 'utf8');
+  const bytes = readFileSync(path);
+  const asUtf8 = bytes.toString('utf8');
+  return namesLossyDirectory(asUtf8) ? asUtf8 : decodeTextFile(bytes);
+}
+
+/** Older versions decoded Latin-1 as UTF-8, and may have stored their data under that name. */
+function namesLossyDirectory(text: string): boolean {
+  const lines = [...text.matchAll(/^[ \t]*data(?:Log)?Dir[ \t=:]+(.*)$/gm)];
+  return lines.some(([, path = '']) => path.includes('\uFFFD') && existsSync(path.trim()));
 }
 
 /** Names the same file later, too, when the process may be in another directory. */

@@ -11,7 +11,7 @@ export class NodeSecrets implements Secrets {
   }
 
   digest(algorithm: string, bytes: Uint8Array): Uint8Array | null {
-    const wanted = algorithm.toLowerCase().replace(/^sha-/, 'sha');
+    const wanted = algorithm.toLowerCase().replace(/^sha-/, 'sha').replace('/', '-');
     if (!getHashes().includes(wanted)) return null;
     return createHash(wanted).update(bytes).digest();
   }

@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import { load, messages } from './load.test-helper.ts';
+
+const file = 'dataDir=/d';
+const FLAG = '-Dzookeeper.maxCnxns';
+
+it.each(['KAFKA_OPTS', 'JAVA_OPTS', 'JAVA_TOOL_OPTIONS'])('ranks %s below the file', (name) => {
+  const environment = { [name]: `${FLAG}=7` };
+  expect(load({ file, environment }).config?.maxCnxns).toBe(7);
+  const both = load({ file: `${file}\nmaxCnxns=1`, environment });
+  expect(both.config?.maxCnxns).toBe(1);
+  expect(messages(both, 'warning')).toEqual([
+    `${name}: zookeeper.maxCnxns: ignored: zoo.cfg:2 sets a different value`,
+  ]);
+});
+
+describe('a protection in the file', () => {
+  const auth = 'enforce.auth.enabled=true\nenforce.auth.schemes=digest';
+
+  it.each([
+    ['skipACL=no', 'skipACL=yes', { skipACL: false }],
+    ['skipACL=false', 'skipACL=yes', { skipACL: false }],
+    ['forceSync=yes', 'forceSync=no', { forceSync: true }],
+    [auth, 'enforce.auth.enabled=off', { enforceAuthSchemes: ['digest'] }],
+    [auth, 'enforce.auth.schemes=digest,ip', { enforceAuthSchemes: ['digest'] }],
+  ])('survives a variable: %j against %s', (lines, flag, expected) => {
+    const environment = {
+      SERVER_JVMFLAGS: `-Dzookeeper.${lines.split('\n')[0]}`,
+      JVMFLAGS: `-Dzookeeper.${flag}`,
+    };
+    const loaded = load({ file: `${file}\n${lines}`, environment });
+    expect(loaded.config).toMatchObject(expected);
+    expect(messages(loaded, 'warning').join()).toContain('cannot disable a protection');
+  });
+
+  it('can be enabled by a variable', () => {
+    const environment = { JVMFLAGS: '-Dzookeeper.skipACL=no' };
+    expect(load({ file: `${file}\nskipACL=yes`, environment }).config?.skipACL).toBe(false);
+  });
+});
+
+describe('java.env', () => {
+  const withScript = (script: string) => load({ file, files: { './java.env': script } });
+
+  it.each([
+    `#!/bin/sh\n# don't edit\nexport JVMFLAGS="-Xmx1g ${FLAG}=7 $JVMFLAGS" # heap`,
+    `N=7; SERVER_JVMFLAGS='${FLAG}'=\${N}\nexport SERVER_JVMFLAGS`,
+    `JVMFLAGS="-Xmx1g \\\n  ${FLAG}=\${N:-7}\n  -Da=b"`,
+    `JVMFLAGS=${FLAG}=7\nJVMFLAGS+=" -Xmx1g"`,
+    `if [ -d /x ]; then\n  A=1\nfi\nJVMFLAGS=${FLAG}=7`,
+    `SERVER_JVMFLAGS=${FLAG}=7\nJVMFLAGS=${FLAG}=1\nunset JVMFLAGS`,
+  ])('is evaluated: %j', (script) => {
+    expect(withScript(script).config?.maxCnxns).toBe(7);
+    expect(messages(withScript(script), 'warning')).toEqual([]);
+  });
+
+  it.each([
+    `JVMFLAGS="${FLAG}=$(echo 7)"`,
+    `JVMFLAGS="${FLAG}=7`,
+    `if test -n "$X"; then\nJVMFLAGS=${FLAG}=7\nfi`,
+    `[ -n "$X" ] &&\n export JVMFLAGS=${FLAG}=7`,
+    '. /etc/other.sh',
+    `A=x\n${'A=$A$A\n'.repeat(64)}JVMFLAGS=$A`,
+  ])('warns about what needs a shell (%#)', (script) => {
+    expect(withScript(script).config?.maxCnxns).toBe(0);
+    expect(messages(withScript(script), 'warning')).toEqual([
+      expect.stringMatching(/^\.\/java.env:\d+: .*ignored/),
+    ]);
+  });
+
+  it('extends zookeeper-env.sh in ZOOCFGDIR and ranks below the file', () => {
+    const files = {
+      '/c/zookeeper-env.sh': 'JVMFLAGS=-Djute.maxbuffer=4096',
+      '/c/java.env': `JVMFLAGS="$JVMFLAGS ${FLAG}=7"`,
+    };
+    const loaded = load({ file: `${file}\nmaxCnxns=1`, files, environment: { ZOOCFGDIR: '/c' } });
+    expect(loaded.config).toMatchObject({ juteMaxbuffer: 4096, maxCnxns: 1 });
+  });
+});

@@ -1,0 +1,108 @@
+import { errorOf } from '../base/error-of.ts';
+import type { Entry } from './collect.ts';
+import { parseJvmFlags } from './jvm-flags.ts';
+import type { Problem, Source } from './problem.ts';
+import { type Environment, readShellVariables, UNKNOWN } from './shell-variables.ts';
+
+interface JvmSources {
+  readonly file: string | null;
+  readonly readFile: (path: string) => string;
+  readonly environment: Environment;
+}
+
+// All three lists are in rising precedence, which is their order on the JVM's command line.
+const BELOW_FILE = [
+  'JAVA_TOOL_OPTIONS',
+  'JDK_JAVA_OPTIONS',
+  'JAVA_OPTS',
+  'KAFKA_HEAP_OPTS',
+  'KAFKA_JVM_PERFORMANCE_OPTS',
+  'KAFKA_OPTS',
+  '_JAVA_OPTIONS',
+];
+const ABOVE_FILE = ['SERVER_JVMFLAGS', 'JVMFLAGS'];
+/** Debian's service reads the first; zkEnv.sh sources the others. */
+const SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
+
+/** System properties that zoo.cfg overrides, in rising precedence. */
+export function entriesBelowFile(sources: JvmSources, problems: Problem[]): Entry[] {
+  const scripted = scriptVariables(sources, problems);
+  return [
+    ...BELOW_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems)),
+    ...[...BELOW_FILE, ...ABOVE_FILE].flatMap((name) => {
+      const found = scripted.get(name);
+      return found === undefined ? [] : entriesOf(`${found.where}: ${name}`, found.value, problems);
+    }),
+  ];
+}
+
+/** System properties that override zoo.cfg, in rising precedence. */
+export function entriesAboveFile(sources: JvmSources, problems: Problem[]): Entry[] {
+  return ABOVE_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems));
+}
+
+interface ScriptVariable {
+  readonly where: string;
+  readonly value: string;
+}
+
+function scriptVariables(sources: JvmSources, problems: Problem[]): Map<string, ScriptVariable> {
+  const found = new Map<string, ScriptVariable>();
+  if (sources.file === null) return found;
+  const { ZOOCFGDIR } = sources.environment;
+  const directory = ZOOCFGDIR || (/^(.*)[/\\]/.exec(sources.file)?.[1] ?? '.');
+  const scope: Record<string, string | undefined> = {
+    ...sources.environment,
+    ZOOCFGDIR: directory,
+  };
+  for (const script of SCRIPTS) {
+    const path = `${directory}/${script}`;
+    const text = readOptional(sources, path, problems);
+    const { variables, skippedLines } = readShellVariables(text, scope);
+    for (const [name, { value, line }] of variables) {
+      scope[name] = value;
+      found.set(name, { where: `${path}:${line}`, value });
+    }
+    for (const line of skippedLines) {
+      const message =
+        'statement ignored: only unconditional assignments are read; move its system properties to zoo.cfg';
+      problems.push(warning({ kind: 'file', path, line }, message));
+    }
+  }
+  return found;
+}
+
+function readOptional(sources: JvmSources, path: string, problems: Problem[]): string {
+  try {
+    return sources.readFile(path);
+  } catch (thrown) {
+    const error = errorOf(thrown);
+    if (!/ENOENT|ENOTDIR|no such file|not a file/.test(error.message)) {
+      problems.push(warning({ kind: 'default' }, `cannot read ${path}: ${error.message}`));
+    }
+    return '';
+  }
+}
+
+function entriesOf(variable: string, text: string | undefined, problems: Problem[]): Entry[] {
+  if (text === undefined) return [];
+  const source: Source = { kind: 'environment', variable };
+  const flags = parseJvmFlags(text);
+  if (flags.error !== null) problems.push(warning(source, flags.error));
+  if (text.includes(UNKNOWN)) {
+    const message = 'options that need a shell to evaluate are ignored; write out their values';
+    problems.push(warning(source, message));
+  }
+  const ignored = flags.ignored.filter((option) => !option.includes(UNKNOWN));
+  if (ignored.length > 0) {
+    const message = `JVM options ignored: ${ignored.join(' ')}`;
+    problems.push({ severity: 'info', source, key: null, message });
+  }
+  return flags.properties
+    .filter(({ name, value }) => !`${name}${value}`.includes(UNKNOWN))
+    .map(({ name, value }) => ({ name, text: value, source }));
+}
+
+function warning(source: Source, message: string): Problem {
+  return { severity: 'warning', source, key: null, message };
+}

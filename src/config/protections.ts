@@ -1,0 +1,31 @@
+import type { Value } from './value.ts';
+
+/** The value at which each key protects the data. */
+const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
+  ['skipACL', 'no'],
+  ['forceSync', 'yes'],
+  ['enforce.auth.enabled', true],
+  ['sessionRequireClientSASLAuth', true],
+  ['allowSaslFailedClients', false],
+  ['DigestAuthenticationProvider.enabled', false],
+  ['client.portUnification', false],
+  ['admin.forceHttps', true],
+  ['admin.needClientAuth', true],
+  ['audit.enable', true],
+  ['gossip.insecure', false],
+  ...['ssl', 'ssl.quorum'].flatMap((side): [string, Value][] => [
+    [`${side}.clientAuth`, 'need'],
+    [`${side}.hostnameVerification`, true],
+    [`${side}.clientHostnameVerification`, true],
+  ]),
+]);
+
+/** Whether replacing the file's value of a key by a different one would weaken a protection. */
+export function weakensProtection(name: string, inFile: Value, other: Value): boolean {
+  // Any listed scheme admits a client, and every connection has an `ip` identity.
+  if (name === 'enforce.auth.schemes' && Array.isArray(inFile) && Array.isArray(other)) {
+    return inFile.length > 0 && other.some((scheme) => !inFile.includes(scheme));
+  }
+  if (name === 'gossip.keyFile') return other === '';
+  return PROTECTIVE_VALUES.get(name) === inFile;
+}
