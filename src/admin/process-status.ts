@@ -55,6 +55,7 @@ export interface InstanceSource {
   readonly storage: Storage;
   readonly snapshotter: Snapshotter;
   readonly recovered: Recovered;
+  readonly disk: { readonly acceptsWrites: boolean };
   readonly availability: { readonly mode: ServerMode; readonly isServing: boolean };
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
@@ -170,7 +171,7 @@ function confOf(config: ServerConfig, instance: InstanceSource | null): ServerCo
   };
 }
 
-function storageStatus({ storage, snapshotter, recovered }: InstanceSource): StorageStatus {
+function storageStatus({ storage, snapshotter, recovered, disk }: InstanceSource): StorageStatus {
   const { loadMs, replayMs, replayedCommands } = recovered;
   return {
     snapshotMs: snapshotter.tookMs,
@@ -181,6 +182,7 @@ function storageStatus({ storage, snapshotter, recovered }: InstanceSource): Sto
     snapshotsFailed: () => snapshotter.failed,
     snapshotCount: () => storage.snapshots.list().length,
     logBytes: () => storage.bytesSinceSnapshot,
+    refusesWrites: () => !disk.acceptsWrites,
   };
 }
 
@@ -194,6 +196,7 @@ function unopenedStorage(): StorageStatus {
     snapshotsFailed: () => 0,
     snapshotCount: () => 0,
     logBytes: () => 0,
+    refusesWrites: () => false,
   };
 }
 

@@ -142,6 +142,8 @@ export interface StorageStatus {
   snapshotCount(): number;
   /** Bytes of log behind the newest of them. */
   logBytes(): number;
+  /** True while writes are rejected because the disk is full. */
+  refusesWrites(): boolean;
 }
 
 /**

@@ -51,6 +51,14 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/** The file system that holds a directory. */
+export interface DiskSpace {
+  /** Equal for directories on one file system. */
+  readonly device: number;
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+}
+
 /** A directory that only this process serves. */
 export interface DirectoryLock {
   release(): Promise<void>;
@@ -70,6 +78,8 @@ export interface Disk {
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
+  /** Never fails: sizes that the file system does not report are Infinity. */
+  space(directory: string): Promise<DiskSpace>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

@@ -174,6 +174,10 @@ export class Replica {
     return this.paxos.leaderId !== null && (this.paxos.role !== 'leader' || this.leader.wasOpen);
   }
 
+  get isApplying(): boolean {
+    return this.applier.isBusy;
+  }
+
   /** Nothing is being applied, and nothing is on its way to the disk. */
   get isQuiet(): boolean {
     return !this.applier.isBusy && this.writes.isIdle;

@@ -10,6 +10,7 @@ class Store {
   bytesSinceSnapshot = 0;
   readonly slots: number[] = [];
   error: Error | null = null;
+  isSnapshotDue = () => false;
 
   async writeSnapshot(
     point: { slot: number },

@@ -17,6 +17,8 @@ export interface SnapshotPoint {
 export interface SnapshotStore {
   /** Log bytes since the last snapshot was begun, those that recovery read included. */
   readonly bytesSinceSnapshot: number;
+  /** True if the volume is too small for the usual interval, and a snapshot of this size fits. */
+  isSnapshotDue(snapshotBytes: number): boolean;
   writeSnapshot(
     point: SnapshotPoint,
     source: { next(maxBytes: number): Uint8Array | null },
@@ -75,7 +77,7 @@ export class Snapshotter {
 
   /** Call it after each slot, between two commands: only there an image is exact at its slot. */
   applied(slot: number, hash: Uint8Array): void {
-    if (this.running !== null || !this.isDue()) return;
+    if (this.running !== null || !this.isDue(slot)) return;
     const { isWanted } = this;
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {
@@ -108,11 +110,14 @@ export class Snapshotter {
     await this.running;
   }
 
-  private isDue(): boolean {
-    if (this.isWanted && this.clock.monotonicMs() >= this.retryAtMs) return true;
+  private isDue(slot: number): boolean {
+    const stateBytes = this.state.bytesUsed;
+    const isNew = slot > this.snapshotSlot;
+    const isEarly = this.isWanted || (isNew && this.storage.isSnapshotDue(stateBytes));
+    if (isEarly && this.clock.monotonicMs() >= this.retryAtMs) return true;
     const bytes = this.storage.bytesSinceSnapshot;
-    const limit = this.logBytesLimit();
-    return bytes >= limit && bytes - this.failedAtBytes >= limit;
+    const limit = this.logBytesLimit(stateBytes);
+    return isNew && bytes >= limit && bytes - this.failedAtBytes >= limit;
   }
 
   /**
@@ -120,8 +125,8 @@ export class Snapshotter {
    * takes, and writing images takes at most three times what the log takes. And a fixed part, so
    * that a small tree is not written again and again.
    */
-  private logBytesLimit(): number {
-    return Math.min(this.logBytesMax, Math.max(LOG_BYTES_MIN, this.state.bytesUsed / 3));
+  private logBytesLimit(stateBytes: number): number {
+    return Math.min(this.logBytesMax, Math.max(LOG_BYTES_MIN, stateBytes / 3));
   }
 
   private async write(slot: number, hash: Uint8Array, isWanted = false): Promise<void> {

@@ -17,6 +17,7 @@ const SEGMENT_BYTES_MAX = 16_777_216;
 
 export interface OpeningParts extends StorageParts {
   readonly place: LogPlace;
+  readonly onAllocation: () => void;
 }
 
 /**
@@ -183,6 +184,7 @@ export class LogOpening {
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         segmentBytesMax: options.segmentBytesMax ?? SEGMENT_BYTES_MAX,
         reserve,
+        onAllocation: this.parts.onAllocation,
         onRoom: options.onRoom ?? (() => {}),
       },
       { segments: segments.slice(0, current + 1), current: first, ready, tail },

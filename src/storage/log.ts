@@ -322,8 +322,10 @@ export class Log {
       await removeSegment(this.options, oldest);
       return true;
     };
-    while (await this.inTurn(step));
-    this.supply.retry();
+    let removed = 0;
+    while (await this.inTurn(step)) removed++;
+    // A failed allocation triggers a trim, so an unconditional retry would loop.
+    if (removed > 0) this.supply.retry();
   }
 
   /** Where the log ends once `fromSlot` and all behind it are cut. */

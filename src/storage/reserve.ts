@@ -11,7 +11,7 @@ const NAME = 'reserve';
 export class Reserve {
   private readonly disk: Disk;
   private readonly directories: ReadonlySet<string>;
-  private readonly bytes: number;
+  readonly bytes: number;
   private held = false;
   private releases = 0;
   private change: Promise<void> = Promise.resolve();
@@ -22,13 +22,16 @@ export class Reserve {
     this.bytes = bytes;
   }
 
+  async existsIn(directory: string): Promise<boolean> {
+    return (await listIfThere(this.disk, directory)).includes(NAME);
+  }
+
   /** Puts the space by, unless that is done; ENOSPC when the disk is too full. */
   hold(): Promise<void> {
     return this.inTurn(async () => {
       if (this.held || this.bytes === 0) return;
       for (const directory of this.directories) {
-        const names = await listIfThere(this.disk, directory);
-        if (!names.includes(NAME)) await this.create(directory);
+        if (!(await this.existsIn(directory))) await this.create(directory);
       }
       this.held = true;
     });
@@ -41,7 +44,7 @@ export class Reserve {
       this.held = false;
       for (const directory of this.directories) {
         // Not only what this life has put by: a start may need space before it looks for it.
-        if (!(await listIfThere(this.disk, directory)).includes(NAME)) continue;
+        if (!(await this.existsIn(directory))) continue;
         await this.disk.remove(`${directory}/${NAME}`);
         await this.disk.syncDirectory(directory);
         had = true;

@@ -10,12 +10,13 @@ import type { Log } from './log.ts';
 import { LogOpening, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
 import type { StorageParts } from './parts.ts';
-import { purge } from './purge.ts';
 import { Reserve } from './reserve.ts';
+import { Retention, type SpaceWatcher } from './retention.ts';
 import { Scrubber } from './scrubber.ts';
 import { refuseForeignLog } from './segments.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import { Snapshots } from './snapshots.ts';
+import { reserveBytesFor } from './space-budget.ts';
 import { createSuperblocks, readSuperblocks } from './superblock.ts';
 import { SuperblockStore } from './superblock-store.ts';
 import type {
@@ -32,8 +33,6 @@ import type {
   StorageOptions,
 } from './types.ts';
 
-const SNAPSHOTS_KEPT_DEFAULT = 3;
-const RESERVE_BYTES = 16_777_216;
 const SCRUB_BYTES_PER_SECOND = 1_048_576;
 const UNREADABLE_ADVICE =
   'Start the version that wrote it. If this version wrote it, keep a copy of the data directory and report a bug';
@@ -71,7 +70,9 @@ async function openLocked(
   for (const directory of new Set([...places, paths.log, paths.snapshots])) {
     await removeTemporaries(disk, directory);
   }
-  const reserve = new Reserve(disk, places, options.reserveBytes ?? RESERVE_BYTES);
+  const volumes = await Promise.all(places.map((directory) => disk.space(directory)));
+  const reserveBytes = reserveBytesFor(Math.min(...volumes.map(({ totalBytes }) => totalBytes)));
+  const reserve = new Reserve(disk, places, options.reserveBytes ?? reserveBytes);
   const copies = await readSuperblocks(disk, checksums, paths.own);
   const superblock = copies.newest ?? (await format(disk, options, paths, copies));
   if (copies.newest !== null && copies.outdated.length > 0) {
@@ -122,6 +123,7 @@ export class Storage {
   private scrubber: Scrubber | null = null;
   /** The snapshot that was loaded; undefined before `loadSnapshot`. */
   private base: SnapshotInfo | null | undefined;
+  private retention: Retention | null = null;
   private opened: Log | null = null;
   /**
    * Slots up to here are known to be decided. It grows while `entries` are read, and says nothing
@@ -262,7 +264,9 @@ export class Storage {
     const mayRepair = hasPeers || this.options.repair === true;
     const repair = mayRepair && this.whyNoSnapshot === null;
     const options = { ...this.options, repair };
-    const opening = new LogOpening({ ...this.parts, options, place: this.logPlace() }, base);
+    const onAllocation = (): void => this.retention?.check();
+    const parts = { ...this.parts, options, place: this.logPlace(), onAllocation };
+    const opening = new LogOpening(parts, base);
     const entries = opening.entries();
     let step = await this.nextOf(entries);
     for (; step.done !== true; step = await this.nextOf(entries)) {
@@ -271,6 +275,7 @@ export class Storage {
       yield step.value;
     }
     this.opened = step.value;
+    this.retention = new Retention(this.parts, this.snapshots, this.opened);
     for (const warning of this.report.warnings) {
       this.options.logger.warn({ warning }, 'storage');
     }
@@ -317,14 +322,18 @@ export class Storage {
     const begunAt = this.log.bytesAppended;
     const info = await this.snapshots.write(header, source, () => this.log.sync());
     this.bytesAtSnapshot = begunAt;
-    await this.purge();
+    await this.retention?.purge();
     return info;
   }
 
-  private async purge(): Promise<void> {
-    const keep = this.options.snapRetainCount ?? SNAPSHOTS_KEPT_DEFAULT;
-    if (keep === Number.POSITIVE_INFINITY) return;
-    await purge(this.disk, this.paths.snapshots, this.snapshots, this.log, keep);
+  /** Whether the volume needs a snapshot of at most this size now, to trim the log. */
+  isSnapshotDue(snapshotBytes: number): boolean {
+    return this.retention?.isSnapshotDue(snapshotBytes, this.bytesSinceSnapshot) === true;
+  }
+
+  /** See `Retention.watch`. It ends with `close`. */
+  watchSpace(watcher: SpaceWatcher): void {
+    this.retention?.watch(watcher);
   }
 
   /**
@@ -406,7 +415,7 @@ export class Storage {
       this.bytesAtSnapshot = this.log.bytesAppended;
       this.decidedSlot = Math.max(this.decidedSlot, slot);
       // Who falls behind again and again may never come to write one of its own.
-      await this.purge();
+      await this.retention?.purge();
       return info;
     } finally {
       this.changing = false;
@@ -433,6 +442,7 @@ export class Storage {
   }
 
   async close(): Promise<void> {
+    await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();
     await this.opened?.close();

@@ -6,6 +6,7 @@ import { writeAll, ZEROS } from './files.ts';
 import { headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { Reserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
+import { segmentBytesFor } from './space-budget.ts';
 
 export interface OpenSegment {
   readonly segment: Segment;
@@ -28,6 +29,8 @@ export interface SupplyOptions {
   /** A segment is left empty for ever. */
   readonly onSkipped: (segment: Segment) => void;
   readonly onRoom: (hasRoom: boolean) => void;
+  /** An attempt to allocate space has ended, with or without success. */
+  readonly onAllocation: () => void;
   readonly onFailure: (error: Error) => void;
 }
 
@@ -124,6 +127,7 @@ export class SegmentSupply {
         else this.setRoom(true);
         this.prepare();
         this.options.onReady();
+        this.options.onAllocation();
       },
       (error: unknown) => {
         this.work = null;
@@ -141,6 +145,7 @@ export class SegmentSupply {
    */
   private onFull(isRescue: boolean): void {
     this.setRoom(false);
+    this.options.onAllocation();
     if (isRescue) this.isExhausted = true;
     else if (this.wantedBytes > 0) this.run(this.makeInReserve(), true);
     else {
@@ -177,7 +182,8 @@ export class SegmentSupply {
       this.owesReserve = false;
     }
     if (this.ready.length >= READY_COUNT) return;
-    await this.make(Math.max(this.segmentBytes(), roundUp(this.wantedBytes)));
+    const { freeBytes } = await this.options.disk.space(this.options.directory);
+    await this.make(Math.max(this.segmentBytes(freeBytes), roundUp(this.wantedBytes)));
   }
 
   private async make(bytes: number): Promise<void> {
@@ -196,10 +202,11 @@ export class SegmentSupply {
     this.ready.push({ segment, file });
   }
 
-  private segmentBytes(): number {
+  private segmentBytes(freeBytes: number): number {
     const { segmentBytesFirst, segmentBytesMax } = this.options;
     const growth = GROWTH ** Math.min(Math.max(0, this.nextSequence - 1), 16);
-    return Math.min(segmentBytesMax, segmentBytesFirst * growth);
+    const fitting = Math.max(segmentBytesFirst, roundUp(segmentBytesFor(freeBytes)));
+    return Math.min(segmentBytesMax, segmentBytesFirst * growth, fitting);
   }
 
   private async fill(file: DiskFile, bytes: number): Promise<void> {

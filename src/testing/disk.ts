@@ -1,4 +1,4 @@
-import type { DirectoryLock, Disk, DiskFile, OpenMode } from '../io/disk.ts';
+import type { DirectoryLock, Disk, DiskFile, DiskSpace, OpenMode } from '../io/disk.ts';
 import type { Program } from './program.ts';
 
 type WriteDone = (error: Error | null, written: number) => void;
@@ -60,6 +60,10 @@ export class ProgramDisk implements Disk {
 
   syncDirectory(directory: string): Promise<void> {
     return this.hear(this.inner.syncDirectory(directory));
+  }
+
+  space(directory: string): Promise<DiskSpace> {
+    return this.hear(this.inner.space(directory));
   }
 
   async lock(directory: string): Promise<DirectoryLock> {

@@ -1,5 +1,6 @@
 // The disk is full: writes are refused, reads go on, sessions live, and all is well again once
 // there is space. The disk is a small tmpfs of the test's own.
+import { fourLetterWord } from '../lib/servers.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { Ledger } from './lib/ledger.mjs';
 import { eventually, Place, pauseMs } from './lib/place.mjs';
@@ -76,6 +77,15 @@ class Scenario {
     const problems = connection.isClosed ? ['the session that pings was closed'] : [];
     if (problems.length === 0) problems.push(...(await problemsOfReads(connection, 5)));
     this.report.check(`a session that pings lives on a full disk for ${fullMs} ms`, problems);
+  }
+
+  async showsRefusal() {
+    const isro = await fourLetterWord(this.place.port, 'isro');
+    const mntr = await fourLetterWord(this.place.port, 'mntr');
+    this.report.check('isro and mntr show that writes are refused', [
+      isro === 'ro' ? null : `isro: ${isro}`,
+      mntr.includes('zk_quoll_writes_refused\t1\n') ? null : 'zk_quoll_writes_refused is not 1',
+    ]);
   }
 
   saysWhatToDo() {
@@ -164,6 +174,7 @@ async function runWith(report, binary, name, settings) {
     await scenario.fillsUp(`${name}, first time`);
     await scenario.sessionsLive();
     scenario.saysWhatToDo();
+    await scenario.showsRefusal();
     await scenario.comesBack(`${name}, first time`);
     disk.fill();
     await scenario.fillsUp(`${name}, second time`);
@@ -180,7 +191,9 @@ async function runWith(report, binary, name, settings) {
 }
 
 export async function run(report, { binary }) {
+  // With purging, the server would make space by itself.
+  const keepAll = { 'quoll.purge': false };
   // Without a snapshot in between it is the log that meets the end of the disk.
-  await runWith(report, binary, 'log only', {});
-  await runWith(report, binary, 'with snapshots', { snapSizeLimitInKb: 4096 });
+  await runWith(report, binary, 'log only', keepAll);
+  await runWith(report, binary, 'with snapshots', { ...keepAll, snapSizeLimitInKb: 4096 });
 }

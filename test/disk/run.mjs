@@ -1,5 +1,5 @@
 // Faults of the disk under a real server process.
-//   node test/disk/run.mjs [--only full,power,errors,damage] [--rounds N] [--seed N]
+//   node test/disk/run.mjs [--only full,small,power,errors,damage] [--rounds N] [--seed N]
 //        [--binary FILE] [--limit-s N]
 import { writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -7,7 +7,7 @@ import { Report } from './lib/report.mjs';
 
 const { values: options } = parseArgs({
   options: {
-    only: { type: 'string', default: 'damage,errors,full,power' },
+    only: { type: 'string', default: 'damage,errors,full,small,power' },
     rounds: { type: 'string', default: '12' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },

@@ -61,5 +61,5 @@ export function resetServer(status: ServerStatus, connection: Connection): strin
 
 export function readOnlyText(status: ServerStatus): string {
   if (!status.serving()) return 'null';
-  return status.mode() === 'read-only' ? 'ro' : 'rw';
+  return status.mode() === 'read-only' || status.storage.refusesWrites() ? 'ro' : 'rw';
 }

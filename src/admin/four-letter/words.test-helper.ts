@@ -36,6 +36,7 @@ export const STATUS: ServerStatus = {
     snapshotsFailed: () => 1,
     snapshotCount: () => 3,
     logBytes: () => 4_096,
+    refusesWrites: () => false,
   },
   loopDelay: null,
   phase: 'running',

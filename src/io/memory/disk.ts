@@ -4,6 +4,7 @@ import {
   DiskError,
   type DiskErrorCode,
   type DiskFile,
+  type DiskSpace,
   type OpenMode,
 } from '../disk.ts';
 import { type Choose, SimInode } from './inode.ts';
@@ -244,6 +245,12 @@ export class SimDisk implements Disk {
   private change(change: EntryChange): void {
     applyChange(this.entries, change);
     this.pendingChanges.push(change);
+  }
+
+  space(): Promise<DiskSpace> {
+    const totalBytes = this.capacityBytes;
+    const freeBytes = Math.max(0, totalBytes - this.usedBytes());
+    return Promise.resolve({ device: 0, totalBytes, freeBytes });
   }
 
   usedBytes(): number {

@@ -12,7 +12,9 @@ import {
   readdir,
   rename,
   type Stats,
+  type StatsFs,
   stat,
+  statfs,
   unlink,
   write,
   writev,
@@ -24,6 +26,7 @@ import {
   DiskError,
   type DiskErrorCode,
   type DiskFile,
+  type DiskSpace,
   isDiskError,
   type OpenMode,
 } from '../disk.ts';
@@ -39,6 +42,12 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
   create: O_RDWR | O_CREAT | O_EXCL,
   write: O_RDWR,
   writeDurable: O_RDWR | (O_DSYNC ?? 0),
+};
+
+const UNKNOWN_SPACE: DiskSpace = {
+  device: -1,
+  totalBytes: Number.POSITIVE_INFINITY,
+  freeBytes: Number.POSITIVE_INFINITY,
 };
 
 /** Files of the operating system by `node:fs`, with its callbacks: promises cost more. */
@@ -98,6 +107,19 @@ export class NodeDisk implements Disk {
       await run(directory, 'sync', (done) => fsync(fd, done));
     } finally {
       await run(directory, 'close', (done) => close(fd, done));
+    }
+  }
+
+  async space(directory: string): Promise<DiskSpace> {
+    try {
+      const { dev } = await call<Stats>(directory, 'stat', (done) => stat(directory, done));
+      const sizes = await call<StatsFs>(directory, 'statfs', (done) => statfs(directory, done));
+      const { bsize, blocks, bavail } = sizes;
+      // ramfs and some FUSE file systems report no blocks at all.
+      if (blocks === 0) return UNKNOWN_SPACE;
+      return { device: dev, totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+    } catch {
+      return UNKNOWN_SPACE;
     }
   }
 

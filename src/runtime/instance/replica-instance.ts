@@ -89,6 +89,7 @@ export class ReplicaInstance {
       ensemble: role.config,
       availability: this.availability,
       snapshotter: this.snapshotter,
+      disk,
       gossip: this.gossip,
       isConnected: (id) => peering.isConnected(id),
       clientPort: () => options.listener.port,
@@ -110,6 +111,10 @@ export class ReplicaInstance {
 
   async open(): Promise<void> {
     const { config, io, listener, role } = this.options;
+    this.options.storage.watchSpace({
+      onMeasured: () => this.snapshotIfDue(),
+      onFailure: (error) => this.fail(error),
+    });
     // A standalone server leads as soon as its first fsync completes.
     if (!role.isReplicated) await this.serving();
     if (this.ended) return;
@@ -274,11 +279,15 @@ export class ReplicaInstance {
 
   /** Now, if nothing is being applied, else behind the slot that is. */
   private writeSnapshot(): void {
+    this.snapshotter.request();
+    this.snapshotIfDue();
+  }
+
+  private snapshotIfDue(): void {
     const { slot } = this.replica.state;
     // The next instance may be about to put a peer's snapshot in its place.
     if (slot === 0 || this.ended || this.restarting !== null) return;
-    this.snapshotter.request();
-    if (this.replica.isQuiet) this.snapshotter.applied(slot, this.lastHash);
+    if (!this.replica.isApplying) this.snapshotter.applied(slot, this.lastHash);
   }
 
   /** What an operator looks for first when clients complain. */

@@ -1,0 +1,119 @@
+import type { Log } from './log.ts';
+import type { StorageParts } from './parts.ts';
+import { purge, SNAPSHOTS_KEPT_MIN } from './purge.ts';
+import type { Snapshots } from './snapshots.ts';
+import { fits, intervalBytes, isLow, type Usage } from './space-budget.ts';
+
+const SNAPSHOTS_KEPT_DEFAULT = 3;
+const KEEPING_FEWER =
+  'low disk space: keeping fewer snapshots than autopurge.snapRetainCount; enlarge the volume';
+
+export interface SpaceWatcher {
+  /** Free space was measured, so `isSnapshotDue` may have changed. */
+  readonly onMeasured: () => void;
+  readonly onFailure: (error: Error) => void;
+}
+
+/** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
+export class Retention {
+  private readonly parts: StorageParts;
+  private readonly snapshots: Snapshots;
+  private readonly log: Log;
+  private readonly wanted: number;
+  private usage: Usage | null = null;
+  /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
+  private spareBytes = 0;
+  private watcher: SpaceWatcher | null = null;
+  private queue: Promise<void> = Promise.resolve();
+  private lowestReported: number;
+
+  constructor(parts: StorageParts, snapshots: Snapshots, log: Log) {
+    this.parts = parts;
+    this.snapshots = snapshots;
+    this.log = log;
+    this.wanted = parts.options.snapRetainCount ?? SNAPSHOTS_KEPT_DEFAULT;
+    this.lowestReported = this.wanted;
+  }
+
+  /** Also purges between snapshots from now on, since other programs may fill the volume. */
+  watch(watcher: SpaceWatcher): void {
+    this.watcher = watcher;
+    this.check();
+  }
+
+  /** Call when the log has allocated a segment, or has failed to. */
+  check(): void {
+    const { watcher } = this;
+    if (watcher !== null) this.purge().then(watcher.onMeasured).catch(watcher.onFailure);
+  }
+
+  /** Resolves when no purge is running. */
+  stop(): Promise<void> {
+    this.watcher = null;
+    return this.queue;
+  }
+
+  purge(): Promise<void> {
+    const purged = this.queue.then(() => this.purgeNow());
+    this.queue = purged.catch(() => {});
+    return purged;
+  }
+
+  /**
+   * Whether the volume needs a snapshot now, `logBytes` after the last one. A deposed leader needs
+   * its reserve to follow its successor. So an early snapshot uses at most half of the reserve, and
+   * only if the log that it replaces is larger than the two snapshots that trimming requires.
+   */
+  isSnapshotDue(snapshotBytes: number, logBytes: number): boolean {
+    const { usage, spareBytes, snapshots } = this;
+    if (usage === null) return false;
+    if (snapshotBytes <= spareBytes && logBytes >= intervalBytes(usage, snapshotBytes)) return true;
+    if (!isLow(usage) || snapshotBytes > spareBytes + this.parts.reserve.bytes / 2) return false;
+    // The log after a snapshot that a peer is reading cannot be trimmed.
+    if (snapshots.list().some((info) => snapshots.isPinned(info))) return false;
+    return bytesOf(this.log.segments.slice(0, -1)) > SNAPSHOTS_KEPT_MIN * snapshotBytes;
+  }
+
+  private async purgeNow(): Promise<void> {
+    if (this.wanted === Number.POSITIVE_INFINITY) return;
+    const { disk, paths, options } = this.parts;
+    const usage = await this.measure();
+    const count = this.snapshots.list().length;
+    let kept = Math.min(this.wanted, count);
+    while (kept > SNAPSHOTS_KEPT_MIN && !this.canKeep(usage, kept)) kept--;
+    if (kept < count && kept < this.lowestReported) {
+      this.lowestReported = kept;
+      options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
+    }
+    await purge(disk, paths.snapshots, this.snapshots, this.log, kept);
+    await this.measure();
+  }
+
+  private canKeep(usage: Usage, count: number): boolean {
+    const kept = this.snapshots.list().slice(-count);
+    const { segments } = this.log;
+    const needed = (kept[0]?.slot ?? 0) + 1;
+    const first = segments.findLastIndex(({ firstSlot }) => firstSlot > 0 && firstSlot <= needed);
+    const nextBytes = kept.at(-1)?.bytes ?? 0;
+    const log = bytesOf(segments.slice(Math.max(0, first)));
+    return fits(usage, { snapshots: bytesOf(kept) + nextBytes, log });
+  }
+
+  private async measure(): Promise<Usage> {
+    const { disk, paths, reserve } = this.parts;
+    const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
+    const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
+    this.spareBytes = data.freeBytes - missingBytes;
+    this.usage = {
+      used: { snapshots: bytesOf(this.snapshots.list()), log: bytesOf(this.log.segments) },
+      // A full quota does not show in the free space of the file system.
+      free: { snapshots: data.freeBytes, log: this.log.hasRoom ? log.freeBytes : 0 },
+      isShared: data.device === log.device,
+    };
+    return this.usage;
+  }
+}
+
+function bytesOf(files: readonly { readonly bytes: number }[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,56 @@
+/** Sizes files so that they fit their volume. On a large volume none of these limits applies. */
+
+const RESERVE_BYTES_MAX = 16_777_216;
+const RESERVE_SHARE_OF_VOLUME = 1 / 16;
+const SEGMENT_SHARE_OF_FREE = 1 / 32;
+/** Of the budget: retained files and the next snapshot. The rest is for the log that follows. */
+const RETAINED_SHARE = 5 / 8;
+/** Of the budget: log growth between two snapshots. Less free space than that counts as low. */
+const INTERVAL_SHARE = 1 / 8;
+/** Two retained snapshots, and the one being written. */
+const SNAPSHOTS_AT_PEAK = 3;
+
+/** Bytes in snapshots and in log segments. */
+export interface Sizes {
+  readonly snapshots: number;
+  readonly log: number;
+}
+
+/** One measurement of the volumes. */
+export interface Usage {
+  readonly used: Sizes;
+  readonly free: Sizes;
+  /** Snapshots and log are on one volume. */
+  readonly isShared: boolean;
+}
+
+export function reserveBytesFor(totalBytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_SHARE_OF_VOLUME));
+}
+
+export function segmentBytesFor(freeBytes: number): number {
+  return freeBytes * SEGMENT_SHARE_OF_FREE;
+}
+
+/** Space that other programs do not use on the log's volume. */
+function logBudget({ used, free, isShared }: Usage): number {
+  return free.log + used.log + (isShared ? used.snapshots : 0);
+}
+
+export function fits(usage: Usage, retained: Sizes): boolean {
+  const logMax = logBudget(usage) * RETAINED_SHARE;
+  if (usage.isShared) return retained.log + retained.snapshots <= logMax;
+  const snapshotsMax = (usage.free.snapshots + usage.used.snapshots) * RETAINED_SHARE;
+  return retained.log <= logMax && retained.snapshots <= snapshotsMax;
+}
+
+/** Log growth after which a snapshot is due. The floor keeps a nearly full volume from thrashing. */
+export function intervalBytes(usage: Usage, snapshotBytes: number): number {
+  const budget = logBudget(usage);
+  const forLog = budget - (usage.isShared ? SNAPSHOTS_AT_PEAK * snapshotBytes : 0);
+  return Math.max(forLog, budget * INTERVAL_SHARE) * INTERVAL_SHARE;
+}
+
+export function isLow(usage: Usage): boolean {
+  return usage.free.log < logBudget(usage) * INTERVAL_SHARE;
+}
