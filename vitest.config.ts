@@ -14,15 +14,17 @@ const SEEDED = [
   'src/paxos/planted-bugs.test.ts',
   'src/sim/{simulation,recipes}.test.ts',
   'src/storage/torn.test.ts',
-  ...(process.env.QUOLL_SEEDED === 'full' ? sampledTests() : []),
+  ...(process.env.QUOLL_SEEDED === 'full' ? testsContaining('/runs.test-helper.ts') : []),
 ];
 
-/** Tests of which `npm test` runs only a sample. */
-function sampledTests(): string[] {
+/** A module mock has no effect on modules that an earlier test file has loaded. */
+const MOCKING = testsContaining('vi.mock(');
+
+function testsContaining(text: string): string[] {
   return readdirSync('src', { recursive: true, encoding: 'utf8' })
     .map((name) => `src/${name}`)
     .filter((path) => path.endsWith('.test.ts'))
-    .filter((path) => readFileSync(path, 'utf8').includes('/runs.test-helper.ts'));
+    .filter((path) => readFileSync(path, 'utf8').includes(text));
 }
 
 export default defineConfig({
@@ -37,7 +39,12 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'pure', include: PURE, exclude: SEEDED, sequence: { groupOrder: 1 } },
+        test: {
+          name: 'pure',
+          include: PURE,
+          exclude: [...SEEDED, ...MOCKING],
+          sequence: { groupOrder: 1 },
+        },
       },
       {
         // These tests use real clocks, so they do not share the CPUs with the pure ones.
@@ -49,9 +56,13 @@ export default defineConfig({
             'test/{unit,budgets,release}/**/*.test.{ts,mjs}',
             'bench/**/*.test.mjs',
           ],
-          exclude: ['**/node_modules/**', ...PURE, ...SEEDED],
+          exclude: ['**/node_modules/**', ...PURE, ...SEEDED, ...MOCKING],
           sequence: { groupOrder: 2 },
         },
+      },
+      {
+        extends: true,
+        test: { name: 'mocking', include: MOCKING, isolate: true, sequence: { groupOrder: 4 } },
       },
       { extends: true, test: { name: 'seeded', include: SEEDED, sequence: { groupOrder: 3 } } },
     ],

@@ -72,8 +72,11 @@ describe('an ensemble honours', () => {
           async (id) => /Mode: \w+|not/.exec(await ensemble.run(id).word('srvr'))?.[0],
         ),
       );
-    await ensemble.until(async () => (await modes()).filter((mode) => mode === 'not').length === 1);
-    const all = await modes();
+    let all: (string | undefined)[] = [];
+    await ensemble.until(async () => {
+      all = await modes();
+      return all.includes('not') && all.filter((mode) => mode === 'Mode: follower').length === 2;
+    });
     const leader = all.indexOf('not') + 1;
     expect(all.filter((mode) => mode === 'Mode: follower')).toHaveLength(2);
     expect(await (await ensemble.run(leader).connect()).open()).toBeNull();
