@@ -32,7 +32,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     },
     electionMs: stats.electionMs,
     ballotRound: () => paxos.ballot.round,
-    leaderId: () => paxos.leaderId ?? 0,
+    leaderId: () => paxos.leaderId ?? (isVoter(paxos.configuration, 0) ? -1 : 0),
     decidedSlot: () => paxos.decidedSlot,
     lastSlot: () => paxos.lastSlot,
     digestText: () => digests.newestText,

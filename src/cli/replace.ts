@@ -1,6 +1,7 @@
 import { ZooKeeperError } from '../client/errors.ts';
 import type { Credential, World } from '../client/open.ts';
 import { Err } from '../protocol/constants.ts';
+import { SERVER_ID_MAX } from '../protocol/server-id.ts';
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
 import { ConnectError, connectOnce } from './connect-once.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
@@ -30,7 +31,7 @@ export async function replaceMember(
   terminal: Terminal,
 ): Promise<number> {
   const { member } = args;
-  if (!/^[1-9]\d{0,2}$/.test(member)) {
+  if (!/^(0|[1-9]\d*)$/.test(member) || Number(member) > SERVER_ID_MAX) {
     throw new InvocationError(`"${member}" is not a server id; pass the N of a server.N line`);
   }
   const { server, credentials } = resolveTarget(args, host);

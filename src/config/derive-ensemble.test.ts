@@ -124,7 +124,9 @@ describe('the server lines of an ensemble', () => {
     expect(errors([...THREE, 'server.02=d:1:2'])[0]).toContain(
       'zoo.cfg:5: server.02: duplicate line for server 2',
     );
-    expect(errors(['server.300=d:1:2'])[0]).toContain('server id must be from 1 to 254');
+    expect(errors(['server.2147483648=d:1:2'])[0]).toContain(
+      'server id must be from 0 to 2147483647',
+    );
   });
 
   it.each([
@@ -142,9 +144,16 @@ describe('the server lines of an ensemble', () => {
     expect(warnings([...THREE.slice(0, 2)])).toEqual([
       'zoo.cfg:3: server.2: 2 voters tolerate no more failures than 1; use an odd number',
     ]);
-    expect(warnings(['server.1=0.0.0.0:1:2', ...THREE.slice(1)])[0]).toContain(
-      'zoo.cfg:2: server.1: 0.0.0.0 is a wildcard address',
+    expect(warnings(['server.1=a:1:2', 'server.2=b:1:2', 'server.3=0.0.0.0:1:2'])[0]).toContain(
+      'zoo.cfg:4: server.3: 0.0.0.0 is a wildcard address',
     );
+  });
+
+  it('accepts the same loopback client address on different hosts only', () => {
+    const lines = (...hosts: string[]) =>
+      hosts.map((host, i) => `server.${i + 1}=${host}:${i + 10}:${i + 20};127.0.0.1:2181`);
+    expect(errors(lines('a', 'b', 'c'))).toEqual([]);
+    expect(errors(lines('a', 'b', 'b'))[0]).toContain('b:2181 is already used by server.2');
   });
 });
 

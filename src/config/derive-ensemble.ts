@@ -44,11 +44,12 @@ export function deriveEnsemble(d: Derivation, manners: EnsembleManners): Ensembl
   const voters = text.servers.filter(isVoter).length;
   const { standaloneEnabled } = manners;
   if (standaloneEnabled ? voters < 2 : voters < 1) return alone(d, text, standaloneEnabled);
-  checkServers(d, text);
   const own = ownServer(d, text);
+  checkServers(d, text, own?.id);
   checkQuorums(d, text);
   if (own === null) return NONE;
   const { servers, hierarchical } = text;
+  const { source } = ownLine(d, own);
   return {
     own: ownLine(d, own),
     ensemble: {
@@ -57,6 +58,9 @@ export function deriveEnsemble(d: Derivation, manners: EnsembleManners): Ensembl
       hierarchical,
       electionQuorumSize: d.settings.number(ELECTION_SIZE),
       writeQuorumSize: d.settings.number(WRITE_SIZE),
+      mayHaveGrown: d.settings.boolean('reconfigEnabled'),
+      majorityBootstrap: d.settings.text('quoll.bootstrap') === 'majority',
+      ...(source.kind === 'file' ? { file: source.path } : {}),
       ...manners,
     },
   };

@@ -24,7 +24,9 @@ describe('gossip', () => {
     expect(configOf(...lines).gossip).toEqual({
       ...{ address: '127.0.0.1', port: 3888, listensEverywhere: false },
     });
-    expect(configOf(...lines, 'quorumListenOnAllIPs=true').gossip).toMatchObject({
+    expect(
+      configOf(...lines, 'quorumListenOnAllIPs=true', 'gossip.insecure=true').gossip,
+    ).toMatchObject({
       listensEverywhere: true,
     });
   });
@@ -44,7 +46,7 @@ describe('gossip', () => {
       port: 3888,
       address: null,
     });
-    const known = configOf(...lines, 'gossip.address=o1').gossip;
+    const known = configOf('gossip.insecure=true', ...lines, 'gossip.address=o1').gossip;
     expect(known).toMatchObject({ port: 0, address: 'o1' });
   });
 
@@ -78,4 +80,14 @@ describe('gossip', () => {
     ).toHaveLength(2);
     expect(warningsOf('gossip.enabled=false')).toEqual([]);
   });
+});
+
+it.each([
+  'gossip.joinable=127.0.0.1\nquorumListenOnAllIPs=true',
+  'gossip.join=127.0.0.1\nquorumListenOnAllIPs=true',
+  'gossip.join=127.0.0.1\ngossip.address=192.0.2.1',
+  'gossip.port=3888\ngossip.address=127.0.0.1\nquorumListenOnAllIPs=true',
+])('requires a key to listen beyond loopback: %j', (lines) => {
+  expect(errorsOf(lines)).toEqual([expect.stringContaining('set gossip.keyFile')]);
+  expect(errorsOf(lines, 'gossip.insecure=true')).toEqual([]);
 });

@@ -1,11 +1,11 @@
 import { parseKeyLines } from '../base/key-lines.ts';
+import { isLoopbackHost } from '../protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import type { EnsembleConfig, GossipConfig } from './server-config.ts';
 
 const KEY_FILE = 'gossip.keyFile';
 const PORT = 'gossip.port';
 const ADDRESS = 'gossip.address';
-const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
 
 /** Null: this server takes no part, whatever else is configured. */
 export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): GossipConfig | null {
@@ -45,11 +45,25 @@ function clientAddress(d: Derivation): string | null {
 
 /** Without a key everyone who reaches a port of gossip is trusted with the data: that is asked. */
 export function refuseOpenGossip(d: Derivation, key: string, hosts: readonly string[]): void {
-  if (d.settings.text(KEY_FILE) !== undefined || d.settings.boolean('gossip.insecure')) return;
-  const open = hosts.find((host) => !LOOPBACK.test(host));
-  if (open === undefined) return;
-  const message = `${open} is not a loopback address, so anyone who can reach the port could read and forge data; set ${KEY_FILE}, or gossip.insecure=true`;
+  if (hosts.length === 0 || allowsRemotePeers(d)) return;
+  const open = hosts.find((host) => !isLoopbackHost(host));
+  if (open === undefined && !d.settings.boolean('quorumListenOnAllIPs')) return;
+  const cause =
+    open === undefined
+      ? 'quorumListenOnAllIPs=true listens on all addresses'
+      : `${open} is not a loopback address`;
+  const message = `${cause}, so anyone who can reach the port could read and forge data; set ${KEY_FILE}, or gossip.insecure=true`;
   report(d, 'error', key, message);
+}
+
+function allowsRemotePeers({ settings }: Derivation): boolean {
+  return settings.text(KEY_FILE) !== undefined || settings.boolean('gossip.insecure');
+}
+
+/** Members with server lines listen without a key, as ZooKeeper does. */
+export function derivePeersOnLoopback(d: Derivation, ensemble: EnsembleConfig | null): boolean {
+  const hasLines = ensemble !== null && d.settings.text('gossip.joinable') === undefined;
+  return !hasLines && !allowsRemotePeers(d);
 }
 
 /** A file that is bad from the beginning ends the start: without it nothing would be encrypted. */

@@ -13,11 +13,10 @@ export function deriveJoin(d: Derivation, manners: EnsembleManners): JoinConfig 
     if (typeof address === 'string') report(d, 'error', KEY, address);
     else addresses.push(address);
   }
-  refuseOpenGossip(
-    d,
-    KEY,
-    addresses.map(({ host }) => host),
-  );
+  const hosts = addresses.map(({ host }) => host);
+  const own = d.settings.text('gossip.address');
+  if (hosts.length > 0 && own !== undefined) hosts.push(own);
+  refuseOpenGossip(d, KEY, hosts);
   const hasLines = [...d.settings.all()].some(({ name }) => name.startsWith('server.'));
   if (addresses.length > 0 && hasLines) {
     const message =

@@ -1,7 +1,7 @@
 import type { Derivation, DerivedText } from './derivation.ts';
 import { wordOf } from './derivation.ts';
 import { deriveEnsemble, deriveManners } from './derive-ensemble.ts';
-import { deriveGossip, deriveKeyFile } from './derive-gossip.ts';
+import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
 import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
 import { deriveSecurity } from './derive-security.ts';
@@ -32,6 +32,7 @@ export function deriveConfig(
     ensemble,
     gossip: deriveGossip(d, ensemble),
     keyFile: deriveKeyFile(d),
+    peersOnLoopback: derivePeersOnLoopback(d, ensemble),
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),

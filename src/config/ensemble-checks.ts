@@ -1,12 +1,17 @@
 import { type EnsembleText, isVoter, type NamedServer } from '../protocol/ensemble-text.ts';
+import { isSpecialHost, isWildcardHost } from '../protocol/server-line.ts';
 import { type Derivation, report } from './derivation.ts';
 
 /** Looks for what can be read but would not work, or not as well as it seems. */
-export function checkServers(d: Derivation, { servers, hierarchical }: EnsembleText): void {
+export function checkServers(
+  d: Derivation,
+  { servers, hierarchical }: EnsembleText,
+  ownId: number | undefined,
+): void {
   checkEndpoints(d, servers);
   for (const { id, addresses } of servers) {
-    const nowhere = addresses.find(({ host }) => host === '0.0.0.0' || host === '::');
-    if (nowhere === undefined) continue;
+    const nowhere = addresses.find(({ host }) => isWildcardHost(host));
+    if (nowhere === undefined || id === ownId) continue;
     const message = `${nowhere.host} is a wildcard address that peers cannot connect to; use the server's host name, and set quorumListenOnAllIPs=true to listen on all addresses`;
     report(d, 'warning', `server.${id}`, message);
   }
@@ -52,7 +57,9 @@ function endpointsOf({ addresses, client }: NamedServer): string[] {
     `${host}:${electionPort}`,
   ]);
   if (client === null) return endpoints;
-  const hosts =
-    client.host === undefined ? addresses.map((address) => address.host) : [client.host];
+  // A loopback or wildcard client address is local to the server's own machine.
+  const hosts = isSpecialHost(client.host)
+    ? addresses.map((address) => address.host)
+    : [client.host];
   return [...endpoints, ...new Set(hosts.map((host) => `${host}:${client.port}`))];
 }

@@ -13,6 +13,8 @@ export interface ServerConfig {
   readonly gossip: GossipConfig | null;
   /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
   readonly keyFile: string | null;
+  /** The quorum and gossip ports may be bound to loopback addresses only. */
+  readonly peersOnLoopback: boolean;
   /** How it observes an ensemble that does not name it, if it is told to. */
   readonly join: JoinConfig;
   /** 0 picks a free port. */
@@ -97,6 +99,12 @@ export interface EnsembleConfig extends EnsembleManners {
   /** Sizes of quorums; 0: a majority. Any two meet. */
   readonly electionQuorumSize: number;
   readonly writeQuorumSize: number;
+  /** Reconfig may have added servers that the files do not list. */
+  readonly mayHaveGrown?: boolean;
+  /** A quorum of empty voters may create the ensemble; otherwise all are needed. */
+  readonly majorityBootstrap?: boolean;
+  /** The file that contains the server lines, if they come from one. */
+  readonly file?: string;
 }
 
 /** How a server behaves among others. */

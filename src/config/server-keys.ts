@@ -165,10 +165,10 @@ export interface ServerKeys {
   readonly 'quoll.logFormat'?: 'auto' | 'pretty' | 'json';
   /**
    * `host:port:port[:role][|…][;[clientHost:]clientPort]`. One line per server, identical on all
-   * servers. Ids range from 1 to 254. The first port is the quorum port (consensus and bulk
-   * transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's
-   * line and client port. With fewer than two voters the server runs standalone (see
-   * standaloneEnabled).
+   * servers, except that a server may use the host 0.0.0.0 in its own line. Ids range from 0 to
+   * 2147483647. The first port is the quorum port (consensus and bulk transfer); the second is the
+   * gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With
+   * fewer than two voters the server runs standalone (see standaloneEnabled).
    */
   readonly [server: `server.${number}`]: string;
   /**
@@ -201,6 +201,11 @@ export interface ServerKeys {
   readonly quorumListenOnAllIPs?: boolean;
   /** `no` makes the leader reject client connections. Default: yes. */
   readonly leaderServes?: 'yes' | 'no';
+  /**
+   * Empty voters needed to create a new ensemble. With `majority`, servers that lost their data can
+   * create an empty ensemble while the server that has the data is unreachable. Default: all.
+   */
+  readonly 'quoll.bootstrap'?: 'all' | 'majority';
   /**
    * Time without a message from the leader after which followers start an election. Default: 800.
    */

@@ -134,6 +134,16 @@ describe('what is left of an ensemble whose majority is lost', () => {
     await expect(rescued(from, into)).rejects.toThrow('target directory already contains data');
   });
 
+  it('leaves a target that does not start if the source cannot be read', async () => {
+    const ensemble = await survivorOfThree();
+    const [from, into] = [1, 2].map((id) => `${ensemble.directory(id)}/data`) as [string, string];
+    const failing = new NodeDisk();
+    failing.lock = (path) => Promise.reject(new DiskError('EIO', path, 'unreadable'));
+    await expect(rescued(from, into, failing)).rejects.toThrow('unreadable');
+    const start = TestRun.start([], { directory: ensemble.directory(2) });
+    await expect(start).rejects.toThrow('"quoll rescue" did not finish');
+  });
+
   it('never takes the place of other data', async () => {
     const ensemble = await survivorOfThree();
     const data = `${ensemble.directory(1)}/data`;

@@ -61,6 +61,8 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
       'Specify a directory that is empty or does not exist',
     );
   }
+  // Before the source is read: that takes longest, and can fail or be interrupted too.
+  await markUnfinished(disk, into);
   const source = await open(options, options.from, false);
   try {
     const { state, end, hardState } = await replayAll(source, options);
@@ -139,7 +141,6 @@ async function ballotOf(
 }
 
 async function writeStandalone(options: RescueOptions, state: State, end: Anchor): Promise<void> {
-  await markUnfinished(options.disk, options.into);
   const storage = await open(options, { dataDir: options.into }, true);
   try {
     await readLog(storage);

@@ -13,7 +13,7 @@ export type Role = (typeof ROLES)[number];
 /** What a member says of itself. Hearsay: nothing that is agreed on may depend on it. */
 export interface Meta {
   readonly role: Role;
-  /** The id in zoo.cfg; 0 for those that have none. */
+  /** The id in zoo.cfg; 0 for those that have none, and 2^31 for server 0. */
   readonly serverId: number;
   /** Where gossip reaches it, by packets and by streams: `host:port`. */
   readonly address: string;
@@ -21,7 +21,7 @@ export interface Meta {
   readonly bulkAddress: string;
   readonly clientPort: number;
   readonly version: string;
-  /** The server id of the leader as far as it knows; 0 for none. */
+  /** The server id of the leader as far as it knows, encoded like `serverId`. */
   readonly leader: number;
   /** The leader's ballot round: of two hints the higher one is newer. */
   readonly leaderRound: number;

@@ -14,7 +14,7 @@ export interface Configuration {
   readonly observers: readonly number[];
 }
 
-/** More servers than one id byte can name. */
+/** More servers than an ensemble may have. */
 const MEMBERS_MAX = 256;
 
 export function isVoter(configuration: Configuration, id: number): boolean {

@@ -53,8 +53,8 @@ describe('the text of an ensemble', () => {
 
   it.each([
     [['server.1=a:1:2', 'server.01=b:1:2'], 'server.01', 'duplicate line'],
-    [['server.0=a:1:2'], 'server.0', '1 to 254'],
-    [['server.255=a:1:2'], 'server.255', '1 to 254'],
+    [Array.from({ length: 255 }, (_, i) => `server.${i}=a:1:2`), 'server.254', '254 servers'],
+    [['server.2147483648=a:1:2'], 'server.2147483648', '0 to 2147483647'],
     [['server.1=a:1'], 'server.1', 'host:port:port'],
     [['server.1=a:1:2', 'group.1=1', 'group.2=1'], 'group.2', 'in two groups'],
     [['server.1=a:1:2', 'weight.1=2'], 'server.1', 'in no group'],

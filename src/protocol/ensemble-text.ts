@@ -1,3 +1,4 @@
+import { SERVER_IDS, SERVERS_MAX, type ServerIdRange } from './server-id.ts';
 import { parseServerLine, printServerLine, type ServerLine } from './server-line.ts';
 
 /** The servers that a configuration names, and who of them votes with what weight. */
@@ -28,19 +29,14 @@ export interface EnsembleFault {
   readonly notANumber: boolean;
 }
 
-/**
- * The top byte of a session id is its server's; 0xFF there, as an owner, would mean a TTL node, and
- * 0 an id that ZooKeeper's documentation excludes.
- */
-export const SERVER_ID_MAX = 254;
-
 /** Reads `server.N`, `group.G` and `weight.N`; other keys are the caller's to judge. */
 export function parseEnsemble(
   entries: readonly (readonly [key: string, value: string])[],
+  ids: ServerIdRange = SERVER_IDS,
 ): EnsembleText | EnsembleFault {
   const parts: Parts = { lines: new Map(), groups: new Map(), weights: new Map() };
   for (const [key, value] of entries) {
-    const fault = parseEntry(key, value, parts);
+    const fault = parseEntry(key, value, parts, ids);
     if (fault !== null) return fault;
   }
   const hierarchical = entries.some(([key]) => /^(group|weight)/.test(key));
@@ -65,7 +61,12 @@ interface Parts {
   readonly weights: Map<number, number>;
 }
 
-function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | null {
+function parseEntry(
+  key: string,
+  value: string,
+  parts: Parts,
+  ids: ServerIdRange,
+): EnsembleFault | null {
   const match = /^(server|group|weight)\.(.*)$/.exec(key);
   if (match === null) {
     return /^(group|weight)/.test(key) ? notANumber(key, 'must have a number after the dot') : null;
@@ -79,11 +80,12 @@ function parseEntry(key: string, value: string, parts: Parts): EnsembleFault | n
     parts.weights.set(id, Number(value));
     return null;
   }
-  if (id < 1 || id > SERVER_ID_MAX)
-    return faultOf(key, `server id must be from 1 to ${SERVER_ID_MAX}`);
+  if (id < ids.min || id > ids.max)
+    return faultOf(key, `server id must be from ${ids.min} to ${ids.max}`);
   if (parts.lines.has(id)) return faultOf(key, `duplicate line for server ${id}`);
   const line = parseServerLine(value);
   if (typeof line === 'string') return faultOf(key, line);
+  if (parts.lines.size === SERVERS_MAX) return faultOf(key, `more than ${SERVERS_MAX} servers`);
   parts.lines.set(id, line);
   return null;
 }
@@ -112,7 +114,7 @@ function notANumber(key: string, message: string): EnsembleFault {
 export function printEnsemble(ensemble: EnsembleText, version: number): string {
   const lines: string[] = [];
   const servers = new Map(ensemble.servers.map((server) => [server.id, server]));
-  const ids = javaOrder([...servers.keys()]);
+  const ids = javaOrder([...servers.keys()], (id) => id ^ (id >>> 16));
   const inOrder = ids.map((id) => servers.get(id) as NamedServer);
   for (const server of inOrder) lines.push(`server.${server.id}=${printServerLine(server)}`);
   if (ensemble.hierarchical) {
@@ -128,12 +130,12 @@ export function printEnsemble(ensemble: EnsembleText, version: number): string {
 }
 
 /**
- * The order in which a Java HashMap of these Long keys, all below 65,536, is walked: by the low
- * bits of the key, as many as the table has, which doubles when it is three quarters full. Ids
+ * The order in which a Java HashMap of these Long keys is walked: by the low
+ * bits of the hash, as many as the table has, which doubles when it is three quarters full. Ids
  * below 16 come out sorted; 17 comes before 2.
  */
-function javaOrder(keys: readonly number[]): number[] {
+function javaOrder(keys: readonly number[], hash = (key: number): number => key): number[] {
   let capacity = 16;
   while (keys.length > capacity * 0.75) capacity *= 2;
-  return [...keys].sort((a, b) => (a % capacity) - (b % capacity) || a - b);
+  return [...keys].sort((a, b) => (hash(a) % capacity) - (hash(b) % capacity) || a - b);
 }

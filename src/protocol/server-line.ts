@@ -117,3 +117,24 @@ export function isSpecialHost(host: string | undefined): boolean {
   if (plain === 'localhost' || /^127(\.\d{1,3}){3}$/.test(plain)) return true;
   return plain === '0.0.0.0' || /^(0{0,4}:)+(:?0{0,3}[01]?)$/.test(plain);
 }
+
+export function isLoopbackHost(host: string): boolean {
+  return /^(localhost|(::ffff:)?127(\.\d{1,3}){3}|[0:]+:0*1)$/i.test(host);
+}
+
+/** 0.0.0.0 or `::`: a server can listen there, but its peers need another address. */
+export function isWildcardHost(host: string): boolean {
+  return host === ALL_ADDRESSES || /^0*:[0:]+$/.test(host);
+}
+
+export function hasWildcard({ addresses }: ServerLine): boolean {
+  return addresses.some(({ host }) => isWildcardHost(host));
+}
+
+/** The line with `host` in place of its wildcard peer addresses. */
+export function withHost<T extends ServerLine>(line: T, host: string): T {
+  const addresses = line.addresses.map((one) =>
+    isWildcardHost(one.host) ? { ...one, host } : one,
+  );
+  return { ...line, addresses };
+}

@@ -12,6 +12,8 @@ import type { Turn } from './turn.ts';
 
 export interface ReplicaOptions {
   readonly serverId: number;
+  /** True for a dynamic observer. */
+  readonly isDynamic?: boolean;
   readonly state: State;
   readonly paxos: Paxos;
   readonly store: DurableStore;

@@ -6,6 +6,7 @@ import { ClientListener } from './client-listener.ts';
 import { refuseMissingDirectories } from './disk/data-directory.ts';
 import { usesGossip } from './gossip/meta.ts';
 import type { Io } from './io.ts';
+import { loopbackOnly } from './loopback-guard.ts';
 import { MemberRole } from './roles/member.ts';
 import { ObserverRole } from './roles/observer.ts';
 import type { ServerRole } from './roles/role.ts';
@@ -21,7 +22,7 @@ const UNENCRYPTED =
 export async function startReplica(config: ServerConfig, baseIo: Io): Promise<RunningServer> {
   const status = new ProcessStatus(config, baseIo.clock, baseIo.process);
   const listener = new ClientListener(config, baseIo, status);
-  let io = baseIo;
+  let io = config.peersOnLoopback ? loopbackOnly(baseIo) : baseIo;
   let role: ServerRole | undefined;
   try {
     io.onStatus?.(status);

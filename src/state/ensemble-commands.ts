@@ -121,7 +121,7 @@ function authorizedPlan(
   flags: number,
 ): ReconfigPlan | number {
   const { membership, level } = c.ensemble;
-  const plan = evaluateReconfig(membership, request, flags);
+  const plan = evaluateReconfig(membership, request, flags, level);
   if (plan === Err.reconfigDisabled || plan === Err.unimplemented) return plan;
   if (typeof plan === 'number' && level < Level.reconciler) return plan;
   return mayReconfigure(c, request, identities, flags) ? plan : Err.noAuth;
@@ -146,7 +146,7 @@ function mayReconfigure(
   identities: Identities,
   flags: number,
 ): boolean {
-  if (replacedServer(request) === null)
+  if (replacedServer(request, c.ensemble.level) === null)
     return permits(c.aclOf(configRow(c)), Perm.write, identities, flags);
   return identities.isSuper || identities.isLocal || (flags & CommandFlag.skipACL) !== 0;
 }

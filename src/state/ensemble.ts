@@ -12,6 +12,8 @@ export const LEVEL_SUPPORTED = 2;
 export const Level = {
   /** `setMembership`, voters without an identity, and reconfig authorized before it is parsed. */
   reconciler: 2,
+  /** Reconfig accepts server ids outside 1 to 254. */
+  wideServerIds: 2,
 } as const;
 
 /** The ensemble has agreed on behaviour that this version does not have. */

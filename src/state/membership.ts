@@ -1,12 +1,8 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import type { QuorumSpec } from '../paxos/quorum.ts';
-import {
-  isVoter,
-  type NamedServer,
-  printEnsemble,
-  SERVER_ID_MAX,
-} from '../protocol/ensemble-text.ts';
+import { isVoter, type NamedServer, printEnsemble } from '../protocol/ensemble-text.ts';
+import { SERVERS_MAX } from '../protocol/server-id.ts';
 import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
 
 /** Bytes of a replica's identity and of a cluster's id. */
@@ -67,7 +63,7 @@ export function decodeMembership(reader: Reader): Membership {
   const writeSize = reader.i32();
   const hierarchical = reader.bool();
   const count = reader.i32();
-  if (count < 1 || count > SERVER_ID_MAX) throw new DecodeError(`invalid member count ${count}`);
+  if (count < 1 || count > SERVERS_MAX) throw new DecodeError(`invalid member count ${count}`);
   const members: Member[] = [];
   for (let i = 0; i < count; i++) members.push(decodeMember(reader));
   return { number, version, members, hierarchical, electionSize, writeSize };

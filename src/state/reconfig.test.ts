@@ -324,3 +324,12 @@ it('utf-8 in a request is a name like any other', () => {
   expect(e.reconfig({ joining, identities: [5] }).error).toBe(Err.ok);
   expect(e.h.data(CONFIG)).toContain('server.5=zö5:1:2:participant');
 });
+
+it.each([0, 255, 1001, 2 ** 31 - 1])('accepts server id %i from feature level 2', (id) => {
+  const line = `server.${id}=zk5:1:2;3`;
+  for (const change of [{ joining: line }, { newMembers: `server.1=zk1:1:2,${line}` }]) {
+    const request = { joining: null, leaving: null, newMembers: null, version: -1, ...change };
+    expect(evaluateReconfig(genesisMembership(), request, ON, 1)).toBe(Err.badArguments);
+    expect(evaluateReconfig(genesisMembership(), request, ON, 2)).toMatchObject({ joiners: [id] });
+  }
+});

@@ -7,10 +7,11 @@ import {
   isVoter,
   type NamedServer,
   parseEnsemble,
-  SERVER_ID_MAX,
 } from '../protocol/ensemble-text.ts';
+import { SERVER_IDS, SERVERS_MAX, type ServerIdRange } from '../protocol/server-id.ts';
 import { isSpecialHost, parseServerLine, type ServerLine } from '../protocol/server-line.ts';
 import { CommandFlag } from './command.ts';
+import { LEVEL_SUPPORTED, Level } from './ensemble.ts';
 import {
   decodeId,
   isBound,
@@ -18,6 +19,9 @@ import {
   type Membership,
   membershipToQuorumSpec,
 } from './membership.ts';
+
+/** What a reconfig accepts at feature level 1. */
+const LEVEL_1_IDS: ServerIdRange = { min: 1, max: 254 };
 
 /** A client's request; a list that is null was not sent. */
 export interface ReconfigRequest {
@@ -53,7 +57,7 @@ export function decodeIdentities(body: Reader): Map<number, Uint8Array> {
   const identities = new Map<number, Uint8Array>();
   if (body.remaining === 0) return identities;
   const count = body.i32();
-  if (count < 0 || count > SERVER_ID_MAX) throw new DecodeError(`invalid identity count ${count}`);
+  if (count < 0 || count > SERVERS_MAX) throw new DecodeError(`invalid identity count ${count}`);
   for (let i = 0; i < count; i++) identities.set(body.i32(), decodeId(body));
   return identities;
 }
@@ -67,8 +71,10 @@ export function evaluateReconfig(
   present: Membership | null,
   request: ReconfigRequest,
   flags: number,
+  level: number = LEVEL_SUPPORTED,
 ): ReconfigPlan | number {
-  const replaced = replacedServer(request);
+  const ids = level < Level.wideServerIds ? LEVEL_1_IDS : SERVER_IDS;
+  const replaced = replacedServer(request, level);
   const isEnabled = (flags & CommandFlag.reconfigEnabled) !== 0;
   if (replaced === null && !isEnabled) return Err.reconfigDisabled;
   if (present === null) return Err.unimplemented;
@@ -77,9 +83,10 @@ export function evaluateReconfig(
   const standaloneEnabled = (flags & CommandFlag.standaloneEnabled) !== 0;
   const next =
     request.newMembers === null
-      ? changeServers(present, request)
-      : parseNewMembers(request.newMembers, standaloneEnabled);
+      ? changeServers(present, request, ids)
+      : parseNewMembers(request.newMembers, standaloneEnabled, ids);
   if (typeof next === 'number') return next;
+  if (next.servers.length > SERVERS_MAX) return Err.badArguments;
   const voters = next.servers.filter(isVoter).map(toVoter);
   if (voters.length < (standaloneEnabled ? 2 : 1)) return Err.badArguments;
   const { electionSize, writeSize } = present;
@@ -106,9 +113,13 @@ function isNewcomer(present: Membership, server: NamedServer): boolean {
  * changes nobody's addresses or vote, so it works with reconfig disabled: without it an ensemble
  * that lost a disk could never be whole again.
  */
-export function replacedServer({ joining, leaving, newMembers }: ReconfigRequest): number | null {
+export function replacedServer(
+  { joining, leaving, newMembers }: ReconfigRequest,
+  level: number = LEVEL_SUPPORTED,
+): number | null {
   if (leaving !== null || newMembers !== null) return null;
-  const match = /^replace\.(\d{1,3})$/.exec(joining ?? '');
+  const form = level < Level.wideServerIds ? /^replace\.(\d{1,3})$/ : /^replace\.(\d{1,10})$/;
+  const match = form.exec(joining ?? '');
   return match === null ? null : Number(match[1]);
 }
 
@@ -159,7 +170,11 @@ function toldBefore(known: Uint8Array | undefined): Uint8Array | undefined {
 }
 
 /** Removes and adds servers: for majorities only, because nobody says which group is joined. */
-function changeServers(present: Membership, request: ReconfigRequest): EnsembleText | number {
+function changeServers(
+  present: Membership,
+  request: ReconfigRequest,
+  ids: ServerIdRange,
+): EnsembleText | number {
   if (present.hierarchical) return Err.badArguments;
   const servers = new Map<number, NamedServer>();
   for (const { identity: _, ...server } of present.members) servers.set(server.id, server);
@@ -168,7 +183,7 @@ function changeServers(present: Membership, request: ReconfigRequest): EnsembleT
     servers.delete(Number(text));
   }
   for (const text of pieces(request.joining, ',')) {
-    const joiner = parseJoiner(text);
+    const joiner = parseJoiner(text, ids);
     if (typeof joiner === 'number') return joiner;
     for (const other of servers.values()) {
       if (other.id !== joiner.id && sharesAddress(other, joiner)) return Err.badArguments;
@@ -180,7 +195,7 @@ function changeServers(present: Membership, request: ReconfigRequest): EnsembleT
 }
 
 /** Whoever joins this way names all three ports. */
-function parseJoiner(text: string): NamedServer | number {
+function parseJoiner(text: string, ids: ServerIdRange): NamedServer | number {
   const [name = '', value = '', ...more] = pieces(text, '=');
   if (value === '' || more.length > 0) return Err.badArguments;
   const suffix = name.slice(name.lastIndexOf('.') + 1);
@@ -188,11 +203,15 @@ function parseJoiner(text: string): NamedServer | number {
   const id = Number(suffix);
   const line = parseServerLine(value);
   if (typeof line === 'string' || line.client === null) return Err.badArguments;
-  if (id < 1 || id > SERVER_ID_MAX) return Err.badArguments;
+  if (id < ids.min || id > ids.max) return Err.badArguments;
   return { id, ...line, weight: 1, group: 0 };
 }
 
-function parseNewMembers(text: string, standaloneEnabled: boolean): EnsembleText | number {
+function parseNewMembers(
+  text: string,
+  standaloneEnabled: boolean,
+  ids: ServerIdRange,
+): EnsembleText | number {
   const { lines, errors } = parseProperties(text.replaceAll(',', '\n'));
   if (errors.length > 0) return Err.marshallingError;
   // Of two lines with one key the last one counts.
@@ -204,7 +223,7 @@ function parseNewMembers(text: string, standaloneEnabled: boolean): EnsembleText
   if (version !== undefined && !/^[+-]?[0-9a-fA-F]{1,16}$/.test(version)) {
     return Err.marshallingError;
   }
-  const parsed = parseEnsemble([...entries]);
+  const parsed = parseEnsemble([...entries], ids);
   if ('key' in parsed) return parsed.notANumber ? Err.marshallingError : Err.badArguments;
   const voters = parsed.servers.filter(isVoter).length;
   const observers = parsed.servers.length - voters;

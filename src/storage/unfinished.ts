@@ -21,7 +21,8 @@ export async function markFinished(disk: Disk, dataDir: string): Promise<void> {
 /** A server would begin there with nothing. Once the snapshot is there, so is everything. */
 export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<void> {
   const { own, snapshots } = pathsOf(dataDir);
-  if (!(await listIfThere(disk, own)).includes(NAME)) return;
+  // The marker's temporary file counts too.
+  if (!(await listIfThere(disk, own)).some((name) => name.startsWith(NAME))) return;
   const names = await listIfThere(disk, snapshots);
   if (names.some((name) => name.endsWith(SNAPSHOT_EXTENSION))) return;
   const what = '"quoll rescue" did not finish writing this directory';

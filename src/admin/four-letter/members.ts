@@ -1,3 +1,4 @@
+import { serverOfTag } from '../../protocol/server-id.ts';
 import type { GossipMemberStatus, ServerStatus } from '../status.ts';
 import { zxidHex } from './format.ts';
 import { Lines } from './text.ts';
@@ -7,7 +8,7 @@ const COLUMNS: readonly (readonly [name: string, value: (member: GossipMemberSta
   [
     ['status', ({ status }) => status],
     ['role', ({ meta, isLeader }) => (isLeader ? 'leader' : (meta?.role ?? '-'))],
-    ['server', ({ meta }) => `${meta?.serverId || '-'}`],
+    ['server', ({ meta }) => `${serverOfTag(meta?.serverId) ?? '-'}`],
     ['gossip', ({ meta }) => meta?.address ?? '-'],
     ['peers', ({ meta }) => meta?.bulkAddress || '-'],
     ['client', clientAddress],
@@ -44,7 +45,10 @@ function compare(a: GossipMemberStatus, b: GossipMemberStatus): number {
   const byStatus = ORDER.indexOf(a.status) - ORDER.indexOf(b.status);
   if (byStatus !== 0) return byStatus;
   const last = Number.POSITIVE_INFINITY;
-  const [serverA, serverB] = [a.meta?.serverId || last, b.meta?.serverId || last];
+  const [serverA, serverB] = [
+    serverOfTag(a.meta?.serverId) ?? last,
+    serverOfTag(b.meta?.serverId) ?? last,
+  ];
   if (serverA !== serverB) return serverA - serverB;
   return a.id < b.id ? -1 : 1;
 }

@@ -7,11 +7,15 @@ import {
   decodeConfiguration,
   encodeConfiguration,
 } from '../../paxos/configuration.ts';
+import { SERVERS_MAX } from '../../protocol/server-id.ts';
+import { parseServerLine } from '../../protocol/server-line.ts';
 import { dial } from '../transport/dial.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, ID_BYTES, Purpose, sameId, takeId } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { CONTACT_MS_MAX, type CreationPolicy, mayCreate } from './creation.ts';
+import { sameBootstrapText } from './wildcards.ts';
 
 const ASK_EVERY_MS = 200;
 /** Whoever hangs, or loses its power, behind a question that it has taken never ends it. */
@@ -55,7 +59,11 @@ export interface Ensemble {
 /** How a blank replica comes to its ensemble. */
 export type BootstrapResult =
   /** It creates the ensemble with these voters, itself included. */
-  | { readonly kind: 'create'; readonly identities: ReadonlyMap<number, Uint8Array> }
+  | {
+      readonly kind: 'create';
+      readonly identities: ReadonlyMap<number, Uint8Array>;
+      readonly texts: readonly string[];
+    }
   | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
 
 /** Another replica bears this one's id: its disk was wiped, or its myid is wrong. */
@@ -70,7 +78,7 @@ interface IdentityConflict {
   readonly sinceMs: number;
 }
 
-export interface EnsembleBootstrapOptions {
+export interface EnsembleBootstrapOptions extends CreationPolicy {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly listener: PeerListener;
@@ -101,6 +109,11 @@ export class EnsembleBootstrap {
   /** What was last said of why there is no ensemble yet. */
   private loggedReasons = '';
   private rounds = 0;
+  private readonly startedMs: number;
+  /** Members of an existing ensemble that have dialled this server, and are not in its files. */
+  private readonly unlisted = new Map<number, PeerAddress>();
+  /** When a member of an existing ensemble last dialled this server. */
+  private contactedMs = Number.NEGATIVE_INFINITY;
   private isOver = false;
   private stopAsking: () => void = () => {};
   /** Addresses where nobody was there to answer, or not in time. */
@@ -111,6 +124,7 @@ export class EnsembleBootstrap {
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
+    this.startedMs = options.io.nowMs();
   }
 
   /** Asks everyone, again and again, until it is clear. */
@@ -121,12 +135,14 @@ export class EnsembleBootstrap {
     // asked at once, for the next round may be a while away.
     serveBootstrap(
       listener,
-      () => note,
+      // Once it has chosen an ensemble, it must not be counted for another.
+      () => (this.isOver ? null : note),
       ({ serverId }) => {
         if (!this.notes.has(serverId)) this.ask();
       },
     );
-    listener.serve(Purpose.messages, () => {
+    listener.serve(Purpose.messages, (hello) => {
+      this.noteMember(hello);
       this.ask();
       return NOT_READY;
     });
@@ -147,10 +163,23 @@ export class EnsembleBootstrap {
     this.asking.clear();
   }
 
+  private noteMember({ serverId, line: text }: Hello): void {
+    const { io, others } = this.options;
+    this.contactedMs = io.nowMs();
+    const line = parseServerLine(text);
+    if (typeof line === 'string' || this.unlisted.size >= SERVERS_MAX) return;
+    if (others.some((other) => other.serverId === serverId)) return;
+    if (!this.unlisted.has(serverId)) {
+      io.logger.info({ server: serverId }, 'contacted by an existing ensemble; joining it');
+    }
+    const addresses = line.addresses.map(({ host, quorumPort: port }) => ({ host, port }));
+    this.unlisted.set(serverId, { serverId, addresses, identity: null });
+  }
+
   private ask(): void {
     if (this.isOver) return;
     if (++this.rounds % LOG_EVERY_ROUNDS === 0) this.logWaitReason();
-    for (const other of this.options.others) {
+    for (const other of [...this.options.others, ...this.unlisted.values()]) {
       for (const address of other.addresses) {
         const key = keyOf(other.serverId, address);
         if (!this.asking.has(key)) this.askOne(key, other.serverId, address);
@@ -205,7 +234,9 @@ export class EnsembleBootstrap {
     const silent = this.unheard
       .filter((other) => voters.includes(other.serverId) || !this.isAbsent(other))
       .map((other) => other.serverId);
-    const unlike = others.filter((id) => (this.notes.get(id)?.note.text ?? text) !== text);
+    const unlike = others.filter(
+      (id) => !sameBootstrapText(this.notes.get(id)?.note.text ?? text, text),
+    );
     const refused = Object.fromEntries(this.refusals);
     const lacks = JSON.stringify([silent, unlike, refused]);
     if (lacks === this.loggedReasons) return;
@@ -261,22 +292,28 @@ export class EnsembleBootstrap {
 
   /** The founder alone acts; the others wait until it has founded, and enter. */
   private tryBootstrap(): void {
-    const { io, voters, serverId, identity, text } = this.options;
-    if (serverId !== Math.min(...voters)) return;
+    const { io, voters, others, serverId, identity, text } = this.options;
+    const nowMs = io.nowMs();
+    if (nowMs - this.contactedMs < CONTACT_MS_MAX) return;
     // An observer may be all that is left of the ensemble, and have the data: one that is there, or
     // is being started, has its say first.
     if (this.conflict !== null) return;
     if (this.unheard.some((other) => !this.isAbsent(other))) return;
     const identities = new Map([[serverId, identity]]);
-    for (const id of voters) {
-      if (id === serverId) continue;
-      const heard = this.notes.get(id);
-      if (heard === undefined || io.nowMs() - heard.heardMs > NOTE_MS_MAX) return;
-      const { note } = heard;
-      if (note.ensemble !== null || note.text !== text) return;
-      identities.set(id, note.identity);
+    const texts: string[] = [];
+    const unreachable = new Set(
+      others.filter((one) => this.isAbsent(one)).map((one) => one.serverId),
+    );
+    for (const [id, { note, heardMs }] of this.notes) {
+      if (nowMs - heardMs > NOTE_MS_MAX) continue;
+      unreachable.delete(id);
+      if (note.ensemble !== null || !sameBootstrapText(note.text, text)) continue;
+      texts.push(note.text);
+      if (voters.includes(id)) identities.set(id, note.identity);
     }
-    this.settle({ kind: 'create', identities });
+    const empty = new Set(identities.keys());
+    const view = { serverId, voters, empty, unreachable, waitedMs: nowMs - this.startedMs };
+    if (mayCreate(view, this.options)) this.settle({ kind: 'create', identities, texts });
   }
 }
 

@@ -4,7 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import { isDynamicObserver } from '../observers/origin.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
@@ -58,7 +58,7 @@ export function serveFetches(
     const reason = refuse(hello);
     if (reason !== null) return reason;
     const { serverId } = hello;
-    if (serverId <= SERVER_ID_MAX) {
+    if (!isDynamicObserver(hello)) {
       // Once for each snapshot: whoever has no space for it comes many times a second, and to read
       // all of it takes seconds.
       const isDoubtful = (slot: number): boolean => {

@@ -3,6 +3,7 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import { serverTag } from '../../protocol/server-id.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
 import type { RelayedObserver } from '../../replica/pipeline/relay.ts';
@@ -135,7 +136,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.readOn();
     const writer = frames.begin(FrameType.relayEpoch);
     writer.f64(relayEpoch);
-    writer.i32(leader ?? 0);
+    writer.i32(serverTag(leader) | 0);
     putBallot(writer, ballot);
     frames.end();
   }

@@ -1,10 +1,18 @@
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import type { Hello } from '../transport/hello.ts';
 
-/** Who joins bears a number above those that configurations give. */
-const ORIGIN_MIN = SERVER_ID_MAX + 2;
+/**
+ * Origins overlap the larger server ids. A voter rejects an observer whose origin is a voter's id;
+ * the chance of that is one in two billion per voter.
+ */
+const ORIGIN_MIN = 256;
 const ORIGINS = 2 ** 31 - ORIGIN_MIN;
 
 /** The number of an observer that joined, from its identity in hexadecimal. */
 export function originOf(identity: string): number {
   return ORIGIN_MIN + (Number.parseInt(identity.slice(0, 8), 16) % ORIGINS);
+}
+
+/** A configured server always sends its server line. */
+export function isDynamicObserver({ serverId, line }: Hello): boolean {
+  return line === '' && serverId >= ORIGIN_MIN;
 }

@@ -1,6 +1,7 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
+import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Touch } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import { dial } from '../transport/dial.ts';
@@ -164,8 +165,7 @@ export class UpstreamLink implements FrameHandler {
 
   private takeRelayEpoch(payload: Reader): void {
     this.relayEpoch = payload.f64();
-    const leader = payload.i32();
-    this.leaderId = leader === 0 ? null : leader;
+    this.leaderId = serverOfTag(payload.i32() >>> 0);
     this.ballot = takeBallot(payload);
     this.listener.onRelayEpoch(this);
   }

@@ -1,5 +1,11 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import {
+  hasWildcard,
+  parseServerLine,
+  printServerLine,
+  withHost,
+} from '../../protocol/server-line.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 
 /** What a connection between replicas is for. */
@@ -78,6 +84,13 @@ export function decodeHello(reader: Reader): Greeting {
     // The first version says none.
     level: reader.remaining > 0 ? reader.i32() : 1,
   };
+}
+
+/** A peer whose own line has a wildcard host is dialled at the address it connected from. */
+export function reachableAt(hello: Greeting, remoteAddress: string): Greeting {
+  const line = parseServerLine(hello.line);
+  if (typeof line === 'string' || !hasWildcard(line)) return hello;
+  return { ...hello, line: printServerLine(withHost(line, remoteAddress)) };
 }
 
 export function takeId(reader: Reader): Uint8Array {

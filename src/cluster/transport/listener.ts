@@ -1,11 +1,12 @@
 import { Prng } from '../../base/prng.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Checksums } from '../../io/checksums.ts';
+import { ListenerSet } from '../../io/listener-set.ts';
 import type { Logger } from '../../io/logger.ts';
-import type { Listener, Network, Stream } from '../../io/network.ts';
+import type { ListenOptions, Network, Stream } from '../../io/network.ts';
 import type { Turn } from '../../replica/turn.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
-import { ANYBODY, decodeHello, type Greeting, Purpose } from './hello.ts';
+import { ANYBODY, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
 
 /** Takes over a connection after its greeting, or says why not; null: it has been answered. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
@@ -51,25 +52,31 @@ export class PeerListener {
   private readonly lots = new Prng(1);
   /** What has been said lately. */
   private readonly quietUntilMs = new Map<string, number>();
-  private listener: Listener | null = null;
+  private readonly sockets: ListenerSet;
 
   constructor(io: PeerIo, serverId: number) {
     this.io = io;
     this.serverId = serverId;
+    this.sockets = new ListenerSet(io.network, (stream) => this.accept(stream));
   }
 
   async open(host: string | undefined, port: number): Promise<void> {
-    const options = { host, port, backlog: undefined };
-    this.listener = await this.io.network.listen(options, (stream) => this.accept(stream));
+    const [error] = await this.listenOn([{ host, port, backlog: undefined }]);
+    if (error !== undefined) throw error;
+  }
+
+  /** See `ListenerSet.listenOn`. */
+  listenOn(addresses: readonly ListenOptions[]): Promise<Error[]> {
+    return this.sockets.listenOn(addresses);
   }
 
   get port(): number {
-    return this.listener?.port ?? 0;
+    return this.sockets.first?.port ?? 0;
   }
 
   /** Where it listens, as the operating system has it: a name may mean something unexpected. */
   get address(): string {
-    return this.listener?.address ?? '';
+    return this.sockets.first?.address ?? '';
   }
 
   /** Who takes connections of this purpose; null: nobody any more. */
@@ -88,7 +95,7 @@ export class PeerListener {
 
   async close(): Promise<void> {
     for (const frames of [...this.unidentified, ...this.known]) frames.destroy();
-    await this.listener?.close();
+    await this.sockets.close();
   }
 
   private accept(stream: Stream): FrameStream | null {
@@ -109,7 +116,7 @@ export class PeerListener {
       frames.destroy();
       return;
     }
-    const hello = decodeHello(payload);
+    const hello = reachableAt(decodeHello(payload), frames.stream.remoteAddress);
     const accepted = this.decide(hello, frames);
     if (accepted === null) {
       // Who only asks has shown nothing: it stays among the strangers, who are few and soon go.

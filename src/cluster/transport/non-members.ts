@@ -1,13 +1,17 @@
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { type Hello, sameId } from './hello.ts';
 
 /** Replicas that have shown up and are no members, by the id that they bear. */
 export class NonMembers {
   private readonly identities = new Map<number, Uint8Array>();
 
-  /** Anybody may say anything here; no other ids can become members. */
+  /** Any peer can claim any id, so only the most recent ones are kept. */
   note({ serverId, identity }: Hello): void {
-    if (serverId >= 1 && serverId <= SERVER_ID_MAX) this.identities.set(serverId, identity);
+    const { identities } = this;
+    identities.delete(serverId);
+    identities.set(serverId, identity);
+    const [oldest = serverId] = identities.keys();
+    if (identities.size > SERVERS_MAX) identities.delete(oldest);
   }
 
   /**

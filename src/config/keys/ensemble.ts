@@ -31,7 +31,7 @@ export const ensemble: KeySection = {
       'server.<id>',
       text,
       null,
-      "`host:port:port[:role][|…][;[clientHost:]clientPort]`. One line per server, identical on all servers. Ids range from 1 to 254. The first port is the quorum port (consensus and bulk transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With fewer than two voters the server runs standalone (see standaloneEnabled).",
+      "`host:port:port[:role][|…][;[clientHost:]clientPort]`. One line per server, identical on all servers, except that a server may use the host 0.0.0.0 in its own line. Ids range from 0 to 2147483647. The first port is the quorum port (consensus and bulk transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With fewer than two voters the server runs standalone (see standaloneEnabled).",
       fileKey,
     ),
     honoured(
@@ -84,6 +84,13 @@ export const ensemble: KeySection = {
       fileKey,
     ),
     honoured('leaderServes', yesNo, 'yes', '`no` makes the leader reject client connections.'),
+    honoured(
+      'quoll.bootstrap',
+      word('all', 'majority'),
+      'all',
+      'Empty voters needed to create a new ensemble. With `majority`, servers that lost their data can create an empty ensemble while the server that has the data is unreachable.',
+      { property: 'quoll.bootstrap' },
+    ),
     honoured(
       'quoll.electionTimeoutMs',
       int(50, 'ms'),

@@ -20,7 +20,7 @@ export class NodeDatagrams implements Datagrams {
       await new Promise<void>((resolve, reject) => {
         socket.once('error', reject);
         // For UDP that only asks the kernel for the way.
-        socket.connect(port, address, resolve);
+        socket.connect(port, address, (error?: Error) => (error ? reject(error) : resolve()));
       });
       return plainAddress(socket.address().address);
     } finally {

@@ -1,6 +1,5 @@
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
 import type { PeerPort } from '../peer-port.ts';
 import {
   DIGEST_EVERY_SLOTS,
@@ -19,8 +18,9 @@ export class DivergedError extends Error {
   override readonly name = 'DivergedError';
   readonly slot: number;
 
-  constructor(serverId: number, slot: number, reason: string = FAULTY) {
-    const isMember = serverId <= SERVER_ID_MAX;
+  /** `serverId` is null for a dynamic observer. */
+  constructor(serverId: number | null, slot: number, reason: string = FAULTY) {
+    const isMember = serverId !== null;
     const replace = isMember ? `run "quoll replace ${serverId}" against a running member, ` : '';
     super(
       `the state of ${isMember ? `server ${serverId}` : 'this observer'} after slot ${slot} has ` +
@@ -34,6 +34,7 @@ export class DivergedError extends Error {
 
 export interface DigestCheckOptions {
   readonly serverId: number;
+  readonly isDynamic?: boolean;
   readonly state: { readonly digestHigh: number; readonly digestLow: number };
   readonly paxos: Pick<Paxos, 'isAlone' | 'configuration'>;
   readonly peers: Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
@@ -106,12 +107,17 @@ export class DigestCheck {
   onDigestMismatch(digest: StateDigest): void {
     const own = this.own.find(({ slot }) => slot === digest.slot);
     if (own === undefined || sameDigest(own, digest)) return;
-    this.options.onFatal(new DivergedError(this.options.serverId, digest.slot));
+    this.fail(digest.slot, FAULTY);
   }
 
   /** The log here ends with an entry that a majority does not have: nothing can follow it. */
   onOtherLog(slot: number): void {
-    this.options.onFatal(new DivergedError(this.options.serverId, slot, ROLLED_BACK));
+    this.fail(slot, ROLLED_BACK);
+  }
+
+  private fail(slot: number, reason: string): void {
+    const { serverId, isDynamic, onFatal } = this.options;
+    onFatal(new DivergedError(isDynamic ? null : serverId, slot, reason));
   }
 
   private sendToLeader(digests: readonly StateDigest[]): void {

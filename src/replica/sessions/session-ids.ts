@@ -15,7 +15,9 @@ export class SessionIds {
 
   constructor(serverId: number, wallMs: number) {
     const clock = wallMs % 2 ** 40;
-    this.high = ((serverId & 0xff) << 24) | Math.floor(clock / 65_536) | 0;
+    // An ephemeral owner that starts with 0xFF means a TTL node.
+    const topByte = (serverId & 0xff) % 0xff;
+    this.high = (topByte << 24) | Math.floor(clock / 65_536) | 0;
     this.low = ((clock % 65_536) << 16) | 0;
     // 0x8000000000000000 marks container nodes and may not be a session.
     if (this.high === -2_147_483_648 && this.low === 0) this.low = 1;

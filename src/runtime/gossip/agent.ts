@@ -7,6 +7,7 @@ import { TUNING } from '../../gossip/options.ts';
 import type { Change, ChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
+import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
@@ -99,7 +100,15 @@ export class GossipAgent {
   get currentMeta(): Meta {
     const { replica, clientPort, load } = this.options;
     const { endpoint, serverId } = this;
-    return metaOf({ endpoint, replica, serverId, clientPort: clientPort(), load: load() });
+    const { isDynamic } = this.options.role;
+    return metaOf({
+      endpoint,
+      replica,
+      serverId,
+      isDynamic,
+      clientPort: clientPort(),
+      load: load(),
+    });
   }
 
   /** Begins in the background. */
@@ -250,7 +259,7 @@ export class GossipAgent {
     if (message === undefined) return;
     const meta = member?.meta ?? driver.members().find((row) => row.id === id)?.meta ?? null;
     const { logger } = this.options.io;
-    const fields = { server: meta?.serverId, address: meta?.address, id, incarnation };
+    const fields = { server: serverOfTag(meta?.serverId), address: meta?.address, id, incarnation };
     if (meta !== null && isRoot(meta)) logger.info(fields, message);
     else logger.debug(fields, message);
   }

@@ -113,13 +113,14 @@ describe('where gossip is', () => {
 
 describe('what a server says of itself', () => {
   const endpoint = { listenHost: 'a', host: 'a', port: 1, bulkAddress: 'a:2' };
-  const say = (serverId: number): Meta =>
+  const say = (serverId: number, isDynamic = false): Meta =>
     metaOf({
       endpoint,
       replica: replicaOf([1, 2]),
       clientPort: 2181,
       load: 3,
       serverId,
+      isDynamic,
     });
 
   it('is its role, where it is, how far it is, and who leads', () => {
@@ -131,7 +132,8 @@ describe('what a server says of itself', () => {
   });
 
   it('names no server for one that no configuration can name', () => {
-    expect(say(255)).toMatchObject({ role: 'observer', serverId: 0 });
+    expect([say(0).serverId, say(1001).serverId]).toEqual([2 ** 31, 1001]);
+    expect(say(1001, true)).toMatchObject({ role: 'observer', serverId: 0 });
   });
 
   it('is told again when anything of it has changed', () => {

@@ -4,7 +4,8 @@ import type { EnsembleConfig, GossipConfig, ServerConfig } from '../../config/se
 import { isPassingChange, type Meta } from '../../gossip/member.ts';
 import { TUNING } from '../../gossip/options.ts';
 import { isVoter } from '../../paxos/configuration.ts';
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import { serverTag } from '../../protocol/server-id.ts';
+import { isWildcardHost } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
@@ -24,6 +25,8 @@ export interface GossipRole {
   readonly serverId: number;
   /** From the server lines, or from the answer to a join. */
   readonly servers: EnsembleConfig['servers'];
+  /** No configuration names the server, and it cannot become a member. */
+  readonly isDynamic: boolean;
   readonly hasPeers: boolean;
   /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
   turn(): Turn;
@@ -80,6 +83,7 @@ export function voterAddresses(role: GossipRole, membership: Membership | null):
     .filter(({ role }) => role === 'participant')
     .flatMap((member) => [member, ...named.filter(({ id }) => id === member.id)])
     .flatMap(({ addresses }) => addresses[0] ?? [])
+    .filter(({ host }) => !isWildcardHost(host))
     .map(({ host, electionPort }) => addressText({ host, port: electionPort }));
   return [...new Set(all)];
 }
@@ -88,6 +92,7 @@ export interface MetaOptions {
   readonly endpoint: GossipEndpoint;
   readonly replica: Replica;
   readonly serverId: number;
+  readonly isDynamic?: boolean;
   readonly clientPort: number;
   readonly load: number;
 }
@@ -100,12 +105,12 @@ export function metaOf(options: MetaOptions): Meta {
   return {
     role: isMember ? 'voter' : 'observer',
     // Whoever joined by itself has an id that no configuration knows, and reads by gossip.
-    serverId: serverId > SERVER_ID_MAX ? 0 : serverId,
+    serverId: serverTag(options.isDynamic ? null : serverId),
     address: addressText(endpoint),
     bulkAddress: endpoint.bulkAddress,
     clientPort,
     version: VERSION,
-    leader: paxos.leaderId ?? 0,
+    leader: serverTag(paxos.leaderId),
     leaderRound: paxos.ballot.round,
     load,
     appliedSlot: state.slot,

@@ -45,6 +45,7 @@ export function createReplica(
   const { serverId, timing } = role;
   const replica: Replica = new Replica({
     serverId,
+    isDynamic: role.isDynamic,
     state,
     paxos: new Paxos({
       id: serverId,

@@ -3,6 +3,7 @@ import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
 import { Observers } from '../../cluster/observers/observers.ts';
+import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
@@ -12,7 +13,7 @@ import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { Quorums } from '../../paxos/quorum.ts';
-import { SERVER_ID_MAX } from '../../protocol/ensemble-text.ts';
+import { NO_SERVER } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
@@ -25,7 +26,7 @@ import type { ReplicatedRole } from './replicated.ts';
 const TRANSFER_MS_MAX = 1_000;
 const TRANSFER_EVERY_TICKS = 5;
 const QUORUM_CHECK_INTERVAL_MS = 1_000;
-const ANY_PEER = 0;
+const ANY_PEER = NO_SERVER;
 /** An election takes about one: after so many looks in vain it needs a person. */
 const CHECKS_BEFORE_WARNING = 10;
 
@@ -257,7 +258,7 @@ export class MemberPeering implements Peering {
     if (hello.serverId === role.config.serverId)
       return 'duplicate server id: both servers have the same myid';
     const isMembers = hello.purpose === Purpose.messages;
-    if (isMembers && hello.serverId > SERVER_ID_MAX)
+    if (isMembers && isDynamicObserver(hello))
       return 'a dynamic observer cannot open a consensus connection';
     const known = this.members().find(({ serverId }) => serverId === hello.serverId)?.identity;
     if (known == null || sameId(known, hello.identity)) return null;

@@ -10,6 +10,7 @@ import {
   membershipIn,
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
+import { resolveWildcards } from '../../cluster/bootstrap/wildcards.ts';
 import { NonMembers } from '../../cluster/transport/non-members.ts';
 import {
   bootstrapText,
@@ -28,10 +29,10 @@ import { chainHash } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
-import { QuorumPortError } from '../system-errors.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
+import { openQuorumPort } from './quorum-port.ts';
 import { ReplicatedRole } from './replicated.ts';
 import type { ServerRole } from './role.ts';
 import {
@@ -66,14 +67,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const fresh = secrets.randomBytes(16);
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, fresh);
     const role = new MemberRole(io, config, identity, dataDir);
-    const own = config.servers.find(({ id }) => id === config.serverId)?.addresses[0];
-    if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
-    const host = config.quorumListenOnAllIPs ? undefined : own.host;
-    try {
-      await role.listener.open(host, own.quorumPort);
-    } catch (error) {
-      throw new QuorumPortError(error, config.serverId);
-    }
+    await openQuorumPort(role.listener, config, io);
     return role;
   }
 
@@ -104,12 +98,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
     const voters = servers.filter(({ role }) => role === 'participant').map(({ id }) => id);
     const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
-    this.bootstrapper = new EnsembleBootstrap({ ...options, voters, others });
+    const quorums = config.majorityBootstrap ? configurationOf(config).quorums : undefined;
+    const policy = { quorums, mayHaveGrown: config.mayHaveGrown === true };
+    this.bootstrapper = new EnsembleBootstrap({ ...options, ...policy, voters, others });
     const result = await this.bootstrapper.enter();
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {
       const id = clusterId ?? io.secrets.randomBytes(16);
-      const body = genesisBody(config, id, result.identities);
+      const reachable = { ...config, servers: resolveWildcards(servers, result.texts) };
+      const body = genesisBody(reachable, id, result.identities);
       const configuration = configurationOf(config);
       return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
     }

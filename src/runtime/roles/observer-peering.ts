@@ -11,6 +11,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { isRoot } from '../../gossip/member.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
+import { NO_SERVER, serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { randomFraction } from '../context.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
@@ -24,7 +25,7 @@ const FIND_MS_MAX = 1_000;
 /** Observers that are asked for log and snapshot, before members are. */
 const NEIGHBOURS_MAX = 3;
 /** To begin with the first that there is. */
-const ANY = 0;
+const ANY = NO_SERVER;
 const SWEEP_MS = 500;
 
 export interface ObserverPeeringOptions extends PeeringOptions {
@@ -185,7 +186,7 @@ export class ObserverPeering implements Peering {
       if (hash !== undefined && !this.target.hasDiskBacklog)
         this.target.learn(after, entries, hash);
     };
-    gossip.onFetchFrom = ({ meta }) => this.fetch(meta.serverId);
+    gossip.onFetchFrom = ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY);
   }
 
   private members(votersOnly: boolean): readonly PeerAddress[] {

@@ -28,8 +28,6 @@ export interface ServerRole extends GossipRole {
   readonly config: EnsembleConfig | null;
   /** The server exchanges its log with peers. */
   readonly isReplicated: boolean;
-  /** No configuration names the server, and it cannot become a member. */
-  readonly isDynamic: boolean;
   readonly timing: Pick<EnsembleConfig, 'heartbeatIntervalMs' | 'electionTimeoutMs'>;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;

@@ -1,0 +1,36 @@
+import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+
+/** Members of an existing ensemble dial a missing voter at least once in this time. */
+export const CONTACT_MS_MAX = 3_000;
+
+/** When an empty server may create an ensemble. By default: as soon as all voters are empty. */
+export interface CreationPolicy {
+  /** Reconfig may have added voters that the files do not list. */
+  readonly mayHaveGrown?: boolean;
+  /** If set, a quorum of empty voters is enough. */
+  readonly quorums?: QuorumSpec | undefined;
+}
+
+export interface CreationView {
+  readonly serverId: number;
+  readonly voters: readonly number[];
+  /** Servers that are empty and have the same server lines, this one included. */
+  readonly empty: ReadonlySet<number>;
+  readonly unreachable: ReadonlySet<number>;
+  readonly waitedMs: number;
+}
+
+/** True if this server is the one to create the ensemble, and may do so now. */
+export function mayCreate(view: CreationView, { mayHaveGrown, quorums }: CreationPolicy): boolean {
+  const { serverId, voters, empty, unreachable, waitedMs } = view;
+  const present = new Set(voters.filter((id) => empty.has(id)));
+  if (serverId !== Math.min(...present)) return false;
+  const hasWaited = waitedMs >= CONTACT_MS_MAX;
+  // A sole voter has no peer to ask, so it gives its former ensemble the time to dial it.
+  if (present.size === voters.length) return hasWaited || !mayHaveGrown || voters.length > 1;
+  if (quorums === undefined || !hasWaited) return false;
+  if (!voters.every((id) => present.has(id) || unreachable.has(id))) return false;
+  // Each server enters one ensemble only, so of two that are created at most one gets both quorums.
+  const rules = new Quorums(quorums);
+  return rules.isElectionQuorum(present) && rules.isWriteQuorum(present);
+}

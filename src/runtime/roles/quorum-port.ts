@@ -1,0 +1,48 @@
+import type { PeerListener } from '../../cluster/transport/listener.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { ListenOptions } from '../../io/network.ts';
+import type { ServerAddress } from '../../protocol/server-line.ts';
+import type { Io } from '../io.ts';
+import { QuorumPortError } from '../system-errors.ts';
+
+const RETRY_MS = 1_000;
+const LOG_EVERY_ATTEMPTS = 30;
+/** DNS may not have the name yet, or may still have the address of the previous pod. */
+const NAME_ERRORS = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL', 'EADDRNOTAVAIL']);
+const IP_LITERAL = /^[\d.]+$|:/;
+
+export function quorumSockets(
+  { quorumListenOnAllIPs }: EnsembleConfig,
+  addresses: readonly ServerAddress[],
+): ListenOptions[] {
+  return addresses.map(({ host, quorumPort }) => ({
+    host: quorumListenOnAllIPs ? undefined : host,
+    port: quorumPort,
+    backlog: undefined,
+  }));
+}
+
+/** Listens on the addresses of this server's line. As in ZooKeeper, one of them is enough. */
+export async function openQuorumPort(
+  listener: Pick<PeerListener, 'listenOn' | 'port'>,
+  config: EnsembleConfig,
+  io: Pick<Io, 'clock' | 'logger' | 'stopped'>,
+): Promise<void> {
+  const { serverId, servers } = config;
+  const addresses = servers.find(({ id }) => id === serverId)?.addresses;
+  if (addresses === undefined) throw new Error(`no server line names server ${serverId}`);
+  const hasName = addresses.some(({ host }) => !IP_LITERAL.test(host));
+  for (let attempt = 0; ; attempt++) {
+    const errors = await listener.listenOn(quorumSockets(config, addresses));
+    if (listener.port !== 0) return;
+    const failure = new QuorumPortError(errors[0], serverId);
+    const isTemporary = errors.some((one) => 'code' in one && NAME_ERRORS.has(String(one.code)));
+    if (!hasName || !isTemporary) throw failure;
+    if (attempt % LOG_EVERY_ATTEMPTS === 0) {
+      const message = "waiting for this server's host name to resolve to a local address";
+      io.logger.warn({ reason: failure.message }, message);
+    }
+    await new Promise<void>((resolve) => io.clock.after(RETRY_MS, resolve));
+    io.stopped?.throwIfAborted();
+  }
+}
