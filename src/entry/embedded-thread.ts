@@ -1,5 +1,6 @@
 /** Runs in a thread of its own: the server of `embedded.ts`, whatever its program is doing. */
 import type { LogFields, Logger } from '../io/logger.ts';
+import { useFileThreads } from '../io/node/file-threads.ts';
 import { ownThread } from '../io/node/thread.ts';
 import { adviceOn } from '../runtime/system-errors.ts';
 import type { Assignment, Ending, FromServer, LogLine, ToServer } from './embedded-messages.ts';
@@ -61,5 +62,6 @@ function end(error: unknown): void {
   thread.close();
 }
 
+useFileThreads();
 thread.listen((message) => heed(message as ToServer));
 startServer(config, { logger, stopped: stopped.signal }).then(begun, end);

@@ -1,24 +1,5 @@
-import {
-  chmod,
-  close,
-  constants,
-  existsSync,
-  fdatasync,
-  fstat,
-  fsync,
-  mkdir,
-  open,
-  read,
-  readdir,
-  rename,
-  type Stats,
-  type StatsFs,
-  stat,
-  statfs,
-  unlink,
-  write,
-  writev,
-} from 'node:fs';
+import { constants, existsSync, type Stats, type StatsFs } from 'node:fs';
+import { constants as osConstants } from 'node:os';
 import { dirname } from 'node:path';
 import {
   type DirectoryLock,
@@ -30,18 +11,18 @@ import {
   isDiskError,
   type OpenMode,
 } from '../disk.ts';
+import { fs } from './file-calls.ts';
 import { lockDirectory } from './lock.ts';
+import { type LockLease, leaseCovering } from './lock-lease.ts';
 import { giveToOwner } from './owner.ts';
 
-const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = constants;
-// Windows has no O_DSYNC; there a durable write takes a second call, to fdatasync.
-const O_DSYNC: number | undefined = constants.O_DSYNC;
+const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = constants;
 
 const FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
   create: O_RDWR | O_CREAT | O_EXCL,
   write: O_RDWR,
-  writeDurable: O_RDWR | (O_DSYNC ?? 0),
+  writeDurable: O_RDWR | O_DSYNC,
 };
 
 const UNKNOWN_SPACE: DiskSpace = {
@@ -53,21 +34,29 @@ const UNKNOWN_SPACE: DiskSpace = {
 /** Files of the operating system by `node:fs`, with its callbacks: promises cost more. */
 export class NodeDisk implements Disk {
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const fd = await call<number>(path, 'open', (done) => open(path, FLAGS[mode], 0o600, done));
+    // Windows has no O_DSYNC, and on macOS it leaves the data in the drive's cache. libuv's
+    // fdatasync flushes the drive on both (FlushFileBuffers, F_FULLFSYNC).
+    const syncsEachWrite = mode === 'writeDurable' && process.platform !== 'linux';
+    const flags = FLAGS[syncsEachWrite ? 'write' : mode];
+    if (mode === 'create') await leaseCovering(path)?.confirm();
+    const fd = await call<number>(path, 'open', (done) => fs.open(path, flags, 0o600, done));
     if (mode === 'create') await giveToOwner(fd, dirname(path));
-    return new NodeFile(path, fd, mode === 'writeDurable' && O_DSYNC === undefined);
+    return new NodeFile(path, fd, syncsEachWrite);
   }
 
   async list(directory: string): Promise<string[]> {
-    return call<string[]>(directory, 'list', (done) => readdir(directory, done));
+    return call<string[]>(directory, 'list', (done) => fs.readdir(directory, done));
   }
 
   async makeDirectory(directory: string): Promise<void> {
     await this.makeMissing(directory);
-    const stats = await call<Stats>(directory, 'stat', (done) => stat(directory, done));
+    const stats = await call<Stats>(directory, 'stat', (done) => fs.stat(directory, done));
     // A directory that others may look into holds data that ACLs should have kept from them.
     if ((stats.mode & 0o077) === 0 || process.platform === 'win32') return;
-    await run(directory, 'restrict', (done) => chmod(directory, 0o700, done));
+    // Only the owner may chmod, and a volume may be writable through its group. Files are 0600.
+    await run(directory, 'restrict', (done) =>
+      fs.chmod(directory, 0o700, ignoring(['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS'], done)),
+    );
   }
 
   /**
@@ -77,7 +66,7 @@ export class NodeDisk implements Disk {
    */
   private async makeMissing(directory: string): Promise<void> {
     const make = (): Promise<void> =>
-      run(directory, 'make directory', (done) => mkdir(directory, 0o700, done));
+      run(directory, 'make directory', (done) => fs.mkdir(directory, 0o700, done));
     const parent = dirname(directory);
     try {
       await make();
@@ -92,28 +81,33 @@ export class NodeDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await run(from, 'rename', (done) => rename(from, to, done));
+    await leaseCovering(to)?.confirm();
+    await run(from, 'rename', (done) => fs.rename(from, to, done));
   }
 
   async remove(path: string): Promise<void> {
-    await run(path, 'remove', (done) => unlink(path, done));
+    await leaseCovering(path)?.confirm();
+    await run(path, 'remove', (done) => fs.unlink(path, done));
   }
 
   async syncDirectory(directory: string): Promise<void> {
     // Windows can't open a directory; NTFS journals its entries.
     if (process.platform === 'win32') return;
-    const fd = await call<number>(directory, 'open', (done) => open(directory, O_RDONLY, 0, done));
+    const fd = await call<number>(directory, 'open', (done) =>
+      fs.open(directory, O_RDONLY, 0, done),
+    );
     try {
-      await run(directory, 'sync', (done) => fsync(fd, done));
+      // Some network file systems have no directory fsync.
+      await run(directory, 'sync', (done) => fs.fsync(fd, ignoring(['EINVAL', 'ENOTSUP'], done)));
     } finally {
-      await run(directory, 'close', (done) => close(fd, done));
+      await run(directory, 'close', (done) => fs.close(fd, done));
     }
   }
 
   async space(directory: string): Promise<DiskSpace> {
     try {
-      const { dev } = await call<Stats>(directory, 'stat', (done) => stat(directory, done));
-      const sizes = await call<StatsFs>(directory, 'statfs', (done) => statfs(directory, done));
+      const { dev } = await call<Stats>(directory, 'stat', (done) => fs.stat(directory, done));
+      const sizes = await call<StatsFs>(directory, 'statfs', (done) => fs.statfs(directory, done));
       const { bsize, blocks, bavail } = sizes;
       // ramfs and some FUSE file systems report no blocks at all.
       if (blocks === 0) return UNKNOWN_SPACE;
@@ -128,49 +122,61 @@ export class NodeDisk implements Disk {
   }
 }
 
+type WriteDone = (error: Error | null, written: number) => void;
+
 class NodeFile implements DiskFile {
   readonly path: string;
   private readonly fd: number;
   private readonly syncsEachWrite: boolean;
+  private readonly lease: LockLease | undefined;
 
   constructor(path: string, fd: number, syncsEachWrite: boolean) {
     this.path = path;
     this.fd = fd;
     this.syncsEachWrite = syncsEachWrite;
+    this.lease = leaseCovering(path);
   }
 
-  write(
-    buffers: readonly Uint8Array[],
-    position: number,
-    done: (error: Error | null, written: number) => void,
-  ): void {
+  write(buffers: readonly Uint8Array[], position: number, done: WriteDone): void {
+    const { lease } = this;
+    if (lease === undefined) {
+      this.writeNow(buffers, position, done);
+      return;
+    }
+    const ifLocked = (next: () => void): void => {
+      if (lease.isValid()) next();
+      else lease.confirm().then(next, (error: Error) => done(error, 0));
+    };
+    // Afterwards too: a write that completes after a takeover must not be acknowledged.
+    ifLocked(() =>
+      this.writeNow(buffers, position, (error, written) => ifLocked(() => done(error, written))),
+    );
+  }
+
+  private writeNow(buffers: readonly Uint8Array[], position: number, done: WriteDone): void {
     if (this.syncsEachWrite) {
       this.writeAndSync(buffers, position, done);
       return;
     }
     const first = buffers[0];
     if (buffers.length === 1 && first !== undefined) {
-      write(this.fd, first, 0, first.length, position, (error, written) => {
+      fs.write(this.fd, first, 0, first.length, position, (error, written) => {
         done(error === null ? null : diskError(error, this.path, 'write'), written);
       });
       return;
     }
-    writev(this.fd, buffers as Uint8Array[], position, (error, written) => {
+    fs.writev(this.fd, buffers as Uint8Array[], position, (error, written) => {
       done(error === null ? null : diskError(error, this.path, 'write'), written);
     });
   }
 
-  private writeAndSync(
-    buffers: readonly Uint8Array[],
-    position: number,
-    done: (error: Error | null, written: number) => void,
-  ): void {
-    writev(this.fd, buffers as Uint8Array[], position, (error, written) => {
+  private writeAndSync(buffers: readonly Uint8Array[], position: number, done: WriteDone): void {
+    fs.writev(this.fd, buffers as Uint8Array[], position, (error, written) => {
       if (error !== null) {
         done(diskError(error, this.path, 'write'), 0);
         return;
       }
-      fdatasync(this.fd, (failure) => {
+      fs.fdatasync(this.fd, (failure) => {
         done(failure === null ? null : diskError(failure, this.path, 'sync'), written);
       });
     });
@@ -186,7 +192,7 @@ class NodeFile implements DiskFile {
     while (count < target.length) {
       const from = count;
       const got = await call<number>(this.path, 'read', (done) =>
-        read(this.fd, target, from, target.length - from, position + from, done),
+        fs.read(this.fd, target, from, target.length - from, position + from, done),
       );
       if (got === 0) break;
       count += got;
@@ -195,20 +201,24 @@ class NodeFile implements DiskFile {
   }
 
   async sync(): Promise<void> {
-    await run(this.path, 'sync', (done) => fsync(this.fd, done));
+    await run(this.path, 'sync', (done) => fs.fsync(this.fd, done));
   }
 
   async size(): Promise<number> {
-    const stats = await call<Stats>(this.path, 'stat', (done) => fstat(this.fd, done));
+    const stats = await call<Stats>(this.path, 'stat', (done) => fs.fstat(this.fd, done));
     return stats.size;
   }
 
   async close(): Promise<void> {
-    await run(this.path, 'close', (done) => close(this.fd, done));
+    await run(this.path, 'close', (done) => fs.close(this.fd, done));
   }
 }
 
 type Failure = NodeJS.ErrnoException | null;
+
+function ignoring(codes: readonly string[], done: (error: Failure) => void): typeof done {
+  return (error) => done(codes.includes(error?.code ?? '') ? null : error);
+}
 
 function run(
   path: string,
@@ -235,12 +245,12 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
   ENOENT: 'ENOENT',
   EEXIST: 'EEXIST',
   ENOSPC: 'ENOSPC',
-  // A quota is full in the same way as a disk: it may have room again later.
-  EDQUOT: 'ENOSPC',
   EIO: 'EIO',
 };
 
 function diskError(error: NodeJS.ErrnoException, path: string, action: string): DiskError {
-  const code = CODES[error.code ?? ''] ?? 'OTHER';
+  // libuv has no name for EDQUOT, so only the number identifies a full quota.
+  const isQuota = error.errno === -osConstants.errno.EDQUOT;
+  const code = isQuota ? 'ENOSPC' : (CODES[error.code ?? ''] ?? 'OTHER');
   return new DiskError(code, path, `could not ${action} ${path}: ${error.message}`, error);
 }

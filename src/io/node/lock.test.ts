@@ -3,13 +3,15 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { DiskError } from '../disk.ts';
+import { NodeDisk } from './disk.ts';
 import { lockDirectory } from './lock.ts';
 
 const made: string[] = [];
 
 afterEach(() => {
+  vi.restoreAllMocks();
   for (const directory of made.splice(0)) rmSync(directory, { recursive: true });
 });
 
@@ -104,4 +106,67 @@ test('a foreign file or socket of another name is left alone', async () => {
   await (await lockDirectory(directory)).release();
   expect(readdirSync(directory)).toEqual(['other']);
   await new Promise((resolve) => server.close(resolve));
+});
+
+const NFS = { mayBeShared: true, renewMs: 20 };
+/** A socket of another host cannot be connected to, so only its lease shows that it is alive. */
+const OTHER_HOST = { ...NFS, boot: 'b2', pidScope: 'b2', hasSockets: false };
+
+test('a holder on another host keeps the directory and its claim', async () => {
+  const directory = newDirectory();
+  const lock = await lockDirectory(directory, OTHER_HOST);
+  const claims = readdirSync(directory);
+  await expect(lockDirectory(directory, { ...NFS, renewMs: 500 })).rejects.toThrow(
+    /locked by process \d+ of another host/,
+  );
+  expect(readdirSync(directory)).toEqual(claims);
+  await lock.release();
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+test('a stalled holder on another host is replaced and can no longer write', async () => {
+  const directory = newDirectory();
+  const stalled = await lockDirectory(directory, { ...OTHER_HOST, renewMs: 3_600_000 });
+  const disk = new NodeDisk();
+  const file = await disk.open(`${directory}/log`, 'create');
+  const write = (at: number) => new Promise((done) => file.write([new Uint8Array(1)], at, done));
+  expect(await write(0)).toBeNull();
+  await (await lockDirectory(directory, NFS)).release();
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000);
+  expect(await write(1)).toMatchObject({ code: 'ELOCKED' });
+  await expect(disk.remove(file.path)).rejects.toThrow('lost the lock');
+  expect(await file.size()).toBe(1);
+  await file.close();
+  await stalled.release();
+});
+
+test('a reused pid does not block a restart on Windows', async () => {
+  const directory = newDirectory();
+  const windows = { ...NFS, boot: '', pidScope: 'a1', hasSockets: false };
+  const crashed = await lockDirectory(directory, windows);
+  const claims = readdirSync(directory);
+  await crashed.release();
+  for (const name of claims) writeFileSync(`${directory}/${name}`, '');
+  await (await lockDirectory(directory, windows)).release();
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+test('a claim of another host without a lease is left to the operator', async () => {
+  const directory = newDirectory();
+  writeFileSync(`${directory}/lock-7-7-b2`, '');
+  await expect(lockDirectory(directory, NFS)).rejects.toThrow(`remove ${directory}/lock-7-7-b2`);
+  expect(readdirSync(directory)).toEqual(['lock-7-7-b2']);
+});
+
+test('a long path can be locked on macOS', async () => {
+  vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
+  const directory = newDirectory('x'.repeat(150));
+  writeFileSync(`${directory}/data`, '');
+  const lock = await lockDirectory(directory);
+  expect(
+    readdirSync(directory, { withFileTypes: true }).filter((one) => one.isSocket()),
+  ).toHaveLength(1);
+  await expect(lockDirectory(directory)).rejects.toThrow(/locked by process/);
+  await lock.release();
+  expect(readdirSync(directory)).toEqual(['data']);
 });

@@ -1,10 +1,26 @@
-import { lstat, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { connect, createServer, type Server } from 'node:net';
+import { randomInt } from 'node:crypto';
+import { lstat, readdir, rm, writeFile } from 'node:fs/promises';
 import { type DirectoryLock, DiskError } from '../disk.ts';
+import { inspectHost, type LockHost, processExists, startTime } from './lock-host.ts';
+import { isRenewed, LockLease, waitForFencing } from './lock-lease.ts';
+import { isListening, listenIn } from './lock-socket.ts';
+
+/** `lock-<pid>-<number>-<boot>`, with `.<pid scope>` for a lease. */
+const CLAIM = /^lock-(\d+)-(\d+)-([0-9a-f]*)(?:\.([0-9a-f]+))?$/;
+
+interface Claim {
+  readonly name: string;
+  readonly pid: number;
+  /** The process's start time for a plain file; random otherwise. */
+  readonly number: string;
+  readonly boot: string;
+  /** Set for a lease only. */
+  readonly pidScope: string | undefined;
+}
 
 /**
  * Keeps two processes from serving one directory. Node.js has no flock, so each process claims the
- * directory by an entry of its own, `lock-<pid>-<start>-<boot>`, and then looks at the others'.
+ * directory by an entry of its own, and then looks at the others'.
  *
  * Because a claim is made before the others are read, of two processes that start at once at least
  * one sees the other: both may give up, never do both go on. A single lock file that is replaced
@@ -12,152 +28,107 @@ import { type DirectoryLock, DiskError } from '../disk.ts';
  * removes A's and makes its own, and both serve.
  *
  * The claim is a listening Unix socket: the kernel closes it with the process, so SIGKILL, reboot,
- * reused pids and containers with pids of their own are all told apart by one connect(). Where a
- * socket can't be made it is a plain file, and pid, start time and boot id are compared.
+ * reused pids and containers with pids of their own are all told apart by one connect(). A lease
+ * is added where there are no sockets, or where other hosts, which cannot connect, may look.
  */
-const CLAIM = /^lock-(\d+)-(\d+)-([0-9a-f]*)$/;
-
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
-  const own = `lock-${process.pid}-${await startTime(process.pid)}-${await bootId()}`;
-  const claim = await makeClaim(directory, own);
-  const holder = await otherHolder(directory, own);
-  if (holder === null) return claim;
-  await claim.release();
-  throw locked(directory, holder);
-}
-
-function locked(directory: string, pid: string): DiskError {
-  return new DiskError(
-    'ELOCKED',
-    directory,
-    `${directory} is locked by process ${pid}. Stop it, or give this server a data ` +
-      'directory of its own.',
-  );
-}
-
-/** The pid of a live process with a claim; claims of dead ones are removed. */
-async function otherHolder(directory: string, own: string): Promise<string | null> {
-  const names = await readdir(directory);
-  // Whoever took our claim for a dead one found us between bind and listen, and goes on.
-  if (!names.includes(own)) return 'unknown';
-  for (const name of names) {
-    const match = CLAIM.exec(name);
-    if (match === null || name === own) continue;
-    const [, pid = '', start = '', boot = ''] = match;
-    if (await isAlive(directory, name, pid, start, boot)) return pid;
-    await rm(`${directory}/${name}`, { force: true });
-  }
-  return null;
-}
-
-async function makeClaim(directory: string, name: string): Promise<DirectoryLock> {
+export async function lockDirectory(
+  directory: string,
+  overrides: Partial<LockHost> = {},
+): Promise<DirectoryLock> {
+  const host = { ...(await inspectHost(directory)), ...overrides };
+  const own = new Map<string, DirectoryLock>();
+  const release = async (): Promise<void> => {
+    for (const claim of [...own.values()].reverse()) await claim.release();
+  };
   try {
-    return await makeSocketClaim(directory, name);
+    const lease = await makeClaims(directory, host, own);
+    const names = await readdir(directory);
+    // A process that probed our socket between bind and listen has removed it, and goes on.
+    if (![...own.keys()].every((name) => names.includes(name))) throw locked(directory, 'unknown');
+    await removeStale(directory, host, names.filter((name) => !own.has(name)).flatMap(parseClaim));
+    await lease?.confirm();
+    lease?.enforce();
+    return { release };
   } catch (error) {
-    if (hasCode(error, 'EADDRINUSE')) throw locked(directory, `${process.pid} (this one)`);
-  }
-  try {
-    await writeFile(`${directory}/${name}`, '', { flag: 'wx', mode: 0o600 });
-  } catch (error) {
-    if (hasCode(error, 'EEXIST')) throw locked(directory, `${process.pid} (this one)`);
+    await release();
+    if (error instanceof DiskError) throw error;
     throw new DiskError('OTHER', directory, `could not lock ${directory}: ${String(error)}`, error);
   }
-  return { release: () => rm(`${directory}/${name}`, { force: true }) };
 }
 
-async function makeSocketClaim(directory: string, name: string): Promise<DirectoryLock> {
-  if (process.platform === 'win32')
-    throw new Error('Unix domain sockets are not available on Windows');
-  const opened = await openForSockets(directory);
-  const server = createServer((socket) => socket.destroy());
-  try {
-    await listen(server, `${opened.path}/${name}`);
-  } catch (error) {
-    await opened.close();
-    throw error;
-  }
-  // A claim alone must not keep the process alive.
-  server.unref();
-  return {
-    release: async () => {
-      await new Promise((resolve) => server.close(resolve));
-      await opened.close();
-      await rm(`${directory}/${name}`, { force: true });
-    },
+/** The lease comes first and goes last, so that a crash leaves no claim that cannot be judged. */
+async function makeClaims(
+  directory: string,
+  host: LockHost,
+  own: Map<string, DirectoryLock>,
+): Promise<LockLease | null> {
+  const name = `lock-${process.pid}-${randomInt(2 ** 40)}-${host.boot}`;
+  const makeLease = async (): Promise<LockLease> => {
+    const made = await LockLease.create(`${directory}/${name}.${host.pidScope}`, host.renewMs);
+    own.set(`${name}.${host.pidScope}`, made);
+    return made;
   };
+  let lease = host.mayBeShared ? await makeLease() : null;
+  const socket = host.hasSockets ? await listenIn(directory, name).catch(() => null) : null;
+  if (socket !== null) {
+    own.set(name, socket);
+    return lease;
+  }
+  lease ??= await makeLease();
+  // Only for older versions, which know no leases. A process with the same pid may have left it.
+  const plain = `lock-${process.pid}-${await startTime(process.pid)}-${host.boot}`;
+  await writeFile(`${directory}/${plain}`, '', { flag: 'wx', mode: 0o600 }).then(
+    () => own.set(plain, { release: () => rm(`${directory}/${plain}`, { force: true }) }),
+    () => {},
+  );
+  return lease;
 }
 
-/** A socket's address holds about 100 bytes; on Linux a directory's descriptor names it shorter. */
-async function openForSockets(
+function parseClaim(name: string): Claim[] {
+  const [, pid, number = '', boot = '', pidScope] = CLAIM.exec(name) ?? [];
+  return pid === undefined ? [] : [{ name, pid: Number(pid), number, boot, pidScope }];
+}
+
+/** Throws, and removes nothing, if one of the claims may belong to a running process. */
+async function removeStale(directory: string, host: LockHost, claims: Claim[]): Promise<void> {
+  const leases = claims.filter((claim) => claim.pidScope !== undefined);
+  const others = claims.filter((claim) => claim.pidScope === undefined);
+  for (const claim of others) {
+    const hasLease = leases.some(({ pid, boot }) => pid === claim.pid && boot === claim.boot);
+    await refuseLiveClaim(directory, host, claim, hasLease);
+  }
+  const unsure = leases.filter((one) => one.pidScope !== host.pidScope || processExists(one.pid));
+  const renewed = await Promise.all(
+    unsure.map(({ name }) => isRenewed(`${directory}/${name}`, host.renewMs)),
+  );
+  const holder = unsure[renewed.indexOf(true)];
+  if (holder !== undefined) {
+    const where = holder.pidScope === host.pidScope ? '' : ' of another host or container';
+    throw locked(directory, `${holder.pid}${where}`);
+  }
+  for (const { name } of [...others, ...leases]) await rm(`${directory}/${name}`, { force: true });
+  if (unsure.length > 0) await waitForFencing(host.renewMs);
+}
+
+async function refuseLiveClaim(
   directory: string,
-): Promise<{ path: string; close: () => Promise<void> }> {
-  if (process.platform !== 'linux') return { path: directory, close: async () => {} };
-  const handle = await open(directory, 'r');
-  return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
-}
-
-function listen(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    // Every user may ask whether it lives: after root's check that of the service has to.
-    server.listen({ path, writableAll: true }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
-}
-
-async function isAlive(
-  directory: string,
-  name: string,
-  pid: string,
-  start: string,
-  boot: string,
-): Promise<boolean> {
+  host: LockHost,
+  { name, pid, number, boot }: Claim,
+  hasLease: boolean,
+): Promise<void> {
   const stats = await lstat(`${directory}/${name}`).catch(() => null);
-  if (stats === null) return false;
-  if (stats.isSocket()) return answers(directory, name);
-  if (boot !== (await bootId())) return false;
-  try {
-    process.kill(Number(pid), 0);
-  } catch (error) {
-    if (hasCode(error, 'ESRCH')) return false;
-  }
-  return start === (await startTime(Number(pid)));
+  if (stats === null) return;
+  const isAlive = stats.isSocket()
+    ? await isListening(directory, name)
+    : !hasLease && boot === host.boot && processExists(pid) && number === (await startTime(pid));
+  if (isAlive) throw locked(directory, `${pid}`);
+  if (hasLease || !host.mayBeShared || boot === host.boot) return;
+  // From an older version, or from the host that exports the file system.
+  const message = `${directory} may be in use by process ${pid} of another host. If that process has stopped, remove ${directory}/${name}.`;
+  throw new DiskError('ELOCKED', directory, message);
 }
 
-async function answers(directory: string, name: string): Promise<boolean> {
-  const opened = await openForSockets(directory);
-  try {
-    return await new Promise<boolean>((resolve) => {
-      const socket = connect(`${opened.path}/${name}`);
-      socket.on('connect', () => {
-        socket.destroy();
-        resolve(true);
-      });
-      // Anything but these two, such as a full backlog, comes from somebody who lives.
-      socket.on('error', (error) =>
-        resolve(!hasCode(error, 'ECONNREFUSED') && !hasCode(error, 'ENOENT')),
-      );
-    });
-  } finally {
-    await opened.close();
-  }
-}
-
-/** In clock ticks since boot; 0 where the system does not tell. */
-async function startTime(pid: number): Promise<string> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
-  // The second field is the command in parentheses and may hold spaces; the start is the 22nd.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return fields[19] ?? '0';
-}
-
-async function bootId(): Promise<string> {
-  const id = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '');
-  return id.replace(/[^0-9a-f]/g, '').slice(0, 12);
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
+function locked(directory: string, holder: string): DiskError {
+  const message = `${directory} is locked by process ${holder}. Stop it, or give this server a data directory of its own.`;
+  return new DiskError('ELOCKED', directory, message);
 }

@@ -1,4 +1,4 @@
-import { fchown, stat } from 'node:fs';
+import { fs } from './file-calls.ts';
 
 /**
  * Gives a new file to the owner of its directory. Only root has to: it may repair the data of a
@@ -8,9 +8,9 @@ import { fchown, stat } from 'node:fs';
 export function giveToOwner(fd: number, directory: string): Promise<void> {
   if (process.geteuid?.() !== 0) return Promise.resolve();
   return new Promise((resolve) => {
-    stat(directory, (error, stats) => {
+    fs.stat(directory, (error, stats) => {
       if (error !== null || stats.uid === 0) resolve();
-      else fchown(fd, stats.uid, stats.gid, () => resolve());
+      else fs.fchown(fd, stats.uid, stats.gid, () => resolve());
     });
   });
 }

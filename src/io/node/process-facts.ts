@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { homedir, hostname, release, tmpdir, totalmem, type, userInfo } from 'node:os';
+import { homedir, hostname, release, tmpdir, type, userInfo } from 'node:os';
 import { dirname } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { memoryBytes } from './machine.ts';
 
 const DESCRIPTORS = '/proc/self/fd';
 const UNKNOWN = -1;
@@ -36,7 +37,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: '
  */
 export function environmentEntries(): readonly (readonly [string, string])[] {
   return [
-    ['host.name', hostname()],
+    ['host.name', orUnknown(hostname)],
     ['java.version', process.versions.node],
     ['java.vendor', 'Node.js'],
     ['java.home', dirname(dirname(process.execPath))],
@@ -48,11 +49,11 @@ export function environmentEntries(): readonly (readonly [string, string])[] {
     ['os.arch', ARCHITECTURES[process.arch] ?? process.arch],
     ['os.version', release()],
     ['user.name', userName()],
-    ['user.home', homedir()],
-    ['user.dir', process.cwd()],
-    ['os.memory.free', megabytes(process.availableMemory())],
-    ['os.memory.max', megabytes(memoryMax())],
-    ['os.memory.total', megabytes(process.memoryUsage.rss())],
+    ['user.home', orUnknown(homedir)],
+    ['user.dir', orUnknown(() => process.cwd())],
+    ['os.memory.free', orUnknown(() => megabytes(process.availableMemory()))],
+    ['os.memory.max', megabytes(memoryBytes())],
+    ['os.memory.total', orUnknown(() => megabytes(process.memoryUsage.rss()))],
   ];
 }
 
@@ -65,10 +66,13 @@ function userName(): string {
   }
 }
 
-/** What the control group allows, if that is less than the machine has. */
-function memoryMax(): number {
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
+/** The user may have no home, the working directory may be gone, and descriptors may run out. */
+function orUnknown(read: () => string): string {
+  try {
+    return read();
+  } catch {
+    return '<NA>';
+  }
 }
 
 function megabytes(bytes: number): string {

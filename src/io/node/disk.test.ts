@@ -1,0 +1,61 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { NodeDisk } from './disk.ts';
+import { fs } from './file-calls.ts';
+import { newDirectory, removeDirectory } from './temporary.ts';
+
+const disk = new NodeDisk();
+let directory = '';
+
+beforeEach(async () => {
+  directory = await newDirectory('quoll-disk-');
+});
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await removeDirectory(directory);
+});
+
+function fail(name: 'write' | 'chmod' | 'fsync', fields: object): void {
+  vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
+    (args.at(-1) as (error: Error) => void)(Object.assign(new Error('injected'), fields));
+  });
+}
+
+async function writeDurably(): Promise<Error | null> {
+  await (await disk.open(`${directory}/log`, 'create')).close();
+  const file = await disk.open(`${directory}/log`, 'writeDurable');
+  const error = await new Promise<Error | null>((done) => file.write([Buffer.from('a')], 0, done));
+  await file.close();
+  return error;
+}
+
+test.each([
+  ['linux', 0],
+  ['darwin', 1],
+  ['win32', 1],
+] as const)('a durable write on %s takes %i fdatasync calls', async (platform, calls) => {
+  vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
+  const sync = vi.spyOn(fs, 'fdatasync');
+  expect(await writeDurably()).toBeNull();
+  expect(sync).toHaveBeenCalledTimes(calls);
+  expect(readFileSync(`${directory}/log`, 'utf8')).toBe('a');
+});
+
+test('a full quota is a full disk', async () => {
+  vi.spyOn(process, 'platform', 'get').mockReturnValue('linux');
+  fail('write', { code: 'Unknown system error', errno: -constants.errno.EDQUOT });
+  expect(await writeDurably()).toMatchObject({ code: 'ENOSPC' });
+});
+
+test.each([
+  ['chmod', 'EPERM', () => disk.makeDirectory(directory)],
+  ['fsync', 'EINVAL', () => disk.syncDirectory(directory)],
+] as const)('%s of a directory may fail with %s, but not with EIO', async (name, code, run) => {
+  chmodSync(directory, 0o770);
+  fail(name, { code });
+  await expect(run()).resolves.toBeUndefined();
+  fail(name, { code: 'EIO' });
+  await expect(run()).rejects.toMatchObject({ code: 'EIO' });
+});

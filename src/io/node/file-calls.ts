@@ -1,0 +1,64 @@
+import {
+  chmod,
+  close,
+  fchown,
+  fdatasync,
+  fstat,
+  fsync,
+  mkdir,
+  open,
+  read,
+  readdir,
+  rename,
+  stat,
+  statfs,
+  unlink,
+  utimes,
+  write,
+  writev,
+} from 'node:fs';
+
+export type FileCalls = Pick<
+  typeof import('node:fs'),
+  | 'chmod'
+  | 'close'
+  | 'fchown'
+  | 'fdatasync'
+  | 'fstat'
+  | 'fsync'
+  | 'mkdir'
+  | 'open'
+  | 'read'
+  | 'readdir'
+  | 'rename'
+  | 'stat'
+  | 'statfs'
+  | 'unlink'
+  | 'utimes'
+  | 'write'
+  | 'writev'
+>;
+
+/**
+ * The `node:fs` calls that a running server depends on. They use libuv's thread pool unless this
+ * thread has called `useFileThreads`. Treat results as plain data: a `Stats` may lack its methods.
+ */
+export const fs: FileCalls = {
+  chmod,
+  close,
+  fchown,
+  fdatasync,
+  fstat,
+  fsync,
+  mkdir,
+  open,
+  read,
+  readdir,
+  rename,
+  stat,
+  statfs,
+  unlink,
+  utimes,
+  write,
+  writev,
+};

@@ -1,0 +1,66 @@
+import { createHash } from 'node:crypto';
+import { readFile, readlink, statfs } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { RENEW_MS } from './lock-lease.ts';
+
+/** What the directory lock needs to know about this host and the directory's file system. */
+export interface LockHost {
+  /** Linux's boot id; empty elsewhere. */
+  readonly boot: string;
+  /** Equal for processes that can see each other's pids. */
+  readonly pidScope: string;
+  readonly hasSockets: boolean;
+  /** Other hosts may have the directory mounted. */
+  readonly mayBeShared: boolean;
+  readonly renewMs: number;
+}
+
+/** Linux's `f_type` of network and cluster file systems. */
+const SHARED_TYPES: readonly number[] = Object.values({
+  nfs: 0x6969,
+  smb: 0x517b,
+  smb2: 0xfe534d42,
+  cifs: 0xff534d42,
+  fuse: 0x65735546,
+  ceph: 0x00c36400,
+  v9fs: 0x01021997,
+  afs: 0x5346414f,
+  kafs: 0x6b414653,
+  gfs2: 0x01161970,
+  ocfs2: 0x7461636f,
+  gpfs: 0x47504653,
+  lustre: 0x0bd00bd0,
+  beegfs: 0x19830326,
+});
+
+export async function inspectHost(directory: string): Promise<LockHost> {
+  const [bootId, namespace, volume] = await Promise.all([
+    readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''),
+    readlink('/proc/self/ns/pid').catch(() => ''),
+    process.platform === 'linux' ? statfs(directory, { bigint: true }).catch(() => null) : null,
+  ]);
+  const scope = createHash('sha256').update(`${hostname()} ${bootId} ${namespace}`);
+  return {
+    boot: bootId.replace(/[^0-9a-f]/g, '').slice(0, 12),
+    pidScope: scope.digest('hex').slice(0, 12),
+    hasSockets: process.platform !== 'win32',
+    mayBeShared: volume === null || SHARED_TYPES.includes(Number(BigInt.asUintN(32, volume.type))),
+    renewMs: RENEW_MS,
+  };
+}
+
+/** In clock ticks since boot; 0 where the system does not tell. */
+export async function startTime(pid: number): Promise<string> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
+  // The second field is the command in parentheses and may hold spaces; the start is the 22nd.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return fields[19] ?? '0';
+}
+
+export function processExists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
+}
