@@ -40,7 +40,7 @@ export function explain(error: unknown): Failure {
   if (error.name === 'ReplacedError' || error.name === 'BehaviourLevelError') {
     return { code: ExitCode.dataDirectory, message: error.message };
   }
-  if (error instanceof InvocationError) {
+  if (error instanceof InvocationError || error.name === 'GssError') {
     return { code: ExitCode.invocation, message: error.message };
   }
   if (error instanceof QuorumPortError) {

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import { DigestMd5, digestMd5, parseDirectives } from './sasl.ts';
+import { parseDirectives } from '../protocol/digest-md5.ts';
+import { DigestMd5, digestMd5 } from './sasl.ts';
 
 const text = (token: Uint8Array | string): string =>
   typeof token === 'string' ? token : utf8Decode(token, 0, token.length);

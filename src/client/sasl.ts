@@ -1,5 +1,11 @@
-import { md5 } from '../base/md5.ts';
+import { hexOf } from '../base/bytes.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
+import {
+  DIGEST_URI,
+  digestCredentials,
+  digestProofs,
+  parseDirectives,
+} from '../protocol/digest-md5.ts';
 import type { SaslExchange, SaslMechanism } from './core/sign-in.ts';
 import { checkOptions, checkValue, Option } from './options.ts';
 
@@ -10,7 +16,6 @@ export interface DigestMd5Options {
   readonly digestUri?: string;
 }
 
-const DIGEST_URI = 'zookeeper/zk-sasl-md5';
 const NONCE_BYTES = 16;
 
 /**
@@ -58,8 +63,10 @@ export class DigestMd5 implements SaslExchange {
     const { user, cnonce, digestUri } = this;
     const realm = fields.get('realm') ?? '';
     const nonce = fields.get('nonce') ?? '';
-    const response = this.proof(realm, nonce, 'AUTHENTICATE:');
-    this.expected = this.proof(realm, nonce, ':');
+    const credentials = digestCredentials(user, realm, this.password);
+    const inputs = { credentials, nonce, cnonce, digestUri, authzid: user };
+    const { response, rspauth } = digestProofs(inputs);
+    this.expected = rspauth;
     return [
       'charset=utf-8',
       `username=${quoted(user)}`,
@@ -74,48 +81,12 @@ export class DigestMd5 implements SaslExchange {
       `authzid=${quoted(user)}`,
     ].join(',');
   }
-
-  /** `response` of the client and `rspauth` of the server differ in how A2 begins. */
-  private proof(realm: string, nonce: string, a2: string): string {
-    const parts = [this.user, ':', realm, ':', this.password];
-    const secret = md5(Uint8Array.from(parts.flatMap(credentialBytes)));
-    const rest = utf8Encode(`:${nonce}:${this.cnonce}:${this.user}`);
-    const a1 = new Uint8Array(secret.length + rest.length);
-    a1.set(secret);
-    a1.set(rest, secret.length);
-    const ha2 = hex(md5(utf8Encode(a2 + this.digestUri)));
-    const text = `${hex(md5(a1))}:${nonce}:00000001:${this.cnonce}:auth:${ha2}`;
-    return hex(md5(utf8Encode(text)));
-  }
-}
-
-/** `key=value` or `key="value"`, with commas between and backslashes in quoted values. */
-export function parseDirectives(text: string): Map<string, string> {
-  const fields = new Map<string, string>();
-  for (const match of text.matchAll(/([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^,\s]*))/g)) {
-    const value = match[2] === undefined ? match[3] : match[2].replace(/\\(.)/g, '$1');
-    fields.set((match[1] as string).toLowerCase(), value ?? '');
-  }
-  return fields;
-}
-
-/**
- * RFC 2831, 2.1.2.1: a user name or password is hashed in ISO 8859-1 if all its characters fit, and
- * in UTF-8 otherwise. The JDK does the same with the realm.
- */
-function credentialBytes(text: string): number[] {
-  const codes = Array.from(text, (character) => character.charCodeAt(0));
-  return codes.every((code) => code <= 0xff) ? codes : [...utf8Encode(text)];
 }
 
 function quoted(value: string): string {
   return `"${value.replace(/["\\]/g, '\\$&')}"`;
 }
 
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-}
-
 function randomHex(): string {
-  return hex(crypto.getRandomValues(new Uint8Array(NONCE_BYTES)));
+  return hexOf(crypto.getRandomValues(new Uint8Array(NONCE_BYTES)));
 }

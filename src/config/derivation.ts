@@ -8,6 +8,8 @@ export interface Derivation {
   readonly memoryBytes: number;
   /** Throws an Error that says why a file can't be read. */
   readonly readFile: (path: string) => string;
+  /** Java system properties, which a JAAS file may refer to. */
+  readonly properties: ReadonlyMap<string, string>;
   readonly problems: Problem[];
   /** What keys come to whose default is not a constant, or whose value had to be adapted. */
   readonly derived: Map<string, DerivedText>;

@@ -1,27 +1,72 @@
 import { type Derivation, report } from './derivation.ts';
+import { deriveJaas, deriveKrb5Config, deriveSasl, JAAS_FILE } from './derive-sasl.ts';
 import type { ServerConfig } from './server-config.ts';
 
 type Security = Pick<
   ServerConfig,
-  'skipACL' | 'superDigest' | 'digestAlg' | 'digestEnabled' | 'enforceAuthSchemes'
+  | 'skipACL'
+  | 'superDigest'
+  | 'digestAlg'
+  | 'digestEnabled'
+  | 'enforceAuthSchemes'
+  | 'jaas'
+  | 'krb5Config'
+  | 'sasl'
+  | 'saslEnabled'
+  | 'hasX509Provider'
 >;
 
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 const ENFORCE = 'enforce.auth.enabled';
 const SCHEMES = 'enforce.auth.schemes';
+const REQUIRE_SASL = 'sessionRequireClientSASLAuth';
+const PROVIDER =
+  /^org\.apache\.zookeeper\.server\.auth\.(Digest|IP|SASL|X509)AuthenticationProvider$/;
+const NEEDS_JAAS = `needs a JAAS file with a Server section; set ${JAAS_FILE}`;
 
 export function deriveSecurity(d: Derivation): Security {
   const settings = d.settings;
   const skipACL = settings.text('skipACL') === 'yes';
   if (skipACL) report(d, 'warning', 'skipACL', 'all ACL checks are disabled');
   const digestEnabled = settings.boolean('DigestAuthenticationProvider.enabled');
+  const jaas = deriveJaas(d);
+  const sasl = deriveSasl(d, jaas);
+  const hasTls =
+    settings.get('secureClientPort') !== undefined || settings.boolean('client.portUnification');
+  const available = { digest: digestEnabled, ip: true, sasl: sasl !== null, x509: hasTls };
+  const offered = Object.entries(available).flatMap(([scheme, isOn]) => (isOn ? [scheme] : []));
+  const enforceAuthSchemes = enforcedSchemes(d, offered);
+  const providers = providerSchemes(d);
+  const saslEnabled = providers.includes('sasl') || enforceAuthSchemes.includes('sasl');
+  if (sasl !== null && !saslEnabled) {
+    const message =
+      'ACLs cannot name SASL users; set authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider';
+    report(d, 'warning', JAAS_FILE, message);
+  }
   return {
     skipACL,
     superDigest: superDigest(d, digestEnabled),
     digestAlg: settings.text('DigestAuthenticationProvider.digestAlg') ?? 'SHA1',
     digestEnabled,
-    enforceAuthSchemes: enforcedSchemes(d, digestEnabled),
+    enforceAuthSchemes,
+    jaas,
+    krb5Config: deriveKrb5Config(d, jaas),
+    sasl,
+    saslEnabled,
+    hasX509Provider: providers.includes('x509'),
   };
+}
+
+function providerSchemes(d: Derivation): string[] {
+  return [...d.settings.all()].flatMap(({ name, text }) => {
+    if (!name.startsWith('authProvider.') || text === '') return [];
+    const scheme = PROVIDER.exec(text)?.[1]?.toLowerCase();
+    if (scheme !== undefined) return [scheme];
+    const message =
+      'refused: Quoll cannot load Java classes; only the digest, ip, SASL and x509 providers are built in; remove the key';
+    report(d, 'error', name, message);
+    return [];
+  });
 }
 
 function superDigest(d: Derivation, digestEnabled: boolean): string | undefined {
@@ -42,13 +87,16 @@ function superDigest(d: Derivation, digestEnabled: boolean): string | undefined 
  * A scheme that no connection can own an identity of would lock everybody out, and a list without
  * any scheme would let everybody in.
  */
-function enforcedSchemes(d: Derivation, digestEnabled: boolean): readonly string[] {
+function enforcedSchemes(d: Derivation, offered: readonly string[]): readonly string[] {
+  if (d.settings.boolean(REQUIRE_SASL)) {
+    if (!offered.includes('sasl')) report(d, 'error', REQUIRE_SASL, `refused: SASL ${NEEDS_JAAS}`);
+    return ['sasl'];
+  }
   const schemes = d.settings.words(SCHEMES);
   if (!d.settings.boolean(ENFORCE)) {
     if (schemes.length > 0) report(d, 'warning', SCHEMES, `has no effect without ${ENFORCE}=true`);
     return [];
   }
-  const offered = digestEnabled ? ['digest', 'ip'] : ['ip'];
   if (schemes.length === 0) {
     report(
       d,
@@ -59,10 +107,9 @@ function enforcedSchemes(d: Derivation, digestEnabled: boolean): readonly string
   }
   for (const scheme of schemes) {
     if (offered.includes(scheme)) continue;
-    const why =
-      scheme === 'sasl' || scheme === 'x509'
-        ? 'is not supported yet'
-        : 'is not an enabled authentication scheme';
+    let why = 'is not an enabled authentication scheme';
+    if (scheme === 'sasl') why = NEEDS_JAAS;
+    if (scheme === 'x509') why = 'needs TLS; set secureClientPort';
     report(d, 'error', SCHEMES, `${scheme} ${why}; available schemes: ${offered.join(', ')}`);
   }
   return schemes;

@@ -21,11 +21,18 @@ const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 /** Turns settings into what the server wants to know, and reports what contradicts itself. */
 export function deriveConfig(
   settings: Settings,
-  machine: Pick<Derivation, 'memoryBytes' | 'readFile'>,
+  machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'>,
   problems: Problem[],
 ): Derived {
-  const { memoryBytes, readFile } = machine;
-  const d: Derivation = { settings, memoryBytes, readFile, problems, derived: new Map() };
+  const { memoryBytes, readFile, properties } = machine;
+  const d: Derivation = {
+    settings,
+    memoryBytes,
+    readFile,
+    properties,
+    problems,
+    derived: new Map(),
+  };
   const manners = deriveManners(d);
   const { ensemble, own } = deriveEnsemble(d, manners);
   const config: ServerConfig = {

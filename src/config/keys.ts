@@ -3,6 +3,7 @@ import { clientPort, limits, sessions } from './keys/client-port.ts';
 import { ensemble } from './keys/ensemble.ts';
 import { gossip } from './keys/gossip.ts';
 import { admin, machine } from './keys/machine.ts';
+import { sasl } from './keys/sasl.ts';
 import { security } from './keys/security.ts';
 import { own, storage } from './keys/storage.ts';
 import { tls } from './keys/tls.ts';
@@ -14,6 +15,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
   storage,
   limits,
   security,
+  sasl,
   own,
   ensemble,
   gossip,

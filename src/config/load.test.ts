@@ -234,8 +234,6 @@ describe('what cannot be had', () => {
     'secureClientPortAddress=0.0.0.0',
     'client.portUnification=true',
     'sessionRequireClientSASLAuth=true',
-    'authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
-    'authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider',
     'authProvider.own=com.example.Provider',
     'audit.enable=true',
     'sslQuorum=true',
@@ -248,6 +246,8 @@ describe('what cannot be had', () => {
   it.each([
     'sessionRequireClientSASLAuth=false',
     'audit.enable=FALSE',
+    'authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+    'authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider',
     'peerType=participant',
     'authProvider.1=org.apache.zookeeper.server.auth.DigestAuthenticationProvider',
   ])('is fine when nothing is asked for: %s', (line) => {
@@ -444,7 +444,7 @@ describe('security', () => {
     const enabled = 'enforce.auth.enabled=true';
     expect(configOf(enabled, 'enforce.auth.schemes=digest').enforceAuthSchemes).toEqual(['digest']);
     expect(errorsOf(enabled)).toHaveLength(1);
-    expect(errorsOf(enabled, 'enforce.auth.schemes=sasl')[0]).toMatch('sasl is not supported yet');
+    expect(errorsOf(enabled, 'enforce.auth.schemes=sasl')[0]).toMatch('sasl needs a JAAS file');
     expect(errorsOf(enabled, 'enforce.auth.schemes=digets')[0]).toMatch(
       'digets is not an enabled authentication scheme',
     );

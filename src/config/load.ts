@@ -53,7 +53,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     ...sources.flags.map(flagEntry),
   ];
   const settings = collect(entries, problems);
-  const derived: Derived = deriveConfig(settings, sources, problems);
+  const properties = systemProperties(sources, entries);
+  const derived: Derived = deriveConfig(settings, { ...sources, properties }, problems);
   const failed = problems.some((problem) => problem.severity === 'error');
   return {
     config: failed ? null : derived.config,
@@ -61,6 +62,18 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     derived: derived.derived,
     problems,
   };
+}
+
+/** ZooKeeper turns the lines of zoo.cfg into properties with the prefix `zookeeper.`. */
+function systemProperties(sources: ConfigSources, entries: readonly Entry[]): Map<string, string> {
+  const { HOME, USER, PWD } = sources.environment;
+  const builtIn = { 'user.home': HOME, 'user.name': USER, 'user.dir': PWD, 'file.separator': '/' };
+  const properties = new Map<string, string>();
+  for (const [name, value] of Object.entries(builtIn)) if (value) properties.set(name, value);
+  for (const { name, text, source } of entries) {
+    properties.set(source.kind === 'file' ? `zookeeper.${name}` : name, text);
+  }
+  return properties;
 }
 
 /** Whoever only tries Quoll out serves nobody else, and finds the data where they stand. */

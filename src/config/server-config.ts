@@ -1,6 +1,8 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { JoinAddress } from '../protocol/join-address.ts';
+import type { JaasFile } from '../security/jaas.ts';
+import type { SaslConfig } from '../security/sasl/service.ts';
 
 /**
  * What a server is told to do, with every default filled in, every unit in the name and every
@@ -61,6 +63,16 @@ export interface ServerConfig {
   readonly digestEnabled: boolean;
   /** A connection must own an identity of one of these schemes; empty: nothing is asked. */
   readonly enforceAuthSchemes: readonly string[];
+  /** The JAAS file, with its passwords; null if none is configured. */
+  readonly jaas: JaasFile | null;
+  /** Path of krb5.conf; null selects the library's default. */
+  readonly krb5Config: string | null;
+  /** Null if clients cannot authenticate by SASL. */
+  readonly sasl: SaslConfig | null;
+  /** Whether ACLs may use the sasl scheme. */
+  readonly saslEnabled: boolean;
+  /** Whether an authProvider key names the x509 provider. */
+  readonly hasX509Provider: boolean;
 
   /** Names of the four-letter words that answer, `*` and what is always on already spelt out. */
   readonly fourLetterWhitelist: readonly string[];

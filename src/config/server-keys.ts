@@ -150,8 +150,43 @@ export interface ServerKeys {
    * false.
    */
   readonly 'enforce.auth.enabled'?: boolean;
-  /** Schemes that satisfy enforce.auth.enabled: digest, ip. */
+  /**
+   * Schemes that satisfy enforce.auth.enabled: sasl, x509, digest, ip. Any client can satisfy
+   * digest or ip.
+   */
   readonly 'enforce.auth.schemes'?: string | readonly string[];
+  /**
+   * Enables an ACL scheme by its ZooKeeper class, such as
+   * `org.apache.zookeeper.server.auth.SASLAuthenticationProvider`. Custom classes are refused.
+   */
+  readonly [authProvider: `authProvider.${number}`]: string;
+  /** Path of the JAAS file. It is read at startup. */
+  readonly 'java.security.auth.login.config'?: string;
+  /** Path of the Kerberos configuration. If unset, `KRB5_CONFIG` or /etc/krb5.conf. */
+  readonly 'java.security.krb5.conf'?: string;
+  /** JAAS section for SASL authentication of clients. Default: Server. */
+  readonly 'sasl.serverconfig'?: string;
+  /** Requires SASL authentication from clients. Overrides the enforce.auth keys. Default: false. */
+  readonly sessionRequireClientSASLAuth?: boolean;
+  /**
+   * Lets clients continue unauthenticated after SASL fails, unless SASL is required. Default:
+   * false.
+   */
+  readonly allowSaslFailedClients?: boolean;
+  /** SASL id that bypasses ACL checks. */
+  readonly superUser?: string;
+  /** Additional SASL id that bypasses ACL checks. */
+  readonly [superUser: `superUser.${number}`]: string;
+  /** SASL ACL id that matches every SASL user. */
+  readonly letAnySaslUserDoX?: string;
+  /** Replaces the password of `user_super` in the JAAS file. */
+  readonly 'SASLAuthenticationProvider.superPassword'?: string;
+  /** Rules that map Kerberos principals to short names. Default: DEFAULT. */
+  readonly 'security.auth_to_local'?: string;
+  /** Omits the host from the SASL id of a Kerberos principal. Default: false. */
+  readonly 'kerberos.removeHostFromPrincipal'?: boolean;
+  /** Omits the realm from the SASL id of a Kerberos principal. Default: false. */
+  readonly 'kerberos.removeRealmFromPrincipal'?: boolean;
   /**
    * Memory limit of the tree. Above it, create and setData are rejected; delete still works.
    * Default: half of the memory of the machine or its cgroup, at most 32g.

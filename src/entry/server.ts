@@ -7,6 +7,7 @@ import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
+import { NodeGssapi } from '../io/node/gssapi.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
   DirectorySize,
@@ -51,6 +52,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     datagrams: new NodeDatagrams(),
     ciphers: new NodeCiphers(),
     secrets,
+    gssapi: new NodeGssapi(config.krb5Config),
     checksums: new NodeChecksums(),
     process: PROCESS,
     localToken: token,

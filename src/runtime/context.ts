@@ -3,6 +3,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { SaslService } from '../security/sasl/service.ts';
 import { Authenticator } from '../server/auth.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
@@ -19,6 +20,7 @@ export function createContext(options: {
   replica: Replica;
   secrets: Secrets;
   logger: Logger;
+  sasl?: SaslService | undefined;
   /** Null: nobody can show to be on this machine. */
   localToken: string | null;
   /** What the process may have open; -1: nobody tells. */
@@ -60,6 +62,7 @@ export function createContext(options: {
       secrets,
     ),
     secrets,
+    sasl: options.sasl ?? null,
     pool: new OutputPool(),
     traffic: new Traffic(),
     counters: new Counters(),

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync 
 import { Server } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
 import type { Writer } from '../base/writer.ts';
+import { sasl } from '../config/keys/sasl.ts';
 import { CONFIG_KEYS } from '../config/keys.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, request, setBody } from '../server/server.test-helper.ts';
@@ -517,6 +518,12 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   connection_throttle_decrease_ratio: 'src/server/connection-throttle.test.ts',
   ...Object.fromEntries(ENSEMBLE_KEYS.map((key) => [key, 'src/runtime/ensemble-keys.test.ts'])),
   ...Object.fromEntries(GOSSIP_KEYS.map((key) => [key, 'src/runtime/gossip.test.ts'])),
+  ...Object.fromEntries(
+    sasl.keys
+      .filter(({ status }) => status === 'honoured')
+      .map(({ name }) => [name, 'src/server/sasl-exchange.test.ts']),
+  ),
+  'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
   'quoll.logLevel': 'src/cli/logging.test.ts',

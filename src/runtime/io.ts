@@ -6,10 +6,12 @@ import type { Ciphers } from '../io/ciphers.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Datagrams } from '../io/datagrams.ts';
 import type { Disk } from '../io/disk.ts';
+import type { Gssapi } from '../io/gssapi.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
+import type { SaslService } from '../security/sasl/service.ts';
 import type { State } from '../state/state.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
@@ -25,6 +27,10 @@ export interface Io {
   readonly secrets: Secrets;
   /** Keys that servers share, once they are read; absent: nothing between them is sealed. */
   readonly keyFile?: KeyFile;
+  /** Absent: Kerberos is unavailable. */
+  readonly gssapi?: Gssapi;
+  /** SASL for clients, once its credentials are loaded. */
+  readonly sasl?: SaslService;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

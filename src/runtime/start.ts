@@ -1,6 +1,7 @@
 import { ProcessStatus } from '../admin/process-status.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { SaslService } from '../security/sasl/service.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { ClientListener } from './client-listener.ts';
 import { refuseMissingDirectories } from './disk/data-directory.ts';
@@ -28,6 +29,9 @@ export async function startReplica(config: ServerConfig, baseIo: Io): Promise<Ru
     io.onStatus?.(status);
     if (!config.dataDirAutocreate) await refuseMissingDirectories(io.disk, config);
     await refuseUnfinished(io.disk, config.dataDir);
+    if (config.sasl !== null) {
+      io = { ...io, sasl: await SaslService.open(config.sasl, io.secrets, io.gssapi) };
+    }
     io = await withKeys(config, io);
     // A failure is reported after recovery, so that a second server on the same directory and port
     // fails on the directory lock.

@@ -1,14 +1,17 @@
 import { IDENTITIES_BYTES_MAX, IDENTITIES_PER_CONNECTION_MAX } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { Err } from '../protocol/constants.ts';
-import type { Identities } from '../state/identities.ts';
+import { ANY_SASL_USER, type Identities } from '../state/identities.ts';
 import { visibleUser } from './auth.ts';
 import type { Caller } from './caller.ts';
 
+const SCHEMES = ['digest', 'ip', 'local', 'sasl', 'x509'];
+
 export function whoAmI(caller: Caller): number {
   const { writer } = caller.replies;
-  writer.i32(caller.identities.list.length);
-  for (const identity of caller.identities.list) {
+  const shown = caller.identities.list.filter(({ scheme }) => scheme !== ANY_SASL_USER);
+  writer.i32(shown.length);
+  for (const identity of shown) {
     writer.ustring(identity.scheme);
     writer.ustring(visibleUser(identity));
   }
@@ -27,7 +30,9 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
   const { identities, remoteAddress } = caller;
   const added = context.authenticator.authenticate(scheme, credentials, identities, remoteAddress);
   if (added === null || exceedsIdentityLimits(added)) {
-    context.counters.authFailed++;
+    const reason =
+      added === null ? 'invalid credentials or unavailable scheme' : 'too many identities';
+    reportAuthFailure(caller, SCHEMES.find((known) => known === scheme) ?? 'unknown', reason);
     caller.replies.header(xid, 0, Err.authFailed);
     caller.leave();
     return;
@@ -36,12 +41,22 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
   caller.replies.header(xid, 0, Err.ok);
 }
 
-function exceedsIdentityLimits({ list, encoded }: Identities): boolean {
+export function exceedsIdentityLimits({ list, encoded }: Identities): boolean {
   return list.length > IDENTITIES_PER_CONNECTION_MAX || encoded.length > IDENTITIES_BYTES_MAX;
 }
 
-/** Without SASL the answer to a token is a null token, and the client goes on unauthenticated. */
-export function declineSasl(caller: Caller, _reader: Reader, xid: number): void {
-  caller.replies.begin().buffer(null);
-  caller.replies.end(xid, 0, Err.ok);
+/** `scheme` and `name` must be known to the server: other client input may hold a password. */
+export function reportAuthFailure(
+  caller: Caller,
+  scheme: string,
+  reason: string,
+  name?: string,
+): void {
+  const { counters, refusals } = caller.context;
+  counters.authFailed++;
+  refusals.log('client authentication failed', caller.remoteAddress, {
+    scheme,
+    user: name,
+    reason,
+  });
 }

@@ -15,7 +15,7 @@ import type { Services } from './services.ts';
  * an answer will come for them, and with it the occasion to look again.
  */
 export function isStalled(caller: Caller, nowMs: number): boolean {
-  if (caller.phase === 'opening') return true;
+  if (caller.phase === 'opening' || caller.sasl?.isBusy === true) return true;
   if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES) return true;
   const { pending, context, attachment } = caller;
   if (attachment !== null && !context.replica.freshness.mayAnswer(attachment, nowMs)) return true;

@@ -15,6 +15,15 @@ export interface SessionInfo {
   readonly timeoutMs: number;
 }
 
+/** The SASL exchange of a connection. */
+export interface SaslProgress {
+  /** True while a token is verified off the event loop. Later requests wait for the result. */
+  readonly isBusy: boolean;
+  receive(token: Uint8Array, xid: number): void;
+  /** Releases the resources of the exchange. */
+  finish(): void;
+}
+
 /** The sender of a request, as the stages of the request pipeline see it. */
 export interface Caller extends Client, Asker {
   readonly context: Services;
@@ -27,6 +36,8 @@ export interface Caller extends Client, Asker {
   /** A read-only session is local to this server and never logged; null for other sessions. */
   readOnlySession: SessionInfo | null;
   identities: Identities;
+  /** Null until the first SASL token. */
+  sasl: SaslProgress | null;
   phase: Phase;
   /** Monotonic time at which the current input arrived or reading resumed. */
   nowMs: number;

@@ -7,7 +7,7 @@ import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
 import type { Outcome } from '../state/outcome.ts';
 import { isMute, recordReadProgress } from './back-pressure.ts';
-import type { Caller, Phase, SessionInfo } from './caller.ts';
+import type { Caller, Phase, SaslProgress, SessionInfo } from './caller.ts';
 import { drainPending } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
 import { Handshake } from './handshake.ts';
@@ -37,6 +37,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
   identities: Identities;
   attachment: Attachment | null = null;
   readOnlySession: SessionInfo | null = null;
+  sasl: SaslProgress | null = null;
   phase: Phase = 'greeting';
   nowMs: number;
   lastOpcode = 0;
@@ -97,6 +98,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
     if (this.phase !== 'leaving') this.context.counters.connectionsDropped++;
     this.phase = 'closed';
     this.pending.clear();
+    this.sasl?.finish();
     this.output.discard();
     this.frames.discard();
     this.context.connections.delete(this);

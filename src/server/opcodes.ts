@@ -1,7 +1,8 @@
 import { Op } from '../protocol/constants.ts';
-import { authenticate, declineSasl, whoAmI } from './auth-requests.ts';
+import { authenticate, whoAmI } from './auth-requests.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
+import { receiveSaslToken } from './sasl-exchange.ts';
 import { addWatch, checkWatches, removeWatches } from './watch-requests.ts';
 import { submitWrite } from './writes.ts';
 
@@ -18,7 +19,7 @@ type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
 /** Every request opcode. An opcode that is added to `Op` does not compile without a row here. */
 const OPERATIONS: Readonly<Record<RequestName, Operation>> = {
   auth: { kind: 'auth', handler: authenticate },
-  sasl: { kind: 'auth', handler: declineSasl },
+  sasl: { kind: 'auth', handler: receiveSaslToken },
   create: { kind: 'write', handler: submitWrite },
   create2: { kind: 'write', handler: submitWrite },
   createContainer: { kind: 'write', handler: submitWrite },

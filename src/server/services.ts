@@ -1,5 +1,6 @@
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { SaslService } from '../security/sasl/service.ts';
 import type { State } from '../state/state.ts';
 import type { Authenticator } from './auth.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
@@ -38,6 +39,8 @@ export interface Services {
   readonly state: State;
   readonly limits: ServerLimits;
   readonly authenticator: Authenticator;
+  /** Null if SASL is not configured. */
+  readonly sasl: SaslService | null;
   readonly secrets: Secrets;
   readonly pool: OutputPool;
   readonly traffic: Traffic;

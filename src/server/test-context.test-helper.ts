@@ -51,6 +51,7 @@ export function createServerContext(
     },
     authenticator: new Authenticator(auth, secrets),
     secrets,
+    sasl: null,
     pool: new OutputPool(),
     traffic: new Traffic(),
     counters: new Counters(),

@@ -1,8 +1,9 @@
+import { equalConstantTime } from '../base/constant-time.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Acl, AclEntry } from './acl.ts';
 import { CommandFlag } from './command.ts';
 import { isDistinguishedName } from './distinguished-name.ts';
-import type { Identities, Identity } from './identities.ts';
+import { ANY_SASL_USER, type Identities, type Identity } from './identities.ts';
 import { inCidr, isCidr } from './ip.ts';
 
 /** An entry as a client sent it. */
@@ -111,10 +112,11 @@ export function permitsAnyone(acl: Acl, perm: number, flags: number): boolean {
 function matchesAny(entry: AclEntry, identities: Identities, flags: number): boolean {
   const scheme = schemeNamed(entry.scheme, flags);
   if (scheme === undefined) return false;
-  return identities.list.some(
+  return identities.list.some((own) => {
+    if (own.scheme === ANY_SASL_USER) return entry.scheme === 'sasl' && entry.id === own.id;
     // An identity that lacks a part is nobody: it must not equal an entry that lacks it too.
-    (own) => own.scheme === entry.scheme && own.id !== '' && scheme.matches(entry.id, own.id),
-  );
+    return own.scheme === entry.scheme && own.id !== '' && scheme.matches(entry.id, own.id);
+  });
 }
 
 /** What getACL shows: password hashes only to those who may change the ACL. */
@@ -142,11 +144,4 @@ function isSaslId(id: string): boolean {
 
 function matchesSasl(entryId: string, ownId: string): boolean {
   return ownId === 'super' || equalConstantTime(entryId, ownId);
-}
-
-/** Takes as long for a near miss as for a far one, so that a digest can't be guessed by time. */
-function equalConstantTime(a: string, b: string): boolean {
-  let difference = a.length ^ b.length;
-  for (let i = 0; i < a.length; i++) difference |= a.charCodeAt(i) ^ b.charCodeAt(i);
-  return difference === 0;
 }

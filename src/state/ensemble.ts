@@ -10,6 +10,8 @@ export const LEVEL_SUPPORTED = 2;
 
 /** The first level that has each feature. */
 export const Level = {
+  /** Commands may carry the identity `ANY_SASL_USER`. */
+  anySaslUser: 2,
   /** `setMembership`, voters without an identity, and reconfig authorized before it is parsed. */
   reconciler: 2,
   /** Reconfig accepts server ids outside 1 to 254. */

@@ -6,6 +6,12 @@ export interface Identity {
   readonly id: string;
 }
 
+/**
+ * The scheme of the identity that `letAnySaslUserDoX` adds. It matches the `sasl` entry with its id,
+ * but `auth` in an ACL does not expand to it.
+ */
+export const ANY_SASL_USER = 'sasl-any';
+
 /** Who asks: the ids of one connection, as ACL checks see them. Immutable. */
 export class Identities {
   readonly list: readonly Identity[];

@@ -7,7 +7,7 @@ const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
 
 const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip'];
-const ENGINE = [...CORES, 'io', 'config', 'storage', 'replica'];
+const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'replica'];
 const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'admin', 'runtime'];
 
 /** What each folder may import beside itself. `testing` helpers and tests are free. */
@@ -18,10 +18,11 @@ const IMPORTS: Record<string, readonly string[]> = {
   paxos: ['base'],
   gossip: ['base'],
   io: ['base'],
-  config: ['base', 'protocol', 'paxos'],
+  security: ['base', 'protocol', 'io'],
+  config: ['base', 'protocol', 'paxos', 'security'],
   storage: ['base', 'io'],
   replica: ['base', 'protocol', 'state', 'paxos', 'io'],
-  server: ['base', 'protocol', 'state', 'replica', 'io'],
+  server: ['base', 'protocol', 'state', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
   admin: [...ENGINE, 'server', 'cluster', 'datadir'],
@@ -141,6 +142,7 @@ describe('style', () => {
     'base',
     'io',
     'protocol',
+    'security',
     'server',
     'state',
     'storage',

@@ -1,7 +1,6 @@
 import {
   accepted,
   boolean,
-  type ConfigKey,
   honoured,
   type KeySection,
   list,
@@ -13,10 +12,7 @@ import {
   yesNo,
 } from '../key.ts';
 
-const NO_SASL =
-  'SASL is not supported yet, so no client could authenticate; remove the key and use the digest scheme';
 const NO_TLS_IDENTITY = 'this identity requires TLS or SASL, which are not supported yet';
-const NO_SASL_NAMES = 'Kerberos requires SASL, which is not supported yet';
 /** Java's names of the hashes that Node.js has too. */
 const DIGEST_ALGORITHMS = [
   'SHA1',
@@ -32,10 +28,6 @@ const DIGEST_ALGORITHMS = [
   'SHA3-384',
   'SHA3-512',
   'MD5',
-];
-const BUILT_IN = [
-  'org.apache.zookeeper.server.auth.DigestAuthenticationProvider',
-  'org.apache.zookeeper.server.auth.IPAuthenticationProvider',
 ];
 
 export const security: KeySection = {
@@ -82,29 +74,13 @@ export const security: KeySection = {
       'enforce.auth.schemes',
       list(null),
       '',
-      'Schemes that satisfy enforce.auth.enabled: digest, ip.',
+      'Schemes that satisfy enforce.auth.enabled: sasl, x509, digest, ip. Any client can satisfy digest or ip.',
     ),
-    refused(
-      'sessionRequireClientSASLAuth',
-      boolean,
-      'false',
-      'Requires SASL authentication from clients.',
-      NO_SASL,
-    ),
-    accepted(
-      'allowSaslFailedClients',
-      boolean,
-      'false',
-      'Lets clients continue after failed SASL authentication.',
-      'SASL is not supported yet; clients that attempt it continue unauthenticated',
-    ),
-    refused(
+    honoured(
       'authProvider.<n>',
       text,
       null,
-      'Java class of an additional authentication scheme.',
-      'Quoll cannot load Java classes; digest, ip, world and auth are built in, and SASL and x509 are not supported yet; remove the key',
-      { harmless: BUILT_IN },
+      'Enables an ACL scheme by its ZooKeeper class, such as `org.apache.zookeeper.server.auth.SASLAuthenticationProvider`. Custom classes are refused.',
     ),
     accepted(
       'IPAuthenticationProvider.usexforwardedfor',
@@ -122,46 +98,6 @@ export const security: KeySection = {
       loud,
     ),
     accepted(
-      'superUser',
-      text,
-      null,
-      'SASL principal that bypasses ACL checks.',
-      NO_TLS_IDENTITY,
-      loud,
-    ),
-    accepted(
-      'superUser.<x>',
-      text,
-      null,
-      'Additional SASL principal that bypasses ACL checks.',
-      NO_TLS_IDENTITY,
-      loud,
-    ),
-    accepted(
-      'letAnySaslUserDoX',
-      text,
-      null,
-      'SASL ACL id that matches every SASL user.',
-      NO_TLS_IDENTITY,
-      loud,
-    ),
-    accepted(
-      'sasl.serverconfig',
-      text,
-      'Server',
-      'JAAS section for SASL authentication of clients.',
-      NO_TLS_IDENTITY,
-      loud,
-    ),
-    accepted(
-      'SASLAuthenticationProvider.superPassword',
-      text,
-      null,
-      'Password of the SASL user `super`.',
-      NO_TLS_IDENTITY,
-      loud,
-    ),
-    accepted(
       'ensembleAuthName',
       text,
       null,
@@ -169,7 +105,6 @@ export const security: KeySection = {
       'the ensemble scheme is not supported, so clients that use it are rejected',
       loud,
     ),
-    ...kerberos(),
     refused(
       'audit.enable',
       boolean,
@@ -186,15 +121,3 @@ export const security: KeySection = {
     ),
   ],
 };
-
-function kerberos(): ConfigKey[] {
-  return ['removeHostFromPrincipal', 'removeRealmFromPrincipal'].map((name) =>
-    accepted(
-      `kerberos.${name}`,
-      boolean,
-      'false',
-      'Controls how Kerberos principals map to SASL names.',
-      NO_SASL_NAMES,
-    ),
-  );
-}

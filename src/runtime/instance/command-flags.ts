@@ -6,6 +6,7 @@ export function flagsOf(config: ServerConfig): number {
   return (
     (config.enforceQuota ? CommandFlag.enforceQuota : 0) |
     (config.extendedTypesEnabled ? CommandFlag.extendedTypes : 0) |
+    (config.saslEnabled ? CommandFlag.saslEnabled : 0) |
     (config.skipACL ? CommandFlag.skipACL : 0) |
     (config.digestEnabled ? 0 : CommandFlag.digestDisabled) |
     (config.reconfigEnabled ? CommandFlag.reconfigEnabled : 0) |

@@ -99,6 +99,7 @@ export class ReplicaInstance {
       replica,
       secrets,
       logger,
+      sasl: io.sasl,
       localToken: io.localToken ?? null,
       descriptorsMax: status.maxFileDescriptors(),
       hasRoom: () => disk.acceptsWrites,

@@ -1,0 +1,90 @@
+import {
+  accepted,
+  boolean,
+  honoured,
+  jvmKey,
+  type KeySection,
+  loud,
+  secret,
+  text,
+} from '../key.ts';
+
+export const sasl: KeySection = {
+  title: 'SASL and Kerberos',
+  keys: [
+    honoured(
+      'java.security.auth.login.config',
+      text,
+      null,
+      'Path of the JAAS file. It is read at startup.',
+      jvmKey('java.security.auth.login.config'),
+    ),
+    honoured(
+      'java.security.krb5.conf',
+      text,
+      null,
+      'Path of the Kerberos configuration. If unset, `KRB5_CONFIG` or /etc/krb5.conf.',
+      jvmKey('java.security.krb5.conf'),
+    ),
+    honoured(
+      'sasl.serverconfig',
+      text,
+      'Server',
+      'JAAS section for SASL authentication of clients.',
+    ),
+    honoured(
+      'sessionRequireClientSASLAuth',
+      boolean,
+      'false',
+      'Requires SASL authentication from clients. Overrides the enforce.auth keys.',
+    ),
+    honoured(
+      'allowSaslFailedClients',
+      boolean,
+      'false',
+      'Lets clients continue unauthenticated after SASL fails, unless SASL is required.',
+    ),
+    honoured('superUser', text, null, 'SASL id that bypasses ACL checks.'),
+    honoured('superUser.<x>', text, null, 'Additional SASL id that bypasses ACL checks.'),
+    honoured('letAnySaslUserDoX', text, null, 'SASL ACL id that matches every SASL user.'),
+    honoured(
+      'SASLAuthenticationProvider.superPassword',
+      secret,
+      null,
+      'Replaces the password of `user_super` in the JAAS file.',
+    ),
+    honoured(
+      'security.auth_to_local',
+      text,
+      'DEFAULT',
+      'Rules that map Kerberos principals to short names.',
+    ),
+    honoured(
+      'kerberos.removeHostFromPrincipal',
+      boolean,
+      'false',
+      'Omits the host from the SASL id of a Kerberos principal.',
+    ),
+    honoured(
+      'kerberos.removeRealmFromPrincipal',
+      boolean,
+      'false',
+      'Omits the realm from the SASL id of a Kerberos principal.',
+    ),
+    accepted(
+      'requireClientAuthScheme',
+      text,
+      null,
+      'Appears in many guides, but requires nothing.',
+      'ZooKeeper ignores it too; set sessionRequireClientSASLAuth=true to require SASL',
+      loud,
+    ),
+    accepted(
+      'jaasLoginRenew',
+      text,
+      null,
+      'Interval at which the Kerberos login is renewed.',
+      'the keytab is read for each authentication',
+    ),
+  ],
+};

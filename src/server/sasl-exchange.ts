@@ -1,0 +1,130 @@
+import type { Reader } from '../base/reader.ts';
+import { Err } from '../protocol/constants.ts';
+import { failure, type SaslStep, type ServerMechanism } from '../security/sasl/mechanism.ts';
+import type { SaslService } from '../security/sasl/service.ts';
+import { Level } from '../state/ensemble.ts';
+import { ANY_SASL_USER, type Identities } from '../state/identities.ts';
+import { exceedsIdentityLimits, reportAuthFailure } from './auth-requests.ts';
+import type { Caller, SaslProgress } from './caller.ts';
+
+/** Active Directory's largest ticket fits. */
+const TOKEN_BYTES_MAX = 65_536;
+const EXCHANGES_MAX = 4_096;
+
+/** Without SASL the answer to a token is a null token, and the client goes on unauthenticated. */
+export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): void {
+  const { sasl, refusals } = caller.context;
+  if (sasl === null) {
+    const message =
+      'client attempted SASL, which is not configured; set java.security.auth.login.config';
+    refusals.log(message, caller.remoteAddress, {});
+    reply(caller, xid, null);
+  } else if (caller.sasl === null && sasl.exchanges >= EXCHANGES_MAX) {
+    // Clients treat AuthFailed as final, but retry a closed connection.
+    const message = 'connection closed: too many SASL exchanges in progress';
+    refusals.log(message, caller.remoteAddress, { limit: EXCHANGES_MAX });
+    caller.close();
+  } else {
+    caller.sasl ??= new SaslExchange(caller, sasl);
+    caller.sasl.receive(reader.buffer() ?? new Uint8Array(0), xid);
+  }
+}
+
+function reply({ replies }: Caller, xid: number, token: Uint8Array | null): void {
+  replies.begin().buffer(token);
+  replies.end(xid, 0, Err.ok);
+}
+
+/** A connection gets one exchange, and so one guess at a password. */
+class SaslExchange implements SaslProgress {
+  isBusy = false;
+  private isFinished = false;
+  private mechanism: ServerMechanism | null = null;
+  private readonly caller: Caller;
+  private readonly service: SaslService;
+  private readonly cancelTimeout: () => void;
+
+  constructor(caller: Caller, service: SaslService) {
+    this.caller = caller;
+    this.service = service;
+    service.exchanges++;
+    const { replica, limits } = caller.context;
+    this.cancelTimeout = replica.clock.after(limits.handshakeTimeoutMs, () => {
+      reportAuthFailure(caller, 'sasl', 'the SASL exchange timed out');
+      caller.close();
+    });
+  }
+
+  receive(token: Uint8Array, xid: number): void {
+    if (this.isFinished) {
+      reply(this.caller, xid, null);
+      return;
+    }
+    const step = this.step(token);
+    if (!(step instanceof Promise)) {
+      this.answer(step, xid);
+      return;
+    }
+    this.isBusy = true;
+    void step.then((result) => {
+      // The flush of the reply resumes the connection's input.
+      this.isBusy = false;
+      if (this.caller.phase === 'ready') this.answer(result, xid);
+    });
+  }
+
+  finish(): void {
+    if (this.isFinished) return;
+    this.isFinished = true;
+    this.service.exchanges--;
+    this.cancelTimeout();
+    this.mechanism?.dispose();
+    this.mechanism = null;
+  }
+
+  private step(token: Uint8Array): SaslStep | Promise<SaslStep> {
+    if (token.length > TOKEN_BYTES_MAX)
+      return failure(`the token exceeds ${TOKEN_BYTES_MAX} bytes`);
+    this.mechanism ??= this.service.mechanismFor(token);
+    return this.mechanism?.step(token) ?? failure("the client's SASL mechanism is not configured");
+  }
+
+  private answer(step: SaslStep, xid: number): void {
+    const { caller } = this;
+    if (step.kind !== 'challenge') this.finish();
+    if (step.kind === 'failure') {
+      this.reject(xid, step.reason, step.name);
+      return;
+    }
+    const identities = step.kind === 'success' ? this.identitiesOf(step.name) : caller.identities;
+    if (exceedsIdentityLimits(identities)) {
+      this.reject(xid, 'too many identities');
+      return;
+    }
+    caller.identities = identities;
+    reply(caller, xid, step.token);
+  }
+
+  private identitiesOf(name: string): Identities {
+    const { superUsers, anyUserId } = this.service.config;
+    const id = this.service.idOf(name);
+    const own = this.caller.identities.with({ scheme: 'sasl', id });
+    if (superUsers.includes(id)) return own.with({ scheme: 'super', id: '' });
+    // A member at level 1 would ignore this identity, and reject a write that the others apply.
+    const { level, membership } = this.caller.context.state;
+    if (anyUserId === null || (membership !== null && level < Level.anySaslUser)) return own;
+    return own.with({ scheme: ANY_SASL_USER, id: anyUserId });
+  }
+
+  private reject(xid: number, reason: string, name?: string): void {
+    const { caller } = this;
+    reportAuthFailure(caller, 'sasl', reason, name);
+    const isRequired = caller.context.limits.enforceAuthSchemes?.includes('sasl') === true;
+    if (this.service.config.allowsFailure && !isRequired) {
+      reply(caller, xid, null);
+      return;
+    }
+    caller.replies.header(xid, 0, isRequired ? Err.sessionClosedRequireSaslAuth : Err.authFailed);
+    caller.leave();
+  }
+}
