@@ -22,6 +22,7 @@ const INVALID = Symbol('invalid');
 /** Bounds the memory used when a program passes data as options. */
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
+let warn = (message: string): void => console.warn(`quoll: ${message}`);
 
 const BOOLEANS = new Map<string, boolean | undefined>([
   ...['true', '1', 'yes', 'on'].map((word) => [word, true] as const),
@@ -187,7 +188,10 @@ function warnOfUnknown(subject: string, key: string, rules: Rules): void {
     name.toLowerCase().startsWith(key.toLowerCase()),
   );
   const message = similar === undefined ? problem : `${problem}; did you mean "${similar}"?`;
-  if (hasMethod(globalThis.process, 'emitWarning')) {
-    globalThis.process.emitWarning(message, { type: 'QuollWarning', code: 'QUOLL_UNKNOWN_OPTION' });
-  } else console.warn(`quoll: ${message}`);
+  warn(message);
+}
+
+/** Lets a runtime's entry point send warnings somewhere other than the console. */
+export function setWarningHandler(handler: (message: string) => void): void {
+  warn = handler;
 }

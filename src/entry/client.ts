@@ -5,6 +5,7 @@ import {
   openClient,
   type World,
 } from '../client/open.ts';
+import { setWarningHandler } from '../client/options.ts';
 import { ClientClock, SessionClock } from '../io/node/client-clock.ts';
 import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
 import { Dialer, type DialerTls } from '../io/node/dialer.ts';
@@ -13,6 +14,10 @@ import { readTlsOption } from './client-tls.ts';
 // Two entry points must not differ in what they export, and one list of names can't.
 export * from './client-browser.ts';
 export type { DialerTls as TlsOptions };
+
+setWarningHandler((message) =>
+  process.emitWarning(message, { type: 'QuollWarning', code: 'QUOLL_UNKNOWN_OPTION' }),
+);
 
 export interface ClientOptions extends CommonOptions {
   /** TLS to the servers' secure port; `true` trusts the default certificate authorities. */

@@ -35,8 +35,6 @@ type Phase =
 /** A connection that has lasted so long was good; one that ends sooner counts as an attempt. */
 const GOOD_AFTER_MS = 1_000;
 
-export { ERR_CLOSING };
-
 /**
  * The session of one client, as a state machine: events in, obligations out. It knows no clock, no
  * socket and no promise. After each event its driver looks at `hangsUp`, `deliveries`, `dial`,
