@@ -9,6 +9,7 @@ export interface EnsembleStatusOptions {
   readonly ensemble: EnsembleConfig;
   readonly replica: Replica;
   readonly availability: { readonly mode: ServerMode };
+  readonly hasMembershipMismatch: () => boolean;
   readonly isConnected: (serverId: number) => boolean;
 }
 
@@ -36,6 +37,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     decidedSlot: () => paxos.decidedSlot,
     lastSlot: () => paxos.lastSlot,
     digestText: () => digests.newestText,
+    hasMembershipMismatch: options.hasMembershipMismatch,
     digestsCompared: () => digests.compared,
   };
 }

@@ -61,6 +61,7 @@ export interface InstanceSource {
   readonly ensemble: EnsembleConfig | null;
   /** Null if gossip is disabled. */
   readonly gossip: GossipSource | null;
+  readonly hasMembershipMismatch: () => boolean;
   readonly isConnected: (serverId: number) => boolean;
   /** The bound port; the configured one may be 0. */
   readonly clientPort: () => number;

@@ -74,6 +74,8 @@ export interface EnsembleStatus {
   digestText(): string;
   /** Digests that were compared. */
   digestsCompared(): number;
+  /** The server lines control the membership and differ from it. */
+  hasMembershipMismatch(): boolean;
 }
 
 /** What a member says of itself by gossip, and what is said of it. */

@@ -99,11 +99,19 @@ export function deriveManners(d: Derivation): EnsembleManners {
     readOnlyMode: d.settings.boolean('readonlymode.enabled'),
     leaderServes: d.settings.text('leaderServes') !== 'no',
     standaloneEnabled: d.settings.boolean('standaloneEnabled'),
+    autoReplace: d.settings.boolean('quoll.autoReplace'),
+    applyServerLines: applyServerLines(d),
     ...timing(d),
     linearizableReads: d.settings.boolean('quoll.linearizableReads'),
     initLimitTicks: ticks(d, 'initLimit'),
     syncLimitTicks: ticks(d, 'syncLimit'),
   };
+}
+
+function applyServerLines({ settings }: Derivation): EnsembleManners['applyServerLines'] {
+  if (settings.boolean('reconfigEnabled')) return 'never';
+  const mode = settings.text('quoll.applyServerLines');
+  return mode === 'always' || mode === 'never' ? mode : 'edited';
 }
 
 function ticks(d: Derivation, key: string): number {

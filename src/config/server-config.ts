@@ -129,6 +129,10 @@ export interface EnsembleManners {
   readonly leaderServes: boolean;
   /** False: reconfig may leave a single voter. */
   readonly standaloneEnabled: boolean;
+  /** A voter that returns with an empty data directory is replaced without `quoll replace`. */
+  readonly autoReplace: boolean;
+  /** When the files control the membership; `never` if reconfig is enabled. */
+  readonly applyServerLines: 'edited' | 'always' | 'never';
   /** Silence of the leader after which a follower stands for election. */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;

@@ -228,6 +228,17 @@ export interface ServerKeys {
    */
   readonly reconfigEnabled?: boolean;
   /**
+   * With reconfigEnabled=false, the leader changes the membership to match the server lines once
+   * the voters agree on them. `edited` ignores lines that are unchanged since an upgrade or since
+   * reconfig was disabled; `always` applies those too. Default: edited.
+   */
+  readonly 'quoll.applyServerLines'?: 'edited' | 'always' | 'never';
+  /**
+   * The leader readmits a voter that returns at its address with an empty data directory. With
+   * `false` on all servers, that voter exits until `quoll replace` is run. Default: true.
+   */
+  readonly 'quoll.autoReplace'?: boolean;
+  /**
    * Role of this server. If the server line differs, it takes precedence and a warning is logged.
    * Default: participant.
    */

@@ -67,15 +67,22 @@ export function proposalFor(
   return { kind: EntryKind.configuration, body: writer.written() };
 }
 
-/** True if the reconfig lacks a quorum only until the live followers have synced with the leader. */
+/** True if the reconfig may succeed once live followers have synced, or the level is raised. */
 export function awaitsFollowers(
   command: Uint8Array,
   state: State,
   paxos: Reconfigured,
   serverId: number,
+  identityOf: IdentityOf,
 ): boolean {
   const plan = state.planReconfig(new Reader(command.subarray(LENGTH_BYTES)));
   if (typeof plan === 'number' || !willRun(command, state)) return false;
+  if (
+    state.level < state.levelSupported &&
+    plan.joiners.some((id) => identityOf(id) === undefined) &&
+    !plan.isReplacement
+  )
+    return true;
   const isSynced = (peer: Progress): boolean => peer.isSynced && peer.match > 0;
   return (
     !hasQuorum(plan, paxos, serverId, isSynced) && hasQuorum(plan, paxos, serverId, () => true)

@@ -180,7 +180,7 @@ describe('the servers of an ensemble', () => {
   });
 
   it('take a member back that was replaced, without being started anew themselves', async () => {
-    const ensemble = await ensembleOf(['reconfigEnabled=false']);
+    const ensemble = await ensembleOf(['reconfigEnabled=false', 'quoll.autoReplace=false']);
     const [one = 0] = await ensemble.followers();
     await ensemble.stopServer(one);
     rmSync(`${ensemble.directory(one)}/data`, { recursive: true });

@@ -524,6 +524,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
       .map(({ name }) => [name, 'src/server/sasl-exchange.test.ts']),
   ),
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
+  'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
+  'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
   'quoll.logLevel': 'src/cli/logging.test.ts',

@@ -1,6 +1,6 @@
 import { ProcessStatus } from '../admin/process-status.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
-import type { ServerConfig } from '../config/server-config.ts';
+import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { ClientListener } from './client-listener.ts';
@@ -12,15 +12,40 @@ import { MemberRole } from './roles/member.ts';
 import { ObserverRole } from './roles/observer.ts';
 import type { ServerRole } from './roles/role.ts';
 import { StandaloneRole } from './roles/standalone.ts';
+import { VoterDataError } from './roles/startup-checks.ts';
 import { type RunningServer, ServerProcess } from './server-process.ts';
 
 export type { RunningServer };
 
+const SHRINKING =
+  'standalone configuration with the data of an ensemble: starting as a member that asks to be the only voter';
 const UNENCRYPTED =
   'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile';
 
 /** Recovers the data directory and serves clients, in the role that the configuration selects. */
-export async function startReplica(config: ServerConfig, baseIo: Io): Promise<RunningServer> {
+export async function startReplica(config: ServerConfig, io: Io): Promise<RunningServer> {
+  try {
+    return await startRole(config, io);
+  } catch (error) {
+    if (!(error instanceof VoterDataError) || config.join.applyServerLines === 'never') throw error;
+    io.logger.warn({ server: error.voter.id }, SHRINKING);
+    // Like any member it listens at the address of its server line, which the log has kept.
+    return startRole(
+      { ...config, ensemble: ensembleOfOne(config, error), peersOnLoopback: false },
+      io,
+    );
+  }
+}
+
+/** Only the current voters can shrink the ensemble, so the server starts as a member. */
+function ensembleOfOne({ join }: ServerConfig, { voter }: VoterDataError): EnsembleConfig {
+  const { addresses: _, ...settings } = join;
+  const servers = [{ ...voter, weight: 1, group: 0 }];
+  const quorums = { hierarchical: false, electionQuorumSize: 0, writeQuorumSize: 0 };
+  return { ...settings, ...quorums, serverId: voter.id, servers };
+}
+
+async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServer> {
   const status = new ProcessStatus(config, baseIo.clock, baseIo.process);
   const listener = new ClientListener(config, baseIo, status);
   let io = config.peersOnLoopback ? loopbackOnly(baseIo) : baseIo;

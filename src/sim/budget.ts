@@ -1,5 +1,9 @@
 import { type Configuration, isVoter } from '../paxos/configuration.ts';
+import { EntryKind } from '../paxos/entry.ts';
 import { Quorums } from '../paxos/quorum.ts';
+import { isBound } from '../state/membership.ts';
+import { commandsOf } from './commands.ts';
+import type { DecidedLog } from './decided.ts';
 
 /**
  * Whether an ensemble bears it that nothing counts which the disks of `unsound` hold: the other
@@ -15,4 +19,15 @@ export function bears(configuration: Configuration, unsound: ReadonlySet<number>
 
 export function isMember(configuration: Configuration, id: number): boolean {
   return isVoter(configuration, id) || configuration.observers.includes(id);
+}
+
+/** True while a voter that reconfig added before it started cannot vote yet. */
+export function hasUnboundVoter(decided: DecidedLog): boolean {
+  const identities = new Map<number, Uint8Array>();
+  const stopSigns = decided.entries.filter(({ kind }) => kind === EntryKind.configuration);
+  for (const { membership, reconfig } of stopSigns.flatMap(commandsOf)) {
+    for (const { id, identity } of membership?.members ?? []) identities.set(id, identity);
+    for (const [id, identity] of reconfig?.identities ?? []) identities.set(id, identity);
+  }
+  return [...identities].some(([id, identity]) => decided.votes(id) && !isBound(identity));
 }

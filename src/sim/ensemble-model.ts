@@ -42,7 +42,7 @@ export class EnsembleModel extends Model {
     const { reconfig, flags } = this.command as LoggedCommand;
     ensure(reconfig !== undefined, Err.marshallingError);
     const present = this.membership;
-    const plan = evaluateReconfig(present, reconfig.request, flags);
+    const plan = evaluateReconfig(present, reconfig.request, flags, this.level);
     const isAvailable = plan !== Err.reconfigDisabled && present !== null;
     if (this.level >= Level.reconciler ? isAvailable : typeof plan !== 'number') {
       if (replacedServer(reconfig.request) !== null) ensure(this.mayReplace(), Err.noAuth);

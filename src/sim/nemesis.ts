@@ -1,6 +1,6 @@
 import type { Prng } from '../base/prng.ts';
 import type { World } from '../io/memory/world.ts';
-import { bears, isMember } from './budget.ts';
+import { bears, hasUnboundVoter, isMember } from './budget.ts';
 import { ENSEMBLE_FAULTS, FAULTS, LIES, type Victims } from './faults.ts';
 import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
@@ -106,7 +106,8 @@ export class Nemesis {
     if (!cluster.hasFormed) return [];
     if (options.detectsOnly) return cluster.servers;
     const configuration = cluster.decided.settledConfiguration;
-    const isSettled = configuration !== null && operator.isSettled;
+    const isSettled =
+      configuration !== null && operator.isSettled && !hasUnboundVoter(cluster.decided);
     if (!isSettled || unsound.size >= options.lyingDisksMax) return [...unsound];
     return cluster.servers.filter(
       (server) =>

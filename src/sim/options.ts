@@ -147,6 +147,7 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
       'maxClientCnxns=0',
       'znode.container.checkIntervalMs=500',
       'reconfigEnabled=true',
+      'quoll.applyServerLines=never',
       `snapSizeLimitInKb=${prng.pick([16, 64, 4_096])}`,
       `globalOutstandingLimit=${prng.pick([10, 1_000])}`,
       ...drawQuorums(root.fork(), servers - observers, servers + spares),

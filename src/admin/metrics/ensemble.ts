@@ -20,6 +20,7 @@ export function emitEnsemble(
   sink.gauge('quoll_applied_slot', state.slot);
   sink.gauge('quoll_epoch', Math.floor(state.zxid / 2 ** 32));
   sink.counter('quoll_digests_compared', ensemble.digestsCompared());
+  sink.gauge('quoll_membership_mismatch', Number(ensemble.hasMembershipMismatch()));
   const followers = ensemble.followers();
   if (followers === null) return;
   emitFollowers(followers, sink);

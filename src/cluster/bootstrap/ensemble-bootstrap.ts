@@ -9,6 +9,7 @@ import {
 } from '../../paxos/configuration.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
+import { isBound } from '../../state/membership.ts';
 import { dial } from '../transport/dial.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, ID_BYTES, Purpose, sameId, takeId } from '../transport/hello.ts';
@@ -73,7 +74,8 @@ export class ReplacedError extends Error {
 
 /** What is known against entering. */
 interface IdentityConflict {
-  readonly error: ReplacedError;
+  /** Null: the leader is expected to resolve it. */
+  readonly error: ReplacedError | null;
   readonly configurationId: number;
   readonly sinceMs: number;
 }
@@ -89,6 +91,8 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
   /** Everyone that the configuration files name, this replica included. */
   readonly voters: readonly number[];
   readonly others: readonly PeerAddress[];
+  /** If another replica has this id, wait for the leader to replace it instead of failing. */
+  readonly awaitsReplacement?: boolean;
 }
 
 /**
@@ -272,7 +276,9 @@ export class EnsembleBootstrap {
         return;
       }
       const sinceMs = this.conflict?.sinceMs ?? io.nowMs();
-      this.conflict = { error: replacedError(serverId), configurationId, sinceMs };
+      const waits = this.options.awaitsReplacement === true || !isBound(known.identity);
+      if (waits && this.conflict === null) logAwaitingAdmission(io, serverId);
+      this.conflict = { error: waits ? null : replacedError(serverId), configurationId, sinceMs };
     }
     this.failOnceIdentityKnown();
   }
@@ -284,7 +290,7 @@ export class EnsembleBootstrap {
    */
   private failOnceIdentityKnown(): void {
     const { conflict, notes } = this;
-    if (conflict === null) return;
+    if (conflict === null || conflict.error === null) return;
     const { others, io } = this.options;
     const isLate = io.nowMs() - conflict.sinceMs > HEARD_BY_ALL_MS_MAX;
     if (isLate || others.every((other) => notes.has(other.serverId))) this.settle(conflict.error);
@@ -319,6 +325,14 @@ export class EnsembleBootstrap {
 
 function keyOf(serverId: number, { host, port }: Peer): string {
   return `${serverId} ${host} ${port}`;
+}
+
+function logAwaitingAdmission({ logger }: PeerIo, server: number): void {
+  const advice = `if this lasts, check myid and that the other voters have a leader, then run "quoll replace ${server}"`;
+  logger.warn(
+    { server, advice },
+    'empty data directory: waiting for the leader to admit this server',
+  );
 }
 
 function replacedError(serverId: number): ReplacedError {

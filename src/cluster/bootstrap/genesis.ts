@@ -52,7 +52,17 @@ export function conversionCommandOf(
   clusterId: Uint8Array,
 ): Uint8Array {
   const writer = new Writer(1_024);
-  putGenesis(writer, config, clusterId, new Map([[config.serverId, identity]]));
+  // Other voters in the files lack the data. The reconciler adds them once they have caught up.
+  const servers = config.servers
+    .filter(({ id }) => id === config.serverId)
+    .map((own) => ({ ...own, role: 'participant' as const, weight: 1, group: 0 }));
+  const sizes = { hierarchical: false, electionQuorumSize: 0, writeQuorumSize: 0 };
+  putGenesis(
+    writer,
+    { ...config, ...sizes, servers },
+    clusterId,
+    new Map([[config.serverId, identity]]),
+  );
   return writer.written().slice();
 }
 

@@ -47,6 +47,7 @@ export const FrameType = {
   progress: 30,
   pull: 31,
   voterDigests: 32,
+  probeReply: 33,
   /** Those of gossip's port; what stands between belongs to others. */
   gossipChallenge: 48,
   gossip: 49,

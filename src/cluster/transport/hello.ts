@@ -20,6 +20,8 @@ export const Purpose = {
   joining: 4,
   /** The one link of such an observer. */
   observing: 5,
+  /** Asks which replica runs at this address. */
+  probe: 6,
 } as const;
 
 /** Whom somebody asks that knows an address and no server: `toServerId` of one who joins. */
@@ -43,6 +45,8 @@ export interface Hello {
   readonly toServerId: number;
   /** The sender's own server line, so that one whom nobody has configured can be reached. */
   readonly line: string;
+  /** Encoded `ServerLines`, if the sender's files control the membership. */
+  readonly serverLines?: Uint8Array | undefined;
 }
 
 /** A hello as it comes from somebody. */
@@ -53,7 +57,7 @@ export interface Greeting extends Hello {
 
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
- * line:ustring level:i32`
+ * line:ustring level:i32 [serverLines:buffer]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -65,6 +69,7 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   writer.i32(hello.toServerId);
   writer.ustring(hello.line);
   writer.i32(level);
+  if (hello.serverLines !== undefined) writer.buffer(hello.serverLines);
 }
 
 export function decodeHello(reader: Reader): Greeting {
@@ -83,6 +88,7 @@ export function decodeHello(reader: Reader): Greeting {
     line: reader.ustring() ?? '',
     // The first version says none.
     level: reader.remaining > 0 ? reader.i32() : 1,
+    serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
   };
 }
 

@@ -51,6 +51,7 @@ export interface PeersOptions {
   readonly clusterId: Uint8Array;
   /** Where others reach this replica, as `Hello.line` has it. */
   readonly line: string;
+  readonly serverLines?: Hello['serverLines'];
   /** Why a replica may not connect; null: it may. */
   readonly refuse: (hello: Hello) => string | null;
   /** A replica that is no member has connected, or is gone. */
@@ -223,6 +224,7 @@ export class Peers implements PeerPort {
       identity,
       toServerId: id,
       line,
+      serverLines: this.options.serverLines,
     };
     const link = new OutLink({
       io,

@@ -70,6 +70,20 @@ export const ensemble: KeySection = {
       fileKey,
     ),
     honoured(
+      'quoll.applyServerLines',
+      word('edited', 'always', 'never'),
+      'edited',
+      'With reconfigEnabled=false, the leader changes the membership to match the server lines once the voters agree on them. `edited` ignores lines that are unchanged since an upgrade or since reconfig was disabled; `always` applies those too.',
+      { property: 'quoll.applyServerLines' },
+    ),
+    honoured(
+      'quoll.autoReplace',
+      boolean,
+      'true',
+      'The leader readmits a voter that returns at its address with an empty data directory. With `false` on all servers, that voter exits until `quoll replace` is run.',
+      { property: 'quoll.autoReplace' },
+    ),
+    honoured(
       'peerType',
       word('participant', 'observer'),
       'participant',

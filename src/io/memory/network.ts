@@ -34,7 +34,7 @@ export class NetworkWorld implements HostNetwork {
   addHost(name: string): Host {
     const host: Host = {
       name,
-      address: `10.0.0.${this.hosts.size + 1}`,
+      address: this.hosts.get(name)?.address ?? `10.0.0.${this.hosts.size + 1}`,
       network: this,
       isUp: true,
       ports: new Map(),

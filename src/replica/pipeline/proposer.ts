@@ -97,7 +97,8 @@ export class Proposer {
     const { pendingReconfig } = proposals;
     if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;
     const isNewLeader = clock.monotonicMs() - stats.ledSinceMs < SYNC_WAIT_MS;
-    if (isNewLeader && awaitsFollowers(pendingReconfig.bytes, state, paxos, serverId)) return false;
+    if (isNewLeader && awaitsFollowers(pendingReconfig.bytes, state, paxos, serverId, identityOf))
+      return false;
     const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);
     paxos.propose(proposal.kind, proposal.body);
     proposals.resume();

@@ -91,6 +91,7 @@ export class ReplicaInstance {
       snapshotter: this.snapshotter,
       disk,
       gossip: this.gossip,
+      hasMembershipMismatch: () => peering.hasMembershipMismatch === true,
       isConnected: (id) => peering.isConnected(id),
       clientPort: () => options.listener.port,
     });

@@ -4,6 +4,8 @@ import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
 import { Observers } from '../../cluster/observers/observers.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
+import { Reconciler } from '../../cluster/reconciler/reconciler.ts';
+import { encodeServerLines, type ServerLines } from '../../cluster/reconciler/server-lines.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
@@ -29,9 +31,15 @@ const QUORUM_CHECK_INTERVAL_MS = 1_000;
 const ANY_PEER = NO_SERVER;
 /** An election takes about one: after so many looks in vain it needs a person. */
 const CHECKS_BEFORE_WARNING = 10;
+const NO_QUORUM =
+  'no quorum of the current voters: edited server lines and empty servers cannot take effect; start the missing voters with their data, or run "quoll rescue" if it is lost';
 
 export interface MemberPeeringOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & { readonly line: string; readonly nonMembers: NonMembers };
+  readonly role: ReplicatedRole & {
+    readonly line: string;
+    readonly serverLines: ServerLines | null;
+    readonly nonMembers: NonMembers;
+  };
 }
 
 /** Everything that a member has to do with the others. */
@@ -43,6 +51,7 @@ export class MemberPeering implements Peering {
   private readonly target: ReplicaTarget;
   private replica: Replica | null = null;
   private gossip: GossipAgent | null = null;
+  private reconciler: Reconciler | null = null;
   private stops: (() => void)[] = [];
   private checksWithoutLeader = 0;
   private readonly learners = new Map<number, PeerAddress>();
@@ -72,6 +81,7 @@ export class MemberPeering implements Peering {
       identity,
       clusterId,
       line,
+      serverLines: role.serverLines === null ? undefined : encodeServerLines(role.serverLines),
       refuse: (hello) => this.refuse(hello),
       onLearner: (hello, isHere) => this.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
@@ -100,6 +110,10 @@ export class MemberPeering implements Peering {
     return leader === null || isSelf || this.isConnected(leader);
   }
 
+  get hasMembershipMismatch(): boolean {
+    return this.reconciler?.hasMismatch === true;
+  }
+
   get leaderHasRoom(): boolean {
     const leader = this.replica?.paxos.leaderId ?? null;
     return leader !== null && this.peers.hasRoom(leader);
@@ -112,6 +126,17 @@ export class MemberPeering implements Peering {
     this.peers.start(replica);
     this.observers.start(replica);
     this.membersChanged();
+    const { storage } = this.options;
+    this.reconciler = new Reconciler({
+      self: role,
+      replica,
+      clusterId: storage.identity.clusterId,
+      lines: role.serverLines,
+      autoReplace: role.config.autoReplace,
+      connected: this.connected,
+      members: () => this.others(),
+      hasRoom: () => storage.log.hasRoom,
+    });
     const source = fetchSource(replica, this.options);
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
@@ -154,6 +179,12 @@ export class MemberPeering implements Peering {
       { notReached },
       'no leader for 10 seconds; check the unreachable voters',
     );
+    const { role, io } = this.options;
+    const { quorums } = replica.paxos.configuration;
+    const voters = quorums.voters.map(({ id }) => id);
+    const reached = voters.filter((id) => id === role.serverId || this.isConnected(id));
+    if (new Quorums(quorums).isElectionQuorum(new Set(reached))) return;
+    io.logger.error({ voters, reached }, NO_QUORUM);
   }
 
   /** Retries, so that a lost message or a lagging successor does not cost an election timeout. */
@@ -167,6 +198,7 @@ export class MemberPeering implements Peering {
   }
 
   disconnect(): void {
+    this.reconciler?.stop();
     this.peers.stop();
     this.observers.stop();
   }
@@ -215,9 +247,11 @@ export class MemberPeering implements Peering {
   identityOf(serverId: number): Uint8Array | undefined {
     const member = this.members().find((each) => each.serverId === serverId);
     // Who has lost its vote on the connection that it still has was no stranger when it came.
-    const present = member?.identity === null ? this.connected.get(serverId) : undefined;
-    if (present !== undefined) return present.identity;
-    return this.options.role.nonMembers.identityOf(serverId, member?.identity ?? null);
+    const present = this.connected.get(serverId)?.identity;
+    if (present !== undefined && member?.identity == null) return present;
+    const waiting = this.options.role.nonMembers.identityOf(serverId, member?.identity ?? null);
+    // A script's `quoll replace` must not fail because the reconciler was faster.
+    return waiting ?? (this.reconciler?.hasReplaced(serverId) === true ? present : undefined);
   }
 
   private members(): PeerAddress[] {
@@ -243,11 +277,20 @@ export class MemberPeering implements Peering {
     const files = peerAddresses(this.options.role.config.servers, null);
     const named = files.find((server) => server.serverId === serverId)?.addresses ?? [];
     const known = new Set(addresses.map(addressText));
-    return [...(seen === null ? [] : [seen]), ...named].filter((address) => {
-      const isNew = !known.has(addressText(address));
-      known.add(addressText(address));
-      return isNew;
-    });
+    return [...(seen === null ? [] : [seen]), ...named, ...this.announcedBy(serverId)].filter(
+      (address) => {
+        const isNew = !known.has(addressText(address));
+        known.add(addressText(address));
+        return isNew;
+      },
+    );
+  }
+
+  /** During a rolling address change, only the moved server's own files have its new address. */
+  private announcedBy(serverId: number): Peer[] {
+    const line = parseServerLine(this.connected.get(serverId)?.line ?? '');
+    if (typeof line === 'string') return [];
+    return line.addresses.map(({ host, quorumPort: port }) => ({ host, port }));
   }
 
   private refuse(hello: Hello): string | null {

@@ -11,6 +11,8 @@ import {
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
 import { resolveWildcards } from '../../cluster/bootstrap/wildcards.ts';
+import { Probes, serveProbes } from '../../cluster/reconciler/probe.ts';
+import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
 import { NonMembers } from '../../cluster/transport/non-members.ts';
 import {
   bootstrapText,
@@ -23,6 +25,7 @@ import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
+import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { chainHash } from '../../storage/record.ts';
@@ -35,7 +38,9 @@ import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
 import { ReplicatedRole } from './replicated.ts';
 import type { ServerRole } from './role.ts';
+import { loadServerLines } from './server-lines.ts';
 import {
+  checkConversion,
   checkMemberData,
   hasUnlistedVoters,
   isEmpty,
@@ -48,6 +53,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = false;
   readonly line: string;
   readonly nonMembers: NonMembers = new NonMembers();
+  /** Null if the files do not control the membership. */
+  serverLines: ServerLines | null = null;
   private readonly text: string;
   private bootstrapper: EnsembleBootstrap | null = null;
 
@@ -59,6 +66,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   get hasPeers(): boolean {
     return this.config.servers.length > 1;
+  }
+
+  private get reconciles(): boolean {
+    return (this.io.levelSupported ?? LEVEL_SUPPORTED) >= Level.reconciler;
   }
 
   /** Finds out who this replica is, and opens the port for the others. */
@@ -77,6 +88,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   async bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
     checkMemberData(this, recovered, this.dataDir);
+    const { io, dataDir, config } = this;
+    const { clusterId } = storage.identity;
+    await checkConversion(config, recovered, new Probes(this, io.clock), { clusterId, dataDir });
+    if (this.reconciles)
+      this.serverLines = await loadServerLines(io.disk, dataDir, config, recovered);
     const isNew = isEmpty(recovered) && !hasUnlistedVoters(this, recovered);
     const result = isNew ? await this.bootstrapFromPeers(storage, recovered) : recovered;
     logVoterMismatch(this.io.logger, this, result);
@@ -88,7 +104,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   conversionCommand(clusterId: Uint8Array): Uint8Array | null {
-    return this.hasPeers ? null : conversionCommandOf(this, clusterId);
+    return conversionCommandOf(this, clusterId);
   }
 
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
@@ -100,7 +116,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
     const quorums = config.majorityBootstrap ? configurationOf(config).quorums : undefined;
     const policy = { quorums, mayHaveGrown: config.mayHaveGrown === true };
-    this.bootstrapper = new EnsembleBootstrap({ ...options, ...policy, voters, others });
+    serveProbes(this, clusterId);
+    const awaitsReplacement = config.autoReplace && this.reconciles;
+    this.bootstrapper = new EnsembleBootstrap({
+      ...options,
+      ...policy,
+      awaitsReplacement,
+      voters,
+      others,
+    });
     const result = await this.bootstrapper.enter();
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {
@@ -132,6 +156,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       return { identity, text, ensemble: { clusterId, members, configuration, ...slotOne } };
     };
     serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
+    serveProbes(this, clusterId);
     serveJoining(listener, () => {
       const present = known();
       const text = present === null ? printEnsemble(this.config, 0) : membershipText(present);

@@ -33,6 +33,8 @@ export interface Peering {
   isConnected(serverId: number): boolean;
   /** False: what the leader says comes here, and nothing from here gets there. */
   readonly reachesLeader: boolean;
+  /** The server lines control the membership and differ from it. Absent: not a member. */
+  readonly hasMembershipMismatch?: boolean;
   /** Another one leads, and its log has room. */
   readonly leaderHasRoom: boolean;
   /** Whoever is no member may have the log by gossip; null: it takes no part. */

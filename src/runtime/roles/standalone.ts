@@ -60,8 +60,8 @@ export class StandaloneRole implements ServerRole {
     return recovered;
   }
 
-  bootstrap(_storage: Storage, recovered: Recovered): Promise<Recovered> {
-    checkStandaloneData(recovered, this.dataDir);
+  bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
+    checkStandaloneData(recovered, storage.identity.replicaId, this.dataDir);
     return Promise.resolve(recovered);
   }
 

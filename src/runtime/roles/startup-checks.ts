@@ -1,5 +1,6 @@
+import type { Probes } from '../../cluster/reconciler/probe.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
-import { LONE_SERVER_ID } from '../../cluster/voters.ts';
+import { LONE_SERVER_ID, peerAddresses } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
@@ -7,7 +8,7 @@ import { configurationIn, hasOtherVoters, isVoter } from '../../paxos/configurat
 import { EntryKind } from '../../paxos/entry.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { isVoter as isVoterInFiles } from '../../protocol/ensemble-text.ts';
-import type { Membership } from '../../state/membership.ts';
+import type { Member, Membership } from '../../state/membership.ts';
 import { StorageError } from '../../storage/errors.ts';
 
 const VOTER_MISMATCH =
@@ -25,8 +26,46 @@ interface MemberIdentity {
 }
 
 /** Rejects an ensemble's data: a standalone server would wait for a leader forever. */
-export function checkStandaloneData(recovered: Recovered, dataDir: string): void {
-  reject(standaloneProblem(recovered), dataDir);
+export function checkStandaloneData(
+  recovered: Recovered,
+  replicaId: Uint8Array,
+  dataDir: string,
+): void {
+  const problem = standaloneProblem(recovered);
+  const own = recovered.state.membership?.members.find((one) => sameId(one.identity, replicaId));
+  if (problem !== null && own !== undefined && isVoterInFiles(own))
+    throw new VoterDataError(dataDir, problem, own);
+  reject(problem, dataDir);
+}
+
+/** A standalone server was started on a voter's data. */
+export class VoterDataError extends StorageError {
+  readonly voter: Member;
+
+  constructor(dataDir: string, { what, advice }: Problem, voter: Member) {
+    super('foreign', dataDir, -1, -1, what, advice);
+    this.voter = voter;
+  }
+}
+
+/** A standalone log may start an ensemble, unless the servers in the files already have one. */
+export async function checkConversion(
+  { servers, serverId }: EnsembleConfig,
+  recovered: Recovered,
+  probes: Probes,
+  own: { readonly clusterId: Uint8Array; readonly dataDir: string },
+): Promise<void> {
+  if (recovered.state.membership !== null || isEmpty(recovered)) return;
+  if (hasOtherVoters(recovered.hardState.configuration, serverId)) return;
+  const peers = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
+  const replies = await Promise.all(peers.map((peer) => probes.ask(peer.serverId, peer.addresses)));
+  if (replies.flat().every(({ clusterId }) => sameId(clusterId ?? own.clusterId, own.clusterId)))
+    return;
+  const what =
+    'data directory belongs to a standalone server, but its peers have the data of another ensemble';
+  const advice =
+    'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
+  reject({ what, advice }, own.dataDir);
 }
 
 /** Rejects data on which a member would never find a leader, or would lead without its peers. */
@@ -75,14 +114,6 @@ function standaloneLogProblem(role: MemberIdentity, recovered: Recovered): Probl
   const { hasPeers, config } = role;
   const { configuration } = recovered.hardState;
   const isItsOwn = isVoter(configuration, config.serverId);
-  if (hasPeers && isItsOwn && configuration.quorums.voters.length === 1) {
-    return {
-      what: 'data directory belongs to a standalone server, but the server lines name peers that lack its data',
-      advice:
-        `Start it with the line server.${config.serverId} only and standaloneEnabled=false, then ` +
-        'start the peers with empty data directories and all lines, and add them with reconfig',
-    };
-  }
   // Others may know more: whoever follows them has a log that began so, too.
   if (hasPeers || isItsOwn) return null;
   const owner = votersIn(recovered);
@@ -101,11 +132,11 @@ export function isEmpty({ applied, undecided }: Recovered): boolean {
 }
 
 /**
- * Whoever has always changed his ensemble by its files, one restart after the other, must hear that
- * this gives nobody a vote, and takes none away. Files that merely lack who was added by reconfig
- * are what that leaves behind.
+ * Warns that edited files have no effect; where they do, the reconciler reports mismatches. Files
+ * that merely lack a server added by reconfig are normal.
  */
 export function logVoterMismatch(logger: Logger, role: MemberIdentity, recovered: Recovered): void {
+  if (role.config.applyServerLines !== 'never') return;
   const files = role.config.servers.filter(isVoterInFiles).map(({ id }) => id);
   const ensemble = recovered.hardState.configuration.quorums.voters.map(({ id }) => id);
   const fields = { files, ensemble };

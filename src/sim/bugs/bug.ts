@@ -35,6 +35,7 @@ const LINES: readonly string[] = [
   'maxSessionTimeout=4000',
   'maxClientCnxns=0',
   'reconfigEnabled=true',
+  'quoll.applyServerLines=never',
 ];
 
 /** Elections take a quarter of the usual time, so that a run of seconds sees many. */

@@ -54,7 +54,8 @@ async function wipeAndReplace(scenario, victim, kind, way) {
 }
 
 export async function run(context) {
-  await withCrowd(context, 'replace', {}, async (scenario) => {
+  const settings = { 'quoll.autoReplace': 'false' };
+  await withCrowd(context, 'replace', { settings }, async (scenario) => {
     const { ensemble, random, report } = scenario;
     const follower = random.pick(await ensemble.followers());
     await wipeAndReplace(scenario, follower, 'follower', asSuperUser);

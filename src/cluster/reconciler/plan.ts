@@ -1,0 +1,141 @@
+import { Quorums } from '../../paxos/quorum.ts';
+import { isVoter } from '../../protocol/ensemble-text.ts';
+import {
+  isBound,
+  type Member,
+  type Membership,
+  membershipToQuorumSpec,
+  UNBOUND,
+} from '../../state/membership.ts';
+import { sameId } from '../transport/hello.ts';
+import { type ServerLines, sameLines, withHosts } from './server-lines.ts';
+
+/** How long another replica must answer at a voter's address before it takes over the vote. */
+export const REPLACE_AFTER_MS = 2_000;
+
+/** A connected server, or the leader itself. */
+export interface ServerView {
+  readonly identity: Uint8Array;
+  /** It follows this leader and has the recently decided slots on disk. */
+  readonly isSynced: boolean;
+  /** Null if its files do not control the membership. */
+  readonly lines: ServerLines | null;
+}
+
+/** The replica that answers at the address of a disconnected voter. */
+export interface Occupant {
+  readonly identity: Uint8Array;
+  readonly seenForMs: number;
+}
+
+/** What the leader knows. Maps are keyed by server id. */
+export interface View {
+  readonly membership: Membership;
+  readonly servers: ReadonlyMap<number, ServerView>;
+  readonly occupants: ReadonlyMap<number, Occupant>;
+  readonly autoReplace: boolean;
+  /** A recently replaced voter is still catching up. */
+  readonly isReplacing: boolean;
+}
+
+export type Step =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'wait'; readonly reason: string }
+  | { readonly kind: 'replace'; readonly next: Membership; readonly serverId: number }
+  | { readonly kind: 'applyLines'; readonly next: Membership };
+
+/**
+ * The leader's next step towards the desired membership. Every change is a stop-sign that the
+ * current voters decide, so a stale view can cost availability but never consistency.
+ */
+export function plan(view: View): Step {
+  const step = planLines(view);
+  return step.kind === 'applyLines' ? step : (planReplacement(view) ?? step);
+}
+
+function planReplacement(view: View): Step | null {
+  const { membership } = view;
+  if (view.isReplacing) return null;
+  const quorums = new Quorums(membershipToQuorumSpec(membership));
+  const synced = votersOf(membership).filter((id) => view.servers.get(id)?.isSynced === true);
+  if (!quorums.isWriteQuorum(new Set(synced))) return null;
+  for (const voter of membership.members.filter(isVoter)) {
+    const identity = successorOf(voter, view);
+    if (identity === null || !quorums.isElectionQuorum(new Set([...synced, voter.id]))) continue;
+    const members = membership.members.map((one) => (one === voter ? { ...one, identity } : one));
+    const next = { ...membership, number: membership.number + 1, members };
+    return { kind: 'replace', next, serverId: voter.id };
+  }
+  return null;
+}
+
+/**
+ * Silence does not show that a voter is gone; another replica at its address does. A server with a
+ * wrong myid runs elsewhere, so it cannot evict a voter that is merely restarting or partitioned.
+ */
+function successorOf(voter: Member, view: View): Uint8Array | null {
+  const occupant = view.occupants.get(voter.id);
+  if (occupant === undefined || view.servers.has(voter.id)) return null;
+  const { identity, seenForMs } = occupant;
+  if (view.membership.members.some((member) => sameId(member.identity, identity))) return null;
+  if (!isBound(voter.identity)) return identity;
+  return view.autoReplace && seenForMs >= REPLACE_AFTER_MS ? identity : null;
+}
+
+/** Any voter's files can ask for a change: the leader may be a server that they remove. */
+function planLines(view: View): Step {
+  const { membership, servers } = view;
+  const voters = votersOf(membership).filter((id) => servers.has(id));
+  const files = voters.flatMap((id) => servers.get(id)?.lines?.desired ?? []);
+  const changed = files.filter((desired) => !sameLines(desired, membership));
+  if (changed.length === 0) return { kind: 'none' };
+  if (files.length < voters.length) {
+    return wait(
+      'a voter has reconfigEnabled=true, quoll.applyServerLines=never or an older version',
+    );
+  }
+  const steps = changed.map((desired) => planChange(desired, view));
+  const ready = steps.filter((step) => step.kind === 'applyLines');
+  const [first] = ready;
+  if (first === undefined) return steps[0] as Step;
+  if (ready.every(({ next }) => sameLines(next, first.next))) return first;
+  return wait('the server lines describe separate ensembles');
+}
+
+/**
+ * All future voters and all remaining current voters must agree. Removed voters have no say,
+ * because a server cannot start with files that omit it.
+ */
+function planChange(desired: Membership, { membership, servers }: View): Step {
+  const current = votersOf(membership);
+  const required = desired.members.filter((one) => isVoter(one) || current.includes(one.id));
+  const files = required.flatMap(({ id }) => servers.get(id)?.lines?.desired ?? []);
+  const target = withHosts(desired, [...files, membership]);
+  for (const { id } of required) {
+    const server = servers.get(id);
+    if (server === undefined) return wait(`server ${id} is not connected`);
+    const { lines, isSynced } = server;
+    if (lines === null || !sameLines(lines.desired, target)) {
+      return wait(`server ${id} has different server lines`);
+    }
+    if (lines.isInherited && current.includes(id)) {
+      return wait(
+        `the lines of server ${id} have not been edited since it was upgraded or reconfig was disabled; set quoll.applyServerLines=always to apply them`,
+      );
+    }
+    if (!isSynced) return wait(`server ${id} is catching up`);
+  }
+  const members = target.members.map((member) => {
+    const identity = isVoter(member) ? servers.get(member.id)?.identity : undefined;
+    return { ...member, identity: identity ?? UNBOUND };
+  });
+  return { kind: 'applyLines', next: { ...target, number: membership.number + 1, members } };
+}
+
+export function votersOf({ members }: Membership): number[] {
+  return members.filter(isVoter).map(({ id }) => id);
+}
+
+function wait(reason: string): Step {
+  return { kind: 'wait', reason };
+}

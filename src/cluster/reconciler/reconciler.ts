@@ -1,0 +1,178 @@
+import type { Replica } from '../../replica/replica.ts';
+import { Level } from '../../state/ensemble.ts';
+import { isBound, type Membership } from '../../state/membership.ts';
+import type { Hello } from '../transport/hello.ts';
+import type { PeerAddress } from '../transport/peers.ts';
+import { Occupants } from './occupants.ts';
+import { plan, type ServerView, type Step, votersOf } from './plan.ts';
+import { type Prober, Probes } from './probe.ts';
+import { decodeServerLines, type ServerLines, sameLines } from './server-lines.ts';
+
+const INTERVAL_MS = 200;
+/** A replaced voter that takes longer than these no longer delays the next replacement. */
+const CONNECT_MS_MAX = 2_000;
+const CATCH_UP_MS_MAX = 60_000;
+/** A mismatch is normal during a rolling restart. */
+const WARN_EVERY_MS = 60_000;
+
+export interface ReconcilerOptions {
+  readonly self: Prober;
+  readonly replica: Replica;
+  readonly clusterId: Uint8Array;
+  readonly lines: ServerLines | null;
+  readonly autoReplace: boolean;
+  /** Servers whose connection to this one was accepted. */
+  readonly connected: ReadonlyMap<number, Hello>;
+  /** The other members, with all addresses known for them. */
+  readonly members: () => readonly PeerAddress[];
+  readonly hasRoom: () => boolean;
+}
+
+/** Gathers the leader's view, and proposes what `plan` makes of it. */
+export class Reconciler {
+  private readonly options: ReconcilerOptions;
+  private readonly probes: Probes;
+  private readonly occupants: Occupants;
+  private readonly cancelTimer: () => void;
+  private readonly decoded = new WeakMap<Hello, ServerLines | null>();
+  /** When this server proposed to replace each voter. */
+  private readonly replacedMs = new Map<number, number>();
+  private catchingUp: number | null = null;
+  /** Decided at the previous tick; a follower that has it counts as synced. */
+  private recentSlot = 0;
+  private quietSinceMs: number;
+
+  constructor(options: ReconcilerOptions) {
+    const { clock } = options.replica;
+    this.options = options;
+    this.probes = new Probes(options.self, clock);
+    this.occupants = new Occupants(this.probes, clock, options.clusterId);
+    this.quietSinceMs = clock.monotonicMs();
+    this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
+  }
+
+  stop(): void {
+    this.cancelTimer();
+    this.probes.stop();
+  }
+
+  /** This server's files are meant to control the membership, and differ from it. */
+  get hasMismatch(): boolean {
+    const { lines, replica } = this.options;
+    const { membership } = replica.state;
+    return lines !== null && membership !== null && !sameLines(lines.desired, membership);
+  }
+
+  hasReplaced(serverId: number): boolean {
+    return this.replacedMs.has(serverId);
+  }
+
+  private tick(): void {
+    const { replica, hasRoom } = this.options;
+    const { state, paxos } = replica;
+    const { membership } = state;
+    const canPropose = replica.isLeading && hasRoom();
+    let step: Step = { kind: 'none' };
+    if (canPropose && membership?.number === paxos.configuration.id) {
+      step = this.reconcile(membership);
+    } else {
+      this.occupants.poll([]);
+      if (canPropose && membership === null) this.upgradeLog([]);
+    }
+    this.recentSlot = paxos.decidedSlot;
+    this.warnOfMismatch(step);
+  }
+
+  private reconcile(membership: Membership): Step {
+    const { replica, autoReplace, members } = this.options;
+    if (replica.state.levelSupported < Level.reconciler) return { kind: 'none' };
+    const servers = this.servers();
+    const absent = votersOf(membership).filter((id) => !servers.has(id));
+    const occupants = this.occupants.poll(members().filter((one) => absent.includes(one.serverId)));
+    const isReplacing = this.isReplacing(servers);
+    const step = plan({ membership, servers, occupants, autoReplace, isReplacing });
+    if (replica.state.level >= Level.reconciler) {
+      if ('next' in step && replica.proposeMembership(step.next)) this.proposed(step);
+      return step;
+    }
+    // Raising the level waits for all voters, but these cannot connect until it has been raised.
+    const staying = votersOf('next' in step ? step.next : membership);
+    const exempt = membership.members.filter(
+      ({ id, identity }) =>
+        !staying.includes(id) ||
+        !isBound(identity) ||
+        (occupants.get(id)?.level ?? 0) >= Level.reconciler,
+    );
+    this.upgradeLog(exempt.map(({ id }) => id));
+    if (!('next' in step)) return step;
+    return {
+      kind: 'wait',
+      reason: 'a server runs an older version, or has not reported its version',
+    };
+  }
+
+  /** Repeated until it is applied, but not while the log makes no progress. */
+  private upgradeLog(exempt: readonly number[]): void {
+    const { replica } = this.options;
+    const isMoving = replica.paxos.decidedSlot > this.recentSlot;
+    if (isMoving || replica.waitingBytes === 0) replica.upgradeLog(exempt);
+  }
+
+  private servers(): Map<number, ServerView> {
+    const { self, lines, connected, replica } = this.options;
+    const { paxos } = replica;
+    const slot = Math.max(this.recentSlot, 1);
+    const synced = [...paxos.progress]
+      .filter((one) => one.isSynced && !one.isDamaged && one.match >= slot && !paxos.isSilent(one))
+      .map(({ id }) => id);
+    const own = { identity: self.identity, isSynced: paxos.deliveredSlot >= slot, lines };
+    const servers = new Map([[self.serverId, own]]);
+    for (const [id, hello] of connected) {
+      if (!this.decoded.has(hello)) this.decoded.set(hello, decodeServerLines(hello.serverLines));
+      const { identity } = hello;
+      servers.set(id, {
+        identity,
+        isSynced: synced.includes(id),
+        lines: this.decoded.get(hello) ?? null,
+      });
+    }
+    return servers;
+  }
+
+  private isReplacing(servers: ReadonlyMap<number, ServerView>): boolean {
+    const id = this.catchingUp;
+    if (id === null) return false;
+    const server = servers.get(id);
+    const waitedMs = this.options.replica.clock.monotonicMs() - (this.replacedMs.get(id) ?? 0);
+    const limitMs = server === undefined ? CONNECT_MS_MAX : CATCH_UP_MS_MAX;
+    if (server?.isSynced === true || waitedMs > limitMs) this.catchingUp = null;
+    return this.catchingUp !== null;
+  }
+
+  private proposed(step: Extract<Step, { next: Membership }>): void {
+    const { self, replica } = this.options;
+    const { logger } = self.peerIo;
+    if (step.kind === 'applyLines') {
+      logger.info({ voters: votersOf(step.next) }, 'applying the edited server lines');
+      return;
+    }
+    this.catchingUp = step.serverId;
+    this.replacedMs.set(step.serverId, replica.clock.monotonicMs());
+    logger.warn({ server: step.serverId }, 'admitting a voter with a new data directory');
+  }
+
+  private warnOfMismatch(step: Step): void {
+    const { self, replica } = this.options;
+    const nowMs = replica.clock.monotonicMs();
+    if (step.kind !== 'wait' && !this.hasMismatch) this.quietSinceMs = nowMs;
+    if (nowMs - this.quietSinceMs < WARN_EVERY_MS) return;
+    this.quietSinceMs = nowMs;
+    const voters = replica.paxos.configuration.quorums.voters.map(({ id }) => id);
+    const detail =
+      step.kind === 'wait' ? { reason: step.reason } : { leader: replica.paxos.leaderId };
+    self.peerIo.logger.warn(
+      { voters, ...detail },
+      'the server lines still differ from the membership',
+    );
+  }
+}

@@ -1,0 +1,84 @@
+import { DecodeError, Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import { Quorums } from '../../paxos/quorum.ts';
+import { hasWildcard, printServerLine } from '../../protocol/server-line.ts';
+import {
+  decodeMembership,
+  encodeMembership,
+  type Member,
+  type Membership,
+  membershipToQuorumSpec,
+  UNBOUND,
+} from '../../state/membership.ts';
+
+/** The membership that one server's configuration files ask for. */
+export interface ServerLines {
+  /** Without identities, number or version. */
+  readonly desired: Membership;
+  /** Unchanged since a time when files did not control the membership, so possibly outdated. */
+  readonly isInherited: boolean;
+}
+
+export function desiredMembership(config: EnsembleConfig): Membership {
+  return {
+    number: 0,
+    version: 0,
+    members: config.servers.map((server) => ({ ...server, identity: UNBOUND })),
+    hierarchical: config.hierarchical,
+    electionSize: config.electionQuorumSize,
+    writeSize: config.writeQuorumSize,
+  };
+}
+
+/** `serverLines := isInherited:bool membership` */
+export function encodeServerLines({ desired, isInherited }: ServerLines): Uint8Array {
+  const writer = new Writer(1_024);
+  writer.bool(isInherited);
+  encodeMembership(writer, desired);
+  return writer.written();
+}
+
+/** Null if absent or invalid: a stop-sign with invalid quorums would stop every server. */
+export function decodeServerLines(bytes: Uint8Array | undefined): ServerLines | null {
+  if (bytes === undefined) return null;
+  try {
+    const reader = new Reader(bytes);
+    const lines = { isInherited: reader.bool(), desired: decodeMembership(reader) };
+    return new Quorums(membershipToQuorumSpec(lines.desired)).check() === null ? lines : null;
+  } catch (error) {
+    if (error instanceof DecodeError) return null;
+    throw error;
+  }
+}
+
+/** Compares everything that files can say. A wildcard host matches any host. */
+export function sameLines(a: Membership, b: Membership): boolean {
+  return (
+    a.hierarchical === b.hierarchical &&
+    a.electionSize === b.electionSize &&
+    a.writeSize === b.writeSize &&
+    a.members.length === b.members.length &&
+    a.members.every((member, i) => sameLine(member, b.members[i] as Member))
+  );
+}
+
+function sameLine(a: Member, b: Member): boolean {
+  if (a.id !== b.id || a.weight !== b.weight || a.group !== b.group) return false;
+  if (!hasWildcard(a) && !hasWildcard(b)) return printServerLine(a) === printServerLine(b);
+  return withoutHosts(a) === withoutHosts(b);
+}
+
+function withoutHosts(member: Member): string {
+  const addresses = member.addresses.map((address) => ({ ...address, host: '' }));
+  return printServerLine({ ...member, addresses });
+}
+
+/** Replaces wildcard hosts, which peers cannot dial, from the first source that names the host. */
+export function withHosts(desired: Membership, sources: readonly Membership[]): Membership {
+  const named = sources.flatMap(({ members }) => members).filter((one) => !hasWildcard(one));
+  const members = desired.members.map((member) =>
+    hasWildcard(member) ? (named.find((one) => sameLine(one, member)) ?? member) : member,
+  );
+  return { ...desired, members };
+}

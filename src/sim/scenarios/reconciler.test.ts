@@ -1,0 +1,175 @@
+import { describe, expect, it } from 'vitest';
+import { Err } from '../../protocol/constants.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { Scene } from './scene.test-helper.ts';
+
+const ONE = [1];
+const THREE = [1, 2, 3];
+const FIVE = [1, 2, 3, 4, 5];
+const RECONFIG = ['reconfigEnabled=true', 'standaloneEnabled=false'];
+const ADMITTING = 'admitting a voter with a new data directory';
+
+const line = (id: number, host = `s${id}`, port = 2888) => `server.${id}=${host}:${port}:3888;2181`;
+const files = (ids: number[], ...more: string[]) => [
+  'gossip.enabled=false',
+  ...ids.map((id) => line(id)),
+  ...more,
+];
+const count = (scene: Scene, text: string) => scene.said.filter((one) => one.includes(text)).length;
+
+async function ensemble(ids: number[], more: string[] = [], level = LEVEL_SUPPORTED) {
+  const scene = new Scene();
+  scene.level = level;
+  for (const id of ids) scene.start(id, files(ids, ...more));
+  await scene.follow(...ids);
+  return scene;
+}
+
+async function roll(scene: Scene, ids: number[], lines: string[]) {
+  for (const id of ids) {
+    scene.start(id, lines);
+    await scene.world.run(1_500_000);
+  }
+}
+
+async function converges(scene: Scene, ids: number[]) {
+  await scene.until(() => ids.every((id) => scene.ensemble(id)?.voters() === ids.length));
+  await scene.follow(...ids);
+  expect(ids.filter((id) => scene.ensemble(id)?.hasMembershipMismatch())).toEqual([]);
+}
+
+/** Restarts only these servers, and checks that they are a quorum. */
+async function elects(scene: Scene, ids: number[], lines: string[]) {
+  for (const id of FIVE) scene.kill(id);
+  for (const id of ids) scene.start(id, lines);
+  expect(await scene.electedMeanwhile()).not.toEqual([]);
+}
+
+describe('a voter with an empty data directory', () => {
+  it('is replaced and votes again, even right after bootstrap', async () => {
+    const scene = await ensemble(THREE);
+    scene.wipe(3);
+    scene.start(3, files(THREE));
+    await scene.follow(...THREE);
+    expect(await scene.reconfig(1, 'replace.3', null)).toBe(Err.ok);
+    await elects(scene, [2, 3], files(THREE));
+  });
+
+  it('is replaced along with a second one, in separate steps', async () => {
+    const scene = await ensemble(FIVE);
+    for (const id of [1, 2]) scene.wipe(id);
+    for (const id of [1, 2]) scene.start(id, files(FIVE));
+    await scene.follow(...FIVE);
+    expect(count(scene, ADMITTING)).toBe(2);
+    await elects(scene, THREE, files(FIVE));
+  });
+
+  it('does not help to form a quorum', async () => {
+    const scene = await ensemble(THREE);
+    scene.kill(2);
+    scene.wipe(3);
+    const elections = scene.leaders.length;
+    scene.start(3, files(THREE));
+    await scene.until(() => count(scene, 'quoll rescue') > 0);
+    expect(scene.leaders).toHaveLength(elections);
+    scene.start(2, files(THREE));
+    await scene.follow(...THREE);
+  });
+
+  it('exits with quoll.autoReplace=false', async () => {
+    const scene = await ensemble(THREE, ['quoll.autoReplace=false']);
+    scene.wipe(3);
+    scene.start(3, files(THREE, 'quoll.autoReplace=false'));
+    expect(await scene.endOf(3)).toContain('quoll replace 3');
+  });
+
+  it('does not evict a running or stopped member through a wrong myid', async () => {
+    const scene = await ensemble(THREE);
+    scene.start(3, files([1, 2], line(3, 's4')), 4);
+    await scene.electedMeanwhile();
+    scene.kill(3);
+    await scene.world.run(8_000_000);
+    expect(count(scene, ADMITTING)).toBe(0);
+    await elects(scene, [2, 3], files(THREE));
+  });
+});
+
+describe('edited server lines', () => {
+  it('take a standalone server to 3, 5, 3, 1 and 3 voters', async () => {
+    const scene = await ensemble(ONE);
+    for (const ids of [THREE, FIVE, THREE, ONE, THREE]) {
+      await roll(scene, ids.toReversed(), files(ids));
+      await converges(scene, ids);
+      for (const id of FIVE.slice(ids.length)) scene.kill(id);
+    }
+    expect(count(scene, 'applying the edited server lines')).toBe(5);
+    await elects(scene, [2, 3], files(THREE));
+  });
+
+  it('remove voters that were stopped first', async () => {
+    const scene = await ensemble(FIVE);
+    for (const id of [4, 5]) scene.kill(id);
+    await roll(scene, THREE, files(THREE));
+    await converges(scene, THREE);
+    await elects(scene, [1, 2], files(THREE));
+  });
+
+  it('change addresses, and never log a wildcard host', async () => {
+    const scene = await ensemble(THREE);
+    for (const id of THREE) {
+      const lines = THREE.map((other) => line(other, other === id ? '0.0.0.0' : undefined, 2999));
+      await roll(scene, [id], files([], ...lines));
+      await scene.follow(...THREE);
+    }
+    await converges(scene, THREE);
+    expect(
+      scene
+        .ensemble(1)
+        ?.membershipText()
+        .match(/=s\d:2999/g),
+    ).toHaveLength(3);
+  });
+
+  it('cause a warning and a metric while the files disagree', async () => {
+    const scene = await ensemble(THREE);
+    await roll(scene, [4, 1, 2], files([1, 2, 3, 4]));
+    await scene.world.run(61_000_000);
+    expect(count(scene, 'server 3 has different server lines')).toBeGreaterThan(0);
+    expect(scene.ensemble(1)?.hasMembershipMismatch()).toBe(true);
+    expect(scene.ensemble(1)?.voters()).toBe(3);
+  });
+
+  it.each([
+    ['an edit', [1, 2], []],
+    ['quoll.applyServerLines=always', THREE, ['quoll.applyServerLines=always']],
+  ])('from before an upgrade have no effect until %s', async (_, ids, more) => {
+    const scene = await ensemble(FIVE, [], 1);
+    await roll(scene, THREE, files(THREE));
+    scene.level = LEVEL_SUPPORTED;
+    await roll(scene, [4, 5], files(FIVE));
+    await roll(scene, [...THREE, ...THREE], files(THREE));
+    expect(scene.ensemble(1)?.voters()).toBe(5);
+    await roll(scene, ids, files(ids, ...more));
+    await converges(scene, ids);
+  });
+});
+
+describe('reconfig', () => {
+  it('adds a voter that has not started, and binds it when it does', async () => {
+    const more = [...RECONFIG, 'quoll.autoReplace=false'];
+    const scene = await ensemble(THREE, more);
+    expect(await scene.reconfig(1, line(4), null)).toBe(Err.ok);
+    expect(await scene.reconfig(2, line(5), null)).toBe(Err.ok);
+    expect(await scene.reconfig(3, line(6), null)).toBe(Err.newConfigNoQuorum);
+    for (const id of [4, 5]) scene.start(id, files(FIVE, ...more));
+    await converges(scene, FIVE);
+    await elects(scene, [3, 4, 5], files(FIVE, ...more));
+  });
+
+  it('checks authorization before arguments', async () => {
+    const scene = await ensemble(THREE, RECONFIG);
+    await scene.electedMeanwhile();
+    expect(await scene.reconfig(1, 'malformed', null, null)).toBe(Err.noAuth);
+    expect(await scene.reconfig(1, 'malformed', null)).toBe(Err.badArguments);
+  });
+});
