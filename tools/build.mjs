@@ -35,7 +35,7 @@ async function bundle(input, define, format = 'esm') {
     input,
     platform: 'node',
     transform: { define },
-    external: [/^node:/, 'koffi', 'pino', 'pino-pretty'],
+    external: [/^node:/, 'koffi', 'pino', 'pino-pretty', '@peculiar/x509', 'reflect-metadata'],
     logLevel: 'warn',
     write: false,
     output: {

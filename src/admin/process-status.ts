@@ -77,6 +77,8 @@ export class ProcessStatus implements ServerStatus {
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;
   storage: StorageStatus = unopenedStorage();
+  tls: NonNullable<ServerStatus['tls']> = () => null;
+  securePort: () => number | null = () => null;
   private instance: InstanceSource | null = null;
   private readonly config: ServerConfig;
   private readonly process: ProcessProbe;
@@ -96,7 +98,7 @@ export class ProcessStatus implements ServerStatus {
   }
 
   get conf(): ServerConf {
-    return confOf(this.config, this.instance);
+    return confOf(this.config, this.instance, this.securePort());
   }
 
   /** Ignored once a shutdown has started. */
@@ -157,10 +159,17 @@ export class ProcessStatus implements ServerStatus {
 }
 
 /** Like ZooKeeper's, the directories are those below the configured ones that hold the files. */
-function confOf(config: ServerConfig, instance: InstanceSource | null): ServerConf {
+function confOf(
+  config: ServerConfig,
+  instance: InstanceSource | null,
+  securePort: number | null,
+): ServerConf {
   return {
-    clientPort: instance?.clientPort() ?? config.clientPort,
-    secureClientPort: -1,
+    clientPort:
+      config.clientTls?.clientPortMode === 'closed'
+        ? -1
+        : (instance?.clientPort() ?? config.clientPort),
+    secureClientPort: securePort ?? -1,
     dataDir: `${config.dataDir}/quoll`,
     dataLogDir: `${config.dataLogDir}/quoll`,
     tickTimeMs: config.tickTimeMs,

@@ -1,4 +1,5 @@
 import type { Summary } from '../base/summary.ts';
+import type { TransportSecurity } from '../io/transport-security.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
@@ -162,6 +163,7 @@ export interface ServerStatus {
   readonly ensemble: EnsembleStatus | null;
   /** Null for a server that takes no part. */
   readonly gossip: GossipStatus | null;
+  readonly tls?: TransportSecurity['status'];
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
   readonly storage: StorageStatus;

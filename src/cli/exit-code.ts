@@ -40,7 +40,7 @@ export function explain(error: unknown): Failure {
   if (error.name === 'ReplacedError' || error.name === 'BehaviourLevelError') {
     return { code: ExitCode.dataDirectory, message: error.message };
   }
-  if (error instanceof InvocationError || error.name === 'GssError') {
+  if (error instanceof InvocationError || ['GssError', 'CredentialsError'].includes(error.name)) {
     return { code: ExitCode.invocation, message: error.message };
   }
   if (error instanceof QuorumPortError) {

@@ -70,8 +70,9 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     host.exit(code);
   });
   const stop = new Stopper(logger, host);
+  const hasReloadableFiles = (config.keyFile ?? config.clientTls) !== null;
   // Otherwise a terminal that is closed ends the server, as it ends everything.
-  if (config.keyFile !== null || host.isDetached) host.onReload(() => stop.reload());
+  if (hasReloadableFiles || host.isDetached) host.onReload(() => stop.reload());
   void logger.open(LOG_DURING_START_MS);
   const server = await host.startServer(config, logger, stop.stopped);
   stop.serverStarted(server);
@@ -136,15 +137,16 @@ function logProblem(logger: Logger, problem: Problem): void {
 /** One line on standard output: scripts wait for it, people copy from it. */
 export function servingLine(
   config: ServerConfig,
-  server: { readonly address: string; readonly port: number },
+  server: Pick<RunningServer, 'address' | 'port' | 'securePort'>,
   colours: boolean,
 ): string {
   const isEverywhere = server.address === '::' || server.address === '0.0.0.0';
   const host = isEverywhere ? 'localhost' : server.address;
   const target = `${host.includes(':') ? `[${host}]` : host}:${server.port}`;
   const where = isEverywhere ? `${target} and all other addresses` : target;
+  const tls = server.securePort == null ? '' : `TLS port: ${server.securePort}. `;
   return (
     `Quoll ${VERSION} serves ${paint(colours, 'green', where)}, data in ${config.dataDir}. ` +
-    `Connect: zkCli.sh -server ${target}\n`
+    `${tls}Connect: zkCli.sh -server ${target}\n`
   );
 }

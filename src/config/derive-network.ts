@@ -69,7 +69,7 @@ function addressOf(d: Derivation, server: OwnServer | null): string | undefined 
   return address;
 }
 
-function withoutBrackets(host: string | undefined): string | undefined {
+export function withoutBrackets(host: string | undefined): string | undefined {
   return host?.startsWith('[') === true && host.endsWith(']') ? host.slice(1, -1) : host;
 }
 

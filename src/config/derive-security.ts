@@ -24,15 +24,13 @@ const PROVIDER =
   /^org\.apache\.zookeeper\.server\.auth\.(Digest|IP|SASL|X509)AuthenticationProvider$/;
 const NEEDS_JAAS = `needs a JAAS file with a Server section; set ${JAAS_FILE}`;
 
-export function deriveSecurity(d: Derivation): Security {
+export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
   const settings = d.settings;
   const skipACL = settings.text('skipACL') === 'yes';
   if (skipACL) report(d, 'warning', 'skipACL', 'all ACL checks are disabled');
   const digestEnabled = settings.boolean('DigestAuthenticationProvider.enabled');
   const jaas = deriveJaas(d);
   const sasl = deriveSasl(d, jaas);
-  const hasTls =
-    settings.get('secureClientPort') !== undefined || settings.boolean('client.portUnification');
   const available = { digest: digestEnabled, ip: true, sasl: sasl !== null, x509: hasTls };
   const offered = Object.entries(available).flatMap(([scheme, isOn]) => (isOn ? [scheme] : []));
   const enforceAuthSchemes = enforcedSchemes(d, offered);

@@ -6,6 +6,7 @@ import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
+import { deriveClientTls } from './derive-tls.ts';
 import type { Problem } from './problem.ts';
 import type { LogFormat, LogLevel, ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
@@ -35,6 +36,7 @@ export function deriveConfig(
   };
   const manners = deriveManners(d);
   const { ensemble, own } = deriveEnsemble(d, manners);
+  const clientTls = deriveClientTls(d, own);
   const config: ServerConfig = {
     ensemble,
     gossip: deriveGossip(d, ensemble),
@@ -42,10 +44,11 @@ export function deriveConfig(
     peersOnLoopback: derivePeersOnLoopback(d, ensemble),
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),
+    clientTls,
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
     ...deriveLimits(d),
     ...deriveStorage(d),
-    ...deriveSecurity(d),
+    ...deriveSecurity(d, clientTls !== null),
     reconfigEnabled: settings.boolean('reconfigEnabled'),
     logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),
     logFormat: wordOf(d, 'quoll.logFormat', LOG_FORMATS),

@@ -233,6 +233,12 @@ describe('what cannot be had', () => {
     'secureClientPort=2281',
     'secureClientPortAddress=0.0.0.0',
     'client.portUnification=true',
+  ])('is an error without the keys that it needs: %s', (line) => {
+    expect(errorsOf(line)).toHaveLength(1);
+    expect(errorsOf(line)[0]).toMatch(/^zoo.cfg:2: .*: requires /);
+  });
+
+  it.each([
     'sessionRequireClientSASLAuth=true',
     'authProvider.own=com.example.Provider',
     'audit.enable=true',

@@ -3,6 +3,7 @@ import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { JoinAddress } from '../protocol/join-address.ts';
 import type { JaasFile } from '../security/jaas.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
+import type { ClientTlsConfig } from '../security/tls/config.ts';
 
 /**
  * What a server is told to do, with every default filled in, every unit in the name and every
@@ -25,6 +26,8 @@ export interface ServerConfig {
   readonly clientPortAddress: string | undefined;
   /** Connections that wait to be accepted; undefined leaves it to the operating system. */
   readonly listenBacklog: number | undefined;
+  /** Null: clients cannot use TLS. */
+  readonly clientTls: ClientTlsConfig | null;
 
   readonly dataDir: string;
   /** Equal to `dataDir` unless the operator keeps the log on a disk of its own. */

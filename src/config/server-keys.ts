@@ -12,6 +12,12 @@ export interface ServerKeys {
    * Listen backlog of the client port; -1 means 511, capped by the operating system. Default: -1.
    */
   readonly clientPortListenBacklog?: number;
+  /** Port for TLS clients. Without clientPort, no plaintext port is opened. */
+  readonly secureClientPort?: number;
+  /** Listen address for TLS clients. */
+  readonly secureClientPortAddress?: string;
+  /** Accepts TLS and plaintext on the client port. Default: false. */
+  readonly 'client.portUnification'?: boolean;
   /** Enabled four-letter words, or `*` for all. `srvr` is always enabled. Default: srvr,mbrs. */
   readonly '4lw.commands.whitelist'?: string | readonly string[];
   /** Base time unit. Session timeouts are derived from it and rounded to it. Default: 3000. */
@@ -313,4 +319,32 @@ export interface ServerKeys {
    * Anyone who can reach the port can then read and forge data. Default: false.
    */
   readonly 'gossip.insecure'?: boolean;
+  /** Client port: Key store file. */
+  readonly 'ssl.keyStore.location'?: string;
+  /** Client port: Password of the key store. */
+  readonly 'ssl.keyStore.password'?: string;
+  /** Client port: File with the password of the key store. */
+  readonly 'ssl.keyStore.passwordPath'?: string;
+  /** Client port: Trust store file. */
+  readonly 'ssl.trustStore.location'?: string;
+  /** Client port: Password of the trust store. */
+  readonly 'ssl.trustStore.password'?: string;
+  /** Client port: File with the password of the trust store. */
+  readonly 'ssl.trustStore.passwordPath'?: string;
+  /** Client port: `TLSv1.3` disables TLS 1.2, unless enabledProtocols is set. */
+  readonly 'ssl.protocol'?: string;
+  /** Client port: TLS versions allowed: TLSv1.2, TLSv1.3. */
+  readonly 'ssl.enabledProtocols'?: string | readonly string[];
+  /** Client port: Cipher suites allowed, by IANA name. */
+  readonly 'ssl.ciphersuites'?: string | readonly string[];
+  /** Client port: Verifies the host name in certificates. Default: true. */
+  readonly 'ssl.hostnameVerification'?: boolean;
+  /** Client port: Verifies the host name in client certificates. */
+  readonly 'ssl.clientHostnameVerification'?: boolean;
+  /** Client port: Whether a client certificate is required. Default: need. */
+  readonly 'ssl.clientAuth'?: 'none' | 'want' | 'need';
+  /** Maximum concurrent TLS handshakes of clients; 0 or -1 means 4096. Default: -1. */
+  readonly 'netty.server.outstandingHandshake.limit'?: number;
+  /** Certificate subject that bypasses ACL checks. */
+  readonly 'X509AuthenticationProvider.superUser'?: string;
 }

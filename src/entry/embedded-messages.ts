@@ -8,7 +8,12 @@ export interface Assignment {
 export type ToServer = 'close' | 'reload';
 
 export type FromServer =
-  | { readonly kind: 'listening'; readonly address: string; readonly port: number }
+  | {
+      readonly kind: 'listening';
+      readonly address: string;
+      readonly port: number;
+      readonly securePort: number | null;
+    }
   | { readonly kind: 'serving' }
   | { readonly kind: 'log'; readonly line: LogLine }
   /** The last word: `error` is null after `close`. */

@@ -51,7 +51,8 @@ function heed(order: ToServer): void {
 
 function begun(server: RunningServer): void {
   running = server;
-  tell({ kind: 'listening', address: server.address, port: server.port });
+  const { address, port, securePort = null } = server;
+  tell({ kind: 'listening', address, port, securePort });
   if (stopped.signal.aborted) heed('close');
   void server.serving().then(() => tell({ kind: 'serving' }));
   void server.done.then((error) => end(error));

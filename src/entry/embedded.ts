@@ -1,10 +1,12 @@
 /** A server inside a program, in a thread of its own: what `quoll/server` exports. */
+
 import { checkOptions, Option } from '../client/options.ts';
 import { ConfigurationError, loadByCode } from '../config/by-code.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
 import { absolutePath, memoryBytes, readFile } from '../io/node/machine.ts';
 import { startThread, type Thread } from '../io/node/thread.ts';
+import { mapStorePaths } from '../security/tls/config.ts';
 import type { Ending, FromServer, LogLine, ToServer } from './embedded-messages.ts';
 
 export { ConfigurationError, type LogLine, type ServerKeys };
@@ -52,6 +54,7 @@ function withAbsolutePaths(config: ServerConfig): ServerConfig {
     ...config,
     dataDir: absolutePath(config.dataDir),
     dataLogDir: absolutePath(config.dataLogDir),
+    clientTls: config.clientTls && mapStorePaths(config.clientTls, absolutePath),
     keyFile: config.keyFile && absolutePath(config.keyFile),
   };
 }
@@ -81,6 +84,8 @@ export class EmbeddedServer {
   /** Where clients connect. */
   address = '';
   port = 0;
+  /** The bound `secureClientPort`, or null. Without `clientPort`, `port` is the same. */
+  securePort: number | null = null;
   /** Settles when the server has ended: with null after `close`, with what stopped it otherwise. */
   readonly done: Promise<ServerError | null>;
   /** @internal */
@@ -126,7 +131,7 @@ export class EmbeddedServer {
     return this.ready;
   }
 
-  /** Reads again what may change while it runs: the keys of gossip. */
+  /** Reads again what may change while it runs: cluster keys and certificates. */
   reload(): void {
     this.order('reload');
   }
@@ -159,6 +164,7 @@ export class EmbeddedServer {
     else {
       this.address = message.address;
       this.port = message.port;
+      this.securePort = message.securePort;
       this.tellListening();
     }
   }

@@ -19,6 +19,7 @@ import {
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
+import { openTransportSecurity } from '../security/transport-security.ts';
 
 export type { RunningServer };
 
@@ -44,9 +45,12 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
   const token = generateToken(secrets);
-  const server = await startReplica(config, {
+  const clock = new NodeClock();
+  const security = await openTransportSecurity(config, { clock, logger });
+  const starting = startReplica(config, {
     logger,
-    clock: new NodeClock(),
+    clock,
+    security,
     disk,
     network: deps.network ?? new NodeNetwork(),
     datagrams: new NodeDatagrams(),
@@ -58,6 +62,8 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     localToken: token,
     ...(stopped === undefined ? {} : { stopped }),
   });
+  void starting.then(({ done }) => done).then(security.stop, security.stop);
+  const server = await starting;
   const { address, port } = server;
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   return server;

@@ -8,9 +8,18 @@ export interface StreamHandler {
   onClose(): void;
 }
 
+/** What a secure handshake established about the caller. Empty if it sent no certificate. */
+export interface PeerCredentials {
+  /** The subject of its verified certificate. */
+  readonly subject?: string;
+  readonly matchesHost?: (host: string) => boolean;
+}
+
 export interface Stream {
   readonly remoteAddress: string;
   readonly remotePort: number;
+  /** Of an accepted secure connection; set before the first `onData`. */
+  readonly credentials?: PeerCredentials | undefined;
   /** Hands over bytes. True: they are gone and the buffer is free. False: not before `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /** Stops `onData` until `resume`; what the sender sends meanwhile waits in the kernel. */

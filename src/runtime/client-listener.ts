@@ -9,6 +9,7 @@ import type { Io } from './io.ts';
 
 /** Beyond this the oldest is closed, so that idle connections cannot block a health probe. */
 const EARLY_CONNECTIONS_MAX = 256;
+const SECURE_BACKLOG = 4_096;
 
 /**
  * The listening socket for clients, open from process start to exit. Without an attached replica
@@ -22,6 +23,7 @@ export class ClientListener {
   private readonly config: ServerConfig;
   private readonly io: Io;
   private readonly sockets: ListenerSet;
+  private readonly secureSockets: ListenerSet;
   private readonly early = new Set<EarlyConnection>();
   private wanted: ClientAddress;
   private target: Accept | null = null;
@@ -31,27 +33,46 @@ export class ClientListener {
     this.io = io;
     this.fourLetterWord = createFourLetterWords(status);
     this.wanted = { host: config.clientPortAddress, port: config.clientPort };
-    this.sockets = new ListenerSet(io.network, (stream) => this.accept(stream));
+    const tls = io.security?.clients;
+    if (config.clientTls !== null && tls == null) {
+      throw new Error('secureClientPort: TLS is not available in this process');
+    }
+    const unified = config.clientTls?.clientPortMode === 'unified' ? tls?.unified : undefined;
+    const accept: Accept = (stream) => this.accept(stream);
+    this.sockets = new ListenerSet(unified ?? io.network, accept);
+    this.secureSockets = new ListenerSet(tls?.secure ?? io.network, accept);
   }
 
   get address(): string {
-    return this.sockets.first?.address ?? '';
+    return (this.sockets.first ?? this.secureSockets.first)?.address ?? '';
   }
 
+  /** The secure port, if there is no other. */
   get port(): number {
-    return this.sockets.first?.port ?? 0;
+    return this.sockets.first?.port ?? this.securePort ?? 0;
+  }
+
+  get securePort(): number | null {
+    return this.secureSockets.first?.port ?? null;
   }
 
   /** Binds the address, unless it is bound already. Returns the errors. */
-  listen(address: ClientAddress = this.wanted): Promise<Error[]> {
+  async listen(address: ClientAddress = this.wanted): Promise<Error[]> {
     this.wanted = address;
-    return this.sockets.listenOn([{ ...address, backlog: this.config.listenBacklog }]);
+    const { clientTls, listenBacklog: backlog } = this.config;
+    const plain = clientTls?.clientPortMode === 'closed' ? [] : [{ ...address, backlog }];
+    const errors = await this.sockets.listenOn(plain);
+    if (clientTls?.securePort == null) return errors;
+    // Handshakes are slow, so a burst of clients would overflow the default backlog.
+    const secure = { ...clientTls.securePort, backlog: backlog ?? SECURE_BACKLOG };
+    return [...(await this.secureSockets.listenOn([secure])), ...errors];
   }
 
   /** Throws unless the server is listening. */
   async ensureOpen(): Promise<void> {
     const [error] = await this.listen();
-    if (error !== undefined && this.sockets.first === undefined) throw error;
+    const lacksSecure = this.config.clientTls?.securePort != null && this.securePort === null;
+    if (error !== undefined && (this.sockets.first === undefined || lacksSecure)) throw error;
   }
 
   attach(target: Accept): void {
@@ -65,7 +86,7 @@ export class ClientListener {
   }
 
   async close(): Promise<void> {
-    await this.sockets.close();
+    await Promise.all([this.sockets.close(), this.secureSockets.close()]);
   }
 
   private accept(stream: Stream): StreamHandler | null {

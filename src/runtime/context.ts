@@ -56,6 +56,7 @@ export function createContext(options: {
       {
         digestEnabled: config.digestEnabled,
         digestAlgorithm: config.digestAlg,
+        x509SuperUser: config.clientTls?.superUser ?? null,
         superDigest: config.superDigest ?? null,
         localToken,
       },

@@ -31,6 +31,19 @@ interface Case {
 
 const ALL_WORDS = '4lw.commands.whitelist=*';
 const EVERYBODY = ['world', 'anyone'] as const;
+const TLS_SUFFIXES = [
+  ...['location', 'password', 'passwordPath'].flatMap((key) => [
+    `keyStore.${key}`,
+    `trustStore.${key}`,
+  ]),
+  ...['protocol', 'enabledProtocols', 'ciphersuites', 'clientAuth'],
+  ...['hostnameVerification', 'clientHostnameVerification'],
+];
+const CLIENT_TLS_KEYS = [
+  ...TLS_SUFFIXES.map((key) => `ssl.${key}`),
+  ...['secureClientPort', 'secureClientPortAddress', 'client.portUnification'],
+  ...['netty.server.outstandingHandshake.limit', 'X509AuthenticationProvider.superUser'],
+];
 const SNAPSHOT_WRITTEN = 'snapshot written';
 
 function withAcl(path: string, perms: number, scheme: string, id: string): (w: Writer) => void {
@@ -526,6 +539,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
+  ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
   'quoll.logLevel': 'src/cli/logging.test.ts',

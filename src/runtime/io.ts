@@ -10,6 +10,7 @@ import type { Gssapi } from '../io/gssapi.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
+import type { TransportSecurity } from '../io/transport-security.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { State } from '../state/state.ts';
@@ -31,6 +32,8 @@ export interface Io {
   readonly gssapi?: Gssapi;
   /** SASL for clients, once its credentials are loaded. */
   readonly sasl?: SaslService;
+  /** Required if the configuration asks for TLS or quorum authentication. */
+  readonly security?: TransportSecurity;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

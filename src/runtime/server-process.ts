@@ -17,9 +17,11 @@ import type { ServerRole } from './roles/role.ts';
 export interface RunningServer {
   readonly address: string;
   readonly port: number;
+  /** Null without `secureClientPort`. */
+  readonly securePort?: number | null;
   /** Answers what was accepted, writes a snapshot, closes. What fails meanwhile `done` tells. */
   close(): Promise<void>;
-  /** Reads files again that may change while it runs: the keys that servers share. */
+  /** Reads files again that may change while it runs: cluster keys and certificates. */
   reload(): Promise<void>;
   /** Resolves once the server can answer: an ensemble needs a leader first. */
   serving(): Promise<void>;
@@ -74,6 +76,10 @@ export class ServerProcess implements RunningServer {
     return this.listener.port;
   }
 
+  get securePort(): number | null {
+    return this.listener.securePort;
+  }
+
   async start(): Promise<void> {
     const { role, config, io, status, directory } = this;
     const hasData = await isFormatted(io.disk, `${config.dataDir}/quoll`);
@@ -99,7 +105,7 @@ export class ServerProcess implements RunningServer {
   }
 
   async reload(): Promise<void> {
-    await this.io.keyFile?.reload();
+    await Promise.all([this.io.keyFile?.reload(), this.io.security?.reload()]);
   }
 
   expireSession(high: number, low: number): Expiring {

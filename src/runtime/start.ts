@@ -48,6 +48,8 @@ function ensembleOfOne({ join }: ServerConfig, { voter }: VoterDataError): Ensem
 async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServer> {
   const status = new ProcessStatus(config, baseIo.clock, baseIo.process);
   const listener = new ClientListener(config, baseIo, status);
+  status.tls = (service) => baseIo.security?.status(service) ?? null;
+  status.securePort = () => listener.securePort;
   let io = config.peersOnLoopback ? loopbackOnly(baseIo) : baseIo;
   let role: ServerRole | undefined;
   try {

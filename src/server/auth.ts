@@ -12,6 +12,8 @@ export interface AuthOptions {
   readonly digestAlgorithm: string;
   /** `user:base64hash` of the super user; null switches the super user off. */
   readonly superDigest: string | null;
+  /** The certificate subject of the super user. */
+  readonly x509SuperUser?: string | null;
   /** Who names it is on this machine, and may read the data directory; null: nobody can. */
   readonly localToken: string | null;
 }
@@ -34,11 +36,21 @@ export class Authenticator {
     remoteAddress: string,
   ): Identities | null {
     if (scheme === 'ip') return identities.with({ scheme: 'ip', id: remoteAddress });
+    // The TLS handshake has added this identity already, or the client has no certificate.
+    if (scheme === 'x509')
+      return identities.list.some((one) => one.scheme === scheme) ? identities : null;
     if (scheme === 'local') return this.isLocal(credentials) ? identities.with(LOCAL) : null;
     if (scheme !== 'digest' || !this.options.digestEnabled || credentials === null) return null;
     const id = this.digestId(utf8Decode(credentials, 0, credentials.length));
     const added = identities.with({ scheme: 'digest', id });
     return this.isSuper(id) ? added.with({ scheme: 'super', id: '' }) : added;
+  }
+
+  /** Adds the identities of a verified client certificate. An empty subject identifies nobody. */
+  withCertificate(identities: Identities, subject: string | undefined): Identities {
+    if (subject === undefined || subject === '') return identities;
+    const added = identities.with({ scheme: 'x509', id: subject });
+    return subject === this.options.x509SuperUser ? added.with({ scheme: 'super', id: '' }) : added;
   }
 
   /** `user:base64(hash("user:password"))`, as ACLs store it. */

@@ -28,6 +28,8 @@ export interface SaslProgress {
 export interface Caller extends Client, Asker {
   readonly context: Services;
   readonly remoteAddress: string;
+  /** The subject of the client's verified TLS certificate. */
+  readonly certificateSubject?: string | undefined;
   readonly pending: Pending;
   readonly replies: Replies;
   /** For each deferred request, oldest first: the caller's identities when it arrived. */

@@ -71,6 +71,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
     return this.stream.remoteAddress;
   }
 
+  get certificateSubject(): string | undefined {
+    return this.stream.credentials?.subject;
+  }
+
   get traffic(): Traffic {
     return this.replies.traffic;
   }

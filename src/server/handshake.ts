@@ -73,6 +73,8 @@ export class Handshake {
       return;
     }
     this.askedMs = caller.nowMs;
+    const { authenticator } = caller.context;
+    caller.identities = authenticator.withCertificate(caller.identities, caller.certificateSubject);
     reader.i32();
     const lastZxidSeen = reader.i64();
     const wantedMs = reader.i32();

@@ -38,7 +38,7 @@ const IMPORTS: Record<string, readonly string[]> = {
 const PURE = [...CORES, 'client/core'];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
-const NODE_ALLOWED = ['io/node/', 'cli/', 'admin/http/'];
+const NODE_ALLOWED = ['io/node/', 'cli/', 'admin/http/', 'security/tls/', 'security/peers/'];
 
 interface Source {
   readonly name: string;
@@ -124,7 +124,7 @@ describe('style', () => {
             const folder = target.split('/')[0] ?? '';
             if (target.startsWith('../')) return target !== '../package.json';
             if (target.startsWith('io/node/'))
-              return !/^(io|cli)\/|^entry\/(server|client|client-tls|embedded|embedded-thread)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
+              return !/^(io|cli|security\/tls)\/|^entry\/(server|client|client-tls|embedded|embedded-thread)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
                 source.name,
               );
             return folder !== source.folder && !IMPORTS[source.folder]?.includes(folder);

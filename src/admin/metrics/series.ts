@@ -7,6 +7,7 @@ import { ephemeralsCount, nodeCount, outstandingRequests } from './figures.ts';
 import { emitGossip } from './gossip.ts';
 import { emitQuotas } from './quotas.ts';
 import type { MetricsSink } from './sink.ts';
+import { emitTls } from './tls.ts';
 
 /**
  * Tells every metric of a server, under ZooKeeper's names where it has one. A metric of ZooKeeper
@@ -21,6 +22,7 @@ export function emitMetrics(status: ServerStatus, context: ServerContext, sink: 
   emitOwn(status, context, sink);
   emitEnsemble(status, context, sink);
   emitGossip(status, sink);
+  emitTls(status, sink);
 }
 
 function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
@@ -41,8 +43,9 @@ function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsS
   sink.gauge('last_client_response_size', count === 0 ? -1 : last);
   sink.gauge('max_client_response_size', count === 0 ? -1 : max);
   sink.gauge('min_client_response_size', count === 0 ? -1 : min);
-  sink.gauge('outstanding_tls_handshake', 0);
-  sink.gauge('auth_failed_count', counters.authFailed);
+  const tls = status.tls?.('client');
+  sink.gauge('outstanding_tls_handshake', tls?.handshakesOutstanding ?? 0);
+  sink.gauge('auth_failed_count', counters.authFailed + (tls?.handshakesFailed ?? 0));
   sink.gauge('non_mtls_remote_conn_count', 0);
   sink.gauge('non_mtls_local_conn_count', 0);
 }

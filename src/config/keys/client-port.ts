@@ -12,12 +12,9 @@ import {
   long,
   loud,
   port,
-  refused,
   text,
 } from '../key.ts';
 
-const NO_TLS =
-  'TLS is not supported yet, and ignoring this key would serve plaintext; remove it and use a TLS proxy';
 const ALL_GLOBAL =
   'all sessions are replicated; they support everything that local sessions do, and opening one costs a write';
 const BOUNDED = 'globalOutstandingLimit limits requests in flight';
@@ -43,21 +40,19 @@ export const clientPort: KeySection = {
       'Listen backlog of the client port; -1 means 511, capped by the operating system.',
       fileKey,
     ),
-    refused('secureClientPort', port, null, 'Port for TLS clients.', NO_TLS, fileKey),
-    refused(
-      'secureClientPortAddress',
-      text,
+    honoured(
+      'secureClientPort',
+      port,
       null,
-      'Listen address for TLS clients.',
-      NO_TLS,
+      'Port for TLS clients. Without clientPort, no plaintext port is opened.',
       fileKey,
     ),
-    refused(
+    honoured('secureClientPortAddress', text, null, 'Listen address for TLS clients.', fileKey),
+    honoured(
       'client.portUnification',
       boolean,
       'false',
       'Accepts TLS and plaintext on the client port.',
-      NO_TLS,
     ),
     honoured(
       '4lw.commands.whitelist',

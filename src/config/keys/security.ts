@@ -12,7 +12,6 @@ import {
   yesNo,
 } from '../key.ts';
 
-const NO_TLS_IDENTITY = 'this identity requires TLS or SASL, which are not supported yet';
 /** Java's names of the hashes that Node.js has too. */
 const DIGEST_ALGORITHMS = [
   'SHA1',
@@ -88,14 +87,6 @@ export const security: KeySection = {
       'false',
       'Trusts X-Forwarded-For in AdminServer requests.',
       'the AdminServer is not supported yet',
-    ),
-    accepted(
-      'X509AuthenticationProvider.superUser',
-      text,
-      null,
-      'Certificate subject that bypasses ACL checks.',
-      NO_TLS_IDENTITY,
-      loud,
     ),
     accepted(
       'ensembleAuthName',

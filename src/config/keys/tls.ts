@@ -3,6 +3,7 @@ import {
   boolean,
   type ConfigKey,
   fileKey,
+  honoured,
   int,
   type KeySection,
   list,
@@ -18,9 +19,15 @@ interface TlsKey {
   readonly type: ValueType;
   readonly default: string | null;
   readonly help: string;
+  /** Why the key has no effect; absent if it is honoured. */
+  readonly reason?: string;
 }
 
 const STORE_TYPES = word('', 'JKS', 'PEM', 'PKCS12', 'BCFKS');
+
+const BY_CONTENT = 'PEM, PKCS#12 and JKS are detected by content; BCFKS is not supported';
+const UNSUPPORTED = 'not supported; a server that uses TLS refuses to start with it';
+const ALWAYS_RELOADS = 'changed stores are always reloaded';
 
 const TLS_KEYS: readonly TlsKey[] = [
   { name: 'keyStore.location', type: text, default: null, help: 'Key store file.' },
@@ -31,7 +38,13 @@ const TLS_KEYS: readonly TlsKey[] = [
     default: null,
     help: 'File with the password of the key store.',
   },
-  { name: 'keyStore.type', type: STORE_TYPES, default: '', help: 'Format of the key store.' },
+  {
+    name: 'keyStore.type',
+    type: STORE_TYPES,
+    default: '',
+    help: 'Format of the key store.',
+    reason: BY_CONTENT,
+  },
   { name: 'trustStore.location', type: text, default: null, help: 'Trust store file.' },
   {
     name: 'trustStore.password',
@@ -45,15 +58,37 @@ const TLS_KEYS: readonly TlsKey[] = [
     default: null,
     help: 'File with the password of the trust store.',
   },
-  { name: 'trustStore.type', type: STORE_TYPES, default: '', help: 'Format of the trust store.' },
-  { name: 'protocol', type: text, default: null, help: 'Preferred TLS version.' },
-  { name: 'enabledProtocols', type: list(null), default: null, help: 'TLS versions allowed.' },
-  { name: 'ciphersuites', type: list(null), default: null, help: 'Cipher suites allowed.' },
+  {
+    name: 'trustStore.type',
+    type: STORE_TYPES,
+    default: '',
+    help: 'Format of the trust store.',
+    reason: BY_CONTENT,
+  },
+  {
+    name: 'protocol',
+    type: text,
+    default: null,
+    help: '`TLSv1.3` disables TLS 1.2, unless enabledProtocols is set.',
+  },
+  {
+    name: 'enabledProtocols',
+    type: list(null),
+    default: null,
+    help: 'TLS versions allowed: TLSv1.2, TLSv1.3.',
+  },
+  {
+    name: 'ciphersuites',
+    type: list(null),
+    default: null,
+    help: 'Cipher suites allowed, by IANA name.',
+  },
   {
     name: 'context.supplier.class',
     type: text,
     default: null,
     help: 'Java class that supplies TLS contexts.',
+    reason: UNSUPPORTED,
   },
   {
     name: 'hostnameVerification',
@@ -72,13 +107,21 @@ const TLS_KEYS: readonly TlsKey[] = [
     type: boolean,
     default: null,
     help: 'Allows reverse DNS lookups for host name verification.',
+    reason: 'Quoll resolves the names in the certificate instead',
   },
-  { name: 'crl', type: boolean, default: 'false', help: 'Checks revocation lists.' },
+  {
+    name: 'crl',
+    type: boolean,
+    default: 'false',
+    help: 'Checks revocation lists.',
+    reason: UNSUPPORTED,
+  },
   {
     name: 'ocsp',
     type: boolean,
     default: 'false',
     help: 'Checks certificate revocation with OCSP.',
+    reason: UNSUPPORTED,
   },
   {
     name: 'clientAuth',
@@ -91,52 +134,65 @@ const TLS_KEYS: readonly TlsKey[] = [
     type: int(1, 'ms'),
     default: '5000',
     help: 'Timeout for detecting whether a connection is TLS or plaintext.',
+    reason: 'the first byte decides, and a handshake times out after 10 seconds',
   },
   {
     name: 'closeHandshakeTimeoutMillis',
     type: int(0, 'ms'),
     default: null,
     help: 'Timeout of the TLS close handshake.',
+    reason: 'closing a connection never blocks the server',
   },
 ];
 
-const NO_CLIENT_TLS = 'TLS is not supported yet, and secureClientPort is refused';
 const NO_QUORUM =
   'quorum TLS is not supported, and sslQuorum is refused; gossip.keyFile encrypts traffic between servers';
 const NO_QUORUM_TLS =
   'quorum TLS is not supported, and ignoring this key would send plaintext; remove it and set gossip.keyFile, which encrypts all traffic between servers';
 
-function tlsKeys(prefix: string, side: string, reason: string): ConfigKey[] {
-  return TLS_KEYS.map((key) =>
-    accepted(`${prefix}.${key.name}`, key.type, key.default, `${side}: ${key.help}`, reason),
-  );
+function tlsKeys(prefix: string, side: string, unused?: string): ConfigKey[] {
+  return TLS_KEYS.map(({ reason = unused, ...key }) => {
+    const row = [`${prefix}.${key.name}`, key.type, key.default, `${side}: ${key.help}`] as const;
+    return reason === undefined ? honoured(...row) : accepted(...row, reason);
+  });
 }
 
 export const tls: KeySection = {
   title: 'TLS',
   keys: [
-    ...tlsKeys('ssl', 'Client port', NO_CLIENT_TLS),
+    ...tlsKeys('ssl', 'Client port'),
     accepted(
       'ssl.authProvider',
       text,
       'x509',
       'Authentication scheme for client certificates.',
-      NO_CLIENT_TLS,
+      'only x509 is supported',
     ),
     accepted(
       'client.certReload',
       boolean,
       'false',
       "Reloads the client port's key stores when they change.",
-      NO_CLIENT_TLS,
+      ALWAYS_RELOADS,
     ),
-    accepted('fips-mode', boolean, 'true', 'Java FIPS mode.', NO_CLIENT_TLS),
     accepted(
+      'fips-mode',
+      boolean,
+      'true',
+      'Java FIPS mode.',
+      'Quoll uses the cryptography of Node.js',
+    ),
+    honoured(
       'netty.server.outstandingHandshake.limit',
       int(-1),
       '-1',
-      'Maximum concurrent TLS handshakes.',
-      NO_CLIENT_TLS,
+      'Maximum concurrent TLS handshakes of clients; 0 or -1 means 4096.',
+    ),
+    honoured(
+      'X509AuthenticationProvider.superUser',
+      text,
+      null,
+      'Certificate subject that bypasses ACL checks.',
     ),
     ...tlsKeys('ssl.quorum', 'Between servers', NO_QUORUM),
     refused('sslQuorum', boolean, 'false', 'TLS between servers.', NO_QUORUM_TLS, fileKey),

@@ -13,56 +13,19 @@ export class NodeNetwork implements Network {
     this.keepsAlive = keepsAlive;
   }
 
-  async listen(
+  listen(
     options: ListenOptions,
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener> {
-    const sockets = new Set<Socket>();
-    const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) => {
+    return listenTcp(options, this.keepsAlive, (accepted) => {
       let handler: StreamHandler | null = null;
       const socket = readInto(accepted, (bytes) => handler?.onData(bytes));
       const stream = new SocketStream(socket, writerPastStream(socket));
       handler = accept(stream);
-      if (handler === null) {
-        socket.on('error', () => {});
-        socket.destroy();
-        return;
-      }
-      if (!this.keepsAlive) socket.unref();
-      sockets.add(socket);
-      socket.on('close', () => sockets.delete(socket));
-      stream.attach(handler);
+      if (handler === null) socket.destroy();
+      else stream.attach(handler);
+      return socket;
     });
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(
-        {
-          port: options.port,
-          ...(options.host === undefined ? {} : { host: options.host }),
-          ...(options.backlog === undefined ? {} : { backlog: options.backlog }),
-        },
-        () => {
-          server.off('error', reject);
-          resolve();
-        },
-      );
-    });
-    if (!this.keepsAlive) server.unref();
-    const bound = server.address();
-    if (bound === null || typeof bound === 'string') throw new Error('listener has no TCP address');
-    return {
-      address: bound.address,
-      port: bound.port,
-      stopAccepting: () => void server.close(),
-      close: async () => {
-        const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-        const gone = [...sockets].map(
-          (socket) => new Promise((resolve) => socket.once('close', resolve)),
-        );
-        for (const socket of sockets) socket.destroy();
-        await Promise.all([closed, ...gone]);
-      },
-    };
   }
 
   connect(
@@ -93,3 +56,52 @@ export class NodeNetwork implements Network {
     };
   }
 }
+
+/** `adopt` takes each accepted socket, paused, and returns the one to close with the listener. */
+export async function listenTcp(
+  options: ListenOptions,
+  keepsAlive: boolean,
+  adopt: (accepted: Socket) => Socket,
+): Promise<Listener> {
+  const sockets = new Set<Socket>();
+  const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) => {
+    const socket = adopt(accepted).on('error', ignoreError);
+    if (socket.destroyed) return;
+    if (!keepsAlive) socket.unref();
+    sockets.add(socket);
+    socket.prependListener('close', () => sockets.delete(socket));
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', reject);
+    server.listen(
+      {
+        port: options.port,
+        ...(options.host === undefined ? {} : { host: options.host }),
+        ...(options.backlog === undefined ? {} : { backlog: options.backlog }),
+      },
+      () => {
+        server.off('error', reject);
+        resolve();
+      },
+    );
+  });
+  if (!keepsAlive) server.unref();
+  const bound = server.address();
+  if (bound === null || typeof bound === 'string') throw new Error('listener has no TCP address');
+  return {
+    address: bound.address,
+    port: bound.port,
+    stopAccepting: () => void server.close(),
+    close: async () => {
+      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      const gone = [...sockets].map(
+        (socket) => new Promise((resolve) => socket.once('close', resolve)),
+      );
+      for (const socket of sockets) socket.destroy();
+      await Promise.all([closed, ...gone]);
+    },
+  };
+}
+
+/** A socket error is always followed by 'close'. */
+function ignoreError(): void {}

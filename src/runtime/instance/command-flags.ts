@@ -4,6 +4,7 @@ import { CommandFlag } from '../../state/command.ts';
 /** What of a server's configuration goes into every command that it proposes as the leader. */
 export function flagsOf(config: ServerConfig): number {
   return (
+    (config.clientTls !== null || config.hasX509Provider ? CommandFlag.x509Enabled : 0) |
     (config.enforceQuota ? CommandFlag.enforceQuota : 0) |
     (config.extendedTypesEnabled ? CommandFlag.extendedTypes : 0) |
     (config.saslEnabled ? CommandFlag.saslEnabled : 0) |

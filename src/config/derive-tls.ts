@@ -1,0 +1,125 @@
+import type { ClientTlsConfig, StoreConfig, TlsConfig } from '../security/tls/config.ts';
+import { type Derivation, noteDerived, report, wordOf } from './derivation.ts';
+import type { OwnServer } from './derive-ensemble.ts';
+import { withoutBrackets } from './derive-network.ts';
+import { formatSource } from './problem.ts';
+
+const PORT = 'secureClientPort';
+const ADDRESS = 'secureClientPortAddress';
+const UNIFICATION = 'client.portUnification';
+const PROTOCOLS = ['TLSv1.2', 'TLSv1.3'] as const;
+const HANDSHAKES_DEFAULT = 4_096;
+
+export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTlsConfig | null {
+  const { settings } = d;
+  const hasPort = settings.get(PORT) !== undefined;
+  const isUnified = settings.boolean(UNIFICATION);
+  if (!hasPort && settings.text(ADDRESS) !== undefined) {
+    report(d, 'error', ADDRESS, `requires ${PORT}`);
+  }
+  if (!hasPort && !isUnified) {
+    if (settings.text('ssl.keyStore.location') !== undefined) {
+      report(d, 'warning', 'ssl.keyStore.location', `has no effect without ${PORT}`);
+    }
+    return null;
+  }
+  const tls = deriveTls(d, 'ssl', hasPort ? PORT : UNIFICATION);
+  if (tls === null) return null;
+  if ((settings.text('ssl.authProvider') ?? 'x509') !== 'x509') {
+    report(d, 'error', 'ssl.authProvider', 'only x509 is supported; remove the key');
+  }
+  const isClosed = hasPort && settings.get('clientPort') === undefined && own?.client == null;
+  if (isClosed) noteDerived(d, 'clientPort', '(none)');
+  const limit = settings.number('netty.server.outstandingHandshake.limit');
+  return {
+    ...tls,
+    securePort: hasPort ? { host: secureHost(d), port: settings.number(PORT) } : null,
+    clientPortMode: isClosed ? 'closed' : isUnified ? 'unified' : 'plaintext',
+    handshakesMax: limit > 0 ? limit : HANDSHAKES_DEFAULT,
+    superUser: settings.text('X509AuthenticationProvider.superUser') ?? null,
+  };
+}
+
+/** In a zoo.cfg, `clientPortAddress` often confines only the plaintext port to loopback. */
+function secureHost({ settings }: Derivation): string | undefined {
+  const { kind } = settings.sourceOf('clientPortAddress');
+  const isShared = kind === 'default' || kind === 'flag';
+  const fallback = isShared ? settings.text('clientPortAddress') : undefined;
+  return withoutBrackets(settings.text(ADDRESS) ?? fallback);
+}
+
+/** Reads one set of TLS keys for the key `enabledBy`. Null: an error was reported. */
+export function deriveTls(
+  d: Derivation,
+  prefix: TlsConfig['prefix'],
+  enabledBy: string,
+): TlsConfig | null {
+  const { settings } = d;
+  const keyStore = storeOf(d, `${prefix}.keyStore`);
+  const trustStore = storeOf(d, `${prefix}.trustStore`);
+  const clientAuth = wordOf(d, `${prefix}.clientAuth`, ['none', 'want', 'need']);
+  if (keyStore === null) {
+    const message = `requires ${prefix}.keyStore.location; quoll certs creates certificates`;
+    report(d, 'error', enabledBy, message);
+    return null;
+  }
+  if (trustStore === null && clientAuth === 'need') {
+    const message = `requires ${prefix}.trustStore.location, because ${prefix}.clientAuth is need`;
+    report(d, 'error', enabledBy, message);
+  }
+  refuseUnsupported(d, prefix);
+  const callerCheck = settings.get(`${prefix}.clientHostnameVerification`)?.value;
+  return {
+    prefix,
+    keyStore,
+    trustStore,
+    clientAuth,
+    protocols: protocolsOf(d, prefix),
+    cipherSuites: listOf(d, `${prefix}.ciphersuites`),
+    verifiesCallerHost:
+      settings.boolean(`${prefix}.hostnameVerification`) &&
+      (callerCheck ?? prefix === 'ssl.quorum') === true,
+  };
+}
+
+function storeOf({ settings }: Derivation, name: string): StoreConfig | null {
+  const key = `${name}.location`;
+  const path = settings.text(key);
+  if (path === undefined) return null;
+  return {
+    path,
+    password: settings.text(`${name}.password`) ?? '',
+    passwordPath: settings.text(`${name}.passwordPath`) ?? null,
+    origin: `${formatSource(settings.sourceOf(key))}: ${key}`,
+  };
+}
+
+/** Ignoring these would accept certificates that the operator wants rejected. */
+function refuseUnsupported(d: Derivation, prefix: string): void {
+  for (const key of [`${prefix}.crl`, `${prefix}.ocsp`]) {
+    const message =
+      'revocation checks are not supported; remove the key and use short-lived certificates';
+    if (d.settings.boolean(key)) report(d, 'error', key, message);
+  }
+  const supplier = `${prefix}.context.supplier.class`;
+  if (d.settings.text(supplier) === undefined) return;
+  report(d, 'error', supplier, 'Quoll cannot load Java classes; use key store files');
+}
+
+function protocolsOf(d: Derivation, prefix: string): TlsConfig['protocols'] {
+  const key = `${prefix}.enabledProtocols`;
+  const listed = listOf(d, key);
+  if (listed.length === 0) {
+    return d.settings.text(`${prefix}.protocol`) === 'TLSv1.3' ? ['TLSv1.3'] : PROTOCOLS;
+  }
+  const protocols = PROTOCOLS.filter((protocol) => listed.includes(protocol));
+  if (protocols.length < new Set(listed).size) {
+    const severity = protocols.length === 0 ? 'error' : 'warning';
+    report(d, severity, key, 'only TLSv1.2 and TLSv1.3 are supported');
+  }
+  return protocols;
+}
+
+function listOf({ settings }: Derivation, key: string): readonly string[] {
+  return settings.get(key) === undefined ? [] : settings.words(key);
+}

@@ -1,0 +1,180 @@
+import type { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { errorOf } from '../../base/error-of.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { PeerCredentials, Stream, StreamHandler } from '../../io/network.ts';
+import { SocketStream } from '../../io/node/socket-stream.ts';
+import { HANDSHAKE_MS_MAX, type Handshakes } from './handshakes.ts';
+import { matchesHost, subjectOf } from './names.ts';
+import type { TlsContext } from './tls-context.ts';
+
+/** The record type of a ClientHello. No four-letter word or valid frame starts with this byte. */
+const TLS_HANDSHAKE = 0x16;
+
+export interface AcceptPolicy {
+  readonly context: TlsContext;
+  readonly clock: Clock;
+  readonly handshakes: Handshakes;
+  readonly acceptsPlaintext: boolean;
+  /** Host name verification of a trusted certificate. */
+  readonly verifyCaller: (certificate: X509Certificate, address: string) => Promise<boolean>;
+  readonly onFailure: (address: string, reason: string) => void;
+}
+
+/**
+ * A connection to a TLS port. Its handler is attached before the handshake, so that connection
+ * limits apply before any cryptography. The handler gets data only from a verified caller.
+ */
+export class AcceptedStream implements Stream {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  credentials: PeerCredentials | undefined;
+  private readonly policy: AcceptPolicy;
+  private socket: Socket;
+  /** Null until the handshake is complete. */
+  private stream: SocketStream | null = null;
+  private handler: StreamHandler | null = null;
+  private isPaused = false;
+  private cancelTimeout: () => void = () => {};
+  /** Set while a handshake is queued or running. */
+  private release: (() => void) | null = null;
+
+  constructor(socket: Socket, policy: AcceptPolicy) {
+    this.socket = socket;
+    this.policy = policy;
+    ({ remoteAddress: this.remoteAddress, remotePort: this.remotePort } = new SocketStream(socket));
+  }
+
+  attach(handler: StreamHandler): void {
+    const { socket, policy } = this;
+    this.handler = handler;
+    this.cancelTimeout = policy.clock.after(HANDSHAKE_MS_MAX, () => this.fail('timeout'));
+    socket.once('close', () => {
+      if (this.stream !== null) return;
+      this.fail(
+        'the caller closed the connection; it may not trust the certificate of this server',
+      );
+      handler.onClose();
+    });
+    socket.once('data', (bytes: Buffer) => {
+      socket.pause().unshift(bytes);
+      this.detect(bytes[0] === TLS_HANDSHAKE);
+    });
+    socket.resume();
+  }
+
+  /** The caller speaks first in every protocol that uses this, so nothing is written early. */
+  write(bytes: Uint8Array): boolean {
+    if (this.stream !== null) return this.stream.write(bytes);
+    this.destroy();
+    return true;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+    this.stream?.pause();
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.stream?.resume();
+  }
+
+  end(): void {
+    if (this.stream === null) this.destroy();
+    else this.stream.end();
+  }
+
+  destroy(): void {
+    this.endHandshake();
+    this.socket.destroy();
+  }
+
+  private detect(isTls: boolean): void {
+    const { acceptsPlaintext, handshakes, onFailure } = this.policy;
+    if (!isTls && acceptsPlaintext) {
+      this.open();
+      return;
+    }
+    this.release = handshakes.admit(() => this.startTls());
+    if (this.release === null) {
+      onFailure(this.remoteAddress, 'too many concurrent handshakes');
+      this.destroy();
+    } else if (!isTls) this.fail('plaintext on a TLS port; enable TLS on the caller');
+  }
+
+  /** Not through `tls.Server`, which takes no ready context and drops `allowPartialTrustChain`. */
+  private startTls(): void {
+    if (this.socket.destroyed) return;
+    const { material, config } = this.policy.context;
+    const socket = new (process.getBuiltinModule('node:tls').TLSSocket)(this.socket, {
+      isServer: true,
+      secureContext: material.secureContext,
+      requestCert: config.clientAuth !== 'none',
+      rejectUnauthorized: config.clientAuth === 'need',
+    });
+    this.socket = socket;
+    const fail = (error: unknown): void => this.fail(reasonOf(error));
+    // Without a `tls.Server`, protocol errors after the handshake arrive only as `_tlsError`.
+    socket.on('error', fail).on('_tlsError', fail);
+    socket.once('secure', () => void this.verify(socket).then(() => this.open(), fail));
+  }
+
+  private async verify(socket: TLSSocket): Promise<void> {
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) {
+      if (this.policy.context.config.clientAuth === 'need') throw new Error('no certificate');
+      this.credentials = {};
+      return;
+    }
+    // `tls.Server` makes the same call. A runtime without it throws, which rejects the caller.
+    const error = (
+      socket as TLSSocket & { ssl: { verifyError(): Error | null } }
+    ).ssl.verifyError();
+    if (error !== null) throw error;
+    const subject = subjectOf(certificate.raw);
+    if (!(await this.policy.verifyCaller(certificate, this.remoteAddress))) {
+      throw new Error(`certificate ${subject} does not name the caller's host`);
+    }
+    this.credentials = { subject, matchesHost: (host) => matchesHost(certificate, host) };
+  }
+
+  private open(): void {
+    const { socket, handler } = this;
+    if (socket.destroyed || handler === null) return;
+    this.endHandshake();
+    this.stream = new SocketStream(socket);
+    deliver(socket, this.stream, handler);
+    if (this.isPaused) socket.pause();
+  }
+
+  /** A caller that sent nothing, such as a TCP health check, is not counted. */
+  private fail(reason: string): void {
+    if (this.release !== null) {
+      this.policy.handshakes.failed++;
+      this.policy.onFailure(this.remoteAddress, reason);
+    }
+    this.destroy();
+  }
+
+  private endHandshake(): void {
+    this.cancelTimeout();
+    this.release?.();
+    this.release = null;
+  }
+}
+
+/** Handlers get a plain Uint8Array, because `slice` of a Buffer does not copy. */
+export function deliver(socket: Socket, stream: SocketStream, handler: StreamHandler): void {
+  socket.on('data', (bytes: Buffer) => {
+    handler.onData(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+  });
+  stream.attach(handler);
+}
+
+/** OpenSSL's short reason, where there is one. */
+export function reasonOf(thrown: unknown): string {
+  const error: Error & { reason?: string } = errorOf(thrown);
+  return error.reason ?? error.message;
+}

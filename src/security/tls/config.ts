@@ -1,0 +1,43 @@
+/** A PEM, PKCS#12 or JKS file. */
+export interface StoreConfig {
+  readonly path: string;
+  readonly password: string;
+  /** Overrides `password`. */
+  readonly passwordPath: string | null;
+  /** The file, line and key that name the store, for error messages. */
+  readonly origin: string;
+}
+
+/** The `ssl.*` or `ssl.quorum.*` keys. */
+export interface TlsConfig {
+  readonly prefix: 'ssl' | 'ssl.quorum';
+  readonly keyStore: StoreConfig;
+  readonly trustStore: StoreConfig | null;
+  /** In ascending order. */
+  readonly protocols: readonly ('TLSv1.2' | 'TLSv1.3')[];
+  /** IANA names; empty selects the defaults. */
+  readonly cipherSuites: readonly string[];
+  readonly clientAuth: 'none' | 'want' | 'need';
+  readonly verifiesCallerHost: boolean;
+}
+
+export interface ClientTlsConfig extends TlsConfig {
+  /** `secureClientPort`; null if only port unification is enabled. */
+  readonly securePort: { readonly host: string | undefined; readonly port: number } | null;
+  /** What `clientPort` accepts. It is closed if `secureClientPort` is the only configured port. */
+  readonly clientPortMode: 'plaintext' | 'unified' | 'closed';
+  readonly handshakesMax: number;
+  /** The certificate subject that bypasses ACL checks. */
+  readonly superUser: string | null;
+}
+
+/** The same configuration with every file path mapped. */
+export function mapStorePaths<T extends TlsConfig>(tls: T, map: (path: string) => string): T {
+  const mapped = (store: StoreConfig): StoreConfig => ({
+    ...store,
+    path: map(store.path),
+    passwordPath: store.passwordPath && map(store.passwordPath),
+  });
+  const { keyStore, trustStore } = tls;
+  return { ...tls, keyStore: mapped(keyStore), trustStore: trustStore && mapped(trustStore) };
+}

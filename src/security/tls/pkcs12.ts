@@ -1,0 +1,65 @@
+import { once } from 'node:events';
+import { CredentialsError, wrongPassword } from './credentials-error.ts';
+import type { StoreContents } from './store-contents.ts';
+
+/** A corrupt iteration count could otherwise keep the thread busy for hours. */
+const DECODE_MS_MAX = 30_000;
+
+/**
+ * node-forge derives keys in JavaScript, for long enough to cause an election during a reload, so
+ * it runs in a temporary thread. That private copy is adjusted: PBKDF2 is native and takes the
+ * password as UTF-8, and RSA entries stay in their original encoding like all others.
+ */
+const DECODER = `
+const { parentPort, workerData } = require('node:worker_threads');
+const { pbkdf2Sync } = require('node:crypto');
+const { asn1, pkcs5, pkcs12, pki } = require(workerData.forge);
+pkcs5.pbkdf2 = (password, salt, count, length, hash) =>
+  pbkdf2Sync(password, Buffer.from(salt, 'latin1'), count, length, hash.algorithm).toString('latin1');
+pki.certificateFromAsn1 = pki.privateKeyFromAsn1 = () => { throw new Error('keep the ASN.1'); };
+pki.oids['2.16.840.1.113894.746875.1.1'] = 'javaTrusted';
+const store = pkcs12.pkcs12FromAsn1(asn1.fromDer(workerData.bytes), workerData.password);
+parentPort.postMessage(store.safeContents.flatMap((safe) => safe.safeBags).map((bag) => ({
+  isKey: bag.type !== pki.oids.certBag,
+  isTrusted: 'localKeyId' in bag.attributes || 'javaTrusted' in bag.attributes,
+  der: Buffer.from(asn1.toDer(bag.asn1).getBytes(), 'latin1'),
+})));
+`;
+
+interface Bag {
+  readonly isKey: boolean;
+  readonly isTrusted: boolean;
+  readonly der: Uint8Array;
+}
+
+/** Node's own `pfx` option reads neither trust stores nor the legacy ciphers of Java 8. */
+export async function readPkcs12(
+  bytes: Buffer,
+  password: string,
+  withKeys: boolean,
+): Promise<StoreContents> {
+  const bags = await decode(bytes, password);
+  const keys = bags.filter((bag) => bag.isKey).map((bag) => bag.der);
+  // Where a key store is also the trust store, Java does not trust the issuers in the key's chain.
+  const takesAll = withKeys || keys.length === 0;
+  const certificates = bags.filter((bag) => !bag.isKey && (takesAll || bag.isTrusted));
+  return { keys: withKeys ? keys : [], certificates: certificates.map((bag) => bag.der) };
+}
+
+async function decode(bytes: Buffer, password: string): Promise<Bag[]> {
+  const { Worker } = process.getBuiltinModule('node:worker_threads');
+  const forge = require.resolve('node-forge');
+  const workerData = { forge, bytes: bytes.toString('latin1'), password };
+  const worker = new Worker(DECODER, { eval: true, execArgv: [], workerData });
+  try {
+    const [bags] = await once(worker, 'message', { signal: AbortSignal.timeout(DECODE_MS_MAX) });
+    return bags;
+  } catch (error) {
+    if (/password|decrypt/i.test(String(error))) throw wrongPassword();
+    throw new CredentialsError(
+      'corrupt PKCS#12 file or unsupported algorithm; convert it to PEM or JKS',
+    );
+  } finally {
+    await worker.terminate();
+  }
+}

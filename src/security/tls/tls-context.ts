@@ -1,0 +1,160 @@
+import { constants, createHash, type X509Certificate } from 'node:crypto';
+import type { SecureContext, SecureContextOptions } from 'node:tls';
+import { errorOf } from '../../base/error-of.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import { protocolOptions } from './cipher-suites.ts';
+import type { TlsConfig } from './config.ts';
+import { CredentialsError } from './credentials-error.ts';
+import {
+  chainOf,
+  decodeKeyStore,
+  decodeTrustStore,
+  expiryOf,
+  pemOf,
+  readStoreFile,
+  type StoreFile,
+} from './key-store.ts';
+
+const POLL_MS = 5_000;
+const DAY_MS = 86_400_000;
+const WARN_BEFORE_MS = 30 * DAY_MS;
+
+export interface TlsIo {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface TlsMaterial {
+  readonly secureContext: SecureContext;
+  readonly certificate: X509Certificate;
+  /** The certificate that expires first among this server's and its issuers. */
+  readonly firstToExpire: X509Certificate;
+}
+
+interface Files {
+  readonly keyStore: StoreFile;
+  readonly trustStore: StoreFile | null;
+  readonly fingerprint: string;
+}
+
+/**
+ * A key store and a trust store, reloaded when they change. It compares their contents, because a
+ * file watch misses the symlink swap by which Kubernetes updates a Secret.
+ */
+export class TlsContext {
+  readonly config: TlsConfig;
+  material: TlsMaterial;
+  reloadFailures = 0;
+  readonly stop: () => void;
+  private readonly io: TlsIo;
+  private fingerprint: string;
+  private lastFailure: string | null = null;
+  private warnedMs = Number.NEGATIVE_INFINITY;
+  private reloading: Promise<void> = Promise.resolve();
+
+  private constructor(config: TlsConfig, io: TlsIo, files: Files, material: TlsMaterial) {
+    this.config = config;
+    this.io = io;
+    this.material = material;
+    this.fingerprint = files.fingerprint;
+    this.stop = io.clock.every(POLL_MS, () => void this.reload());
+    this.checkExpiry();
+  }
+
+  /** Throws CredentialsError. */
+  static async open(config: TlsConfig, io: TlsIo): Promise<TlsContext> {
+    const files = await readFiles(config);
+    return new TlsContext(config, io, files, await decode(config, files));
+  }
+
+  get expiresAtMs(): number {
+    return expiryOf(this.material.firstToExpire);
+  }
+
+  /** Affects new connections only. Invalid files leave the previous certificates in use. */
+  reload(): Promise<void> {
+    this.reloading = this.reloading
+      .then(() => this.loadIfChanged())
+      .catch((error: unknown) => this.logFailure(errorOf(error).message))
+      .then(() => this.checkExpiry());
+    return this.reloading;
+  }
+
+  private async loadIfChanged(): Promise<void> {
+    const { config, io } = this;
+    const files = await readFiles(config);
+    if (files.fingerprint === this.fingerprint) return;
+    this.fingerprint = files.fingerprint;
+    const material = await decode(config, files);
+    const nowMs = io.clock.wallMs();
+    if (expiryOf(material.certificate) < nowMs && this.expiresAtMs > nowMs) {
+      throw new CredentialsError(`${config.keyStore.path}: the new certificate has expired`);
+    }
+    this.material = material;
+    this.lastFailure = null;
+    this.warnedMs = Number.NEGATIVE_INFINITY;
+    const fields = { path: config.keyStore.path, expires: material.certificate.validTo };
+    io.logger.info(fields, 'TLS certificates reloaded');
+  }
+
+  private logFailure(reason: string): void {
+    if (reason === this.lastFailure) return;
+    this.lastFailure = reason;
+    this.reloadFailures++;
+    this.io.logger.error({ reason }, 'cannot reload TLS certificates; keeping the previous ones');
+  }
+
+  private checkExpiry(): void {
+    const { clock, logger } = this.io;
+    const { subject, validFrom, validTo } = this.material.firstToExpire;
+    const nowMs = clock.wallMs();
+    const leftMs = this.expiresAtMs - nowMs;
+    // Short-lived certificates are usually renewed when a third of their lifetime is left.
+    const thresholdMs = Math.min(WARN_BEFORE_MS, (this.expiresAtMs - Date.parse(validFrom)) / 4);
+    const hasJustExpired = leftMs < 0 && this.warnedMs <= this.expiresAtMs;
+    if (leftMs > thresholdMs || (nowMs - this.warnedMs < DAY_MS && !hasJustExpired)) return;
+    this.warnedMs = nowMs;
+    const fields = { path: this.config.keyStore.path, subject, expires: validTo };
+    if (leftMs < 0) logger.error(fields, 'TLS certificate has expired; replace it');
+    else logger.warn(fields, 'TLS certificate expires soon; replace it');
+  }
+}
+
+async function readFiles(config: TlsConfig): Promise<Files> {
+  const keyStore = await readStoreFile(config.keyStore);
+  const trustStore = config.trustStore && (await readStoreFile(config.trustStore));
+  const hash = createHash('sha256').update(keyStore.bytes).update(keyStore.password);
+  if (trustStore !== null) hash.update(trustStore.bytes).update(trustStore.password);
+  return { keyStore, trustStore, fingerprint: hash.digest('hex') };
+}
+
+async function decode(config: TlsConfig, { keyStore, trustStore }: Files): Promise<TlsMaterial> {
+  const entry = await decodeKeyStore(keyStore);
+  const trusted = trustStore === null ? [] : await decodeTrustStore(trustStore);
+  const [certificate] = entry.chain;
+  const firstToExpire = chainOf(certificate, [...entry.chain, ...trusted]).reduce((a, b) =>
+    expiryOf(b) < expiryOf(a) ? b : a,
+  );
+  const options: SecureContextOptions = {
+    ...pemOf(entry),
+    ...protocolOptions(config),
+    // Even an empty list replaces Node's public CAs.
+    ca: trusted.map(String),
+    // In Java every entry of a trust store is an anchor, not only a root certificate.
+    allowPartialTrustChain: true,
+    honorCipherOrder: true,
+    dhparam: 'auto',
+    sessionIdContext: 'quoll',
+    // A resumed session would skip the check of the peer's certificate.
+    secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+  };
+  try {
+    const secureContext = process.getBuiltinModule('node:tls').createSecureContext(options);
+    return { secureContext, certificate, firstToExpire };
+  } catch (error) {
+    const { origin, path } = config.keyStore;
+    const reason = errorOf(error).message;
+    throw new CredentialsError(`${origin}: ${path}: ${reason}; issue a new key and certificate`);
+  }
+}

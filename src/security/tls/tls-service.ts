@@ -1,0 +1,61 @@
+import type { X509Certificate } from 'node:crypto';
+import type { Network } from '../../io/network.ts';
+import { Seldom } from '../../io/seldom.ts';
+import type { TlsStatus } from '../../io/transport-security.ts';
+import { Handshakes } from './handshakes.ts';
+import { namesAddress } from './host-check.ts';
+import type { TlsContext, TlsIo } from './tls-context.ts';
+import { TlsNetwork } from './tls-network.ts';
+
+const LOG_EVERY_MS = 10_000;
+
+interface NetworkOptions {
+  readonly acceptsPlaintext: boolean;
+  /** False disables both host name checks. */
+  readonly verifiesHosts?: boolean;
+  /** Such a certificate is accepted from any address. */
+  readonly namesMember?: (certificate: X509Certificate) => boolean;
+}
+
+/** What the ports that share a key store have in common: limits, counters and logging. */
+export class TlsService {
+  readonly context: TlsContext;
+  private readonly io: TlsIo;
+  private readonly handshakes: Handshakes;
+  private readonly warnings: Seldom;
+
+  constructor(context: TlsContext, io: TlsIo, handshakesMax: number) {
+    this.context = context;
+    this.io = io;
+    this.handshakes = new Handshakes(io.clock, handshakesMax);
+    this.warnings = new Seldom(io.clock, LOG_EVERY_MS);
+  }
+
+  get status(): TlsStatus {
+    const { context, handshakes } = this;
+    return {
+      expiresAtMs: context.expiresAtMs,
+      reloadFailures: context.reloadFailures,
+      handshakesOutstanding: handshakes.outstanding,
+      handshakesFailed: handshakes.failed,
+      handshakesExceeded: handshakes.exceeded,
+    };
+  }
+
+  network({ acceptsPlaintext, verifiesHosts = true, namesMember }: NetworkOptions): Network {
+    const { context, handshakes, io } = this;
+    const verifiesCaller = verifiesHosts && context.config.verifiesCallerHost;
+    const port = context.config.prefix === 'ssl' ? 'client' : 'quorum';
+    return new TlsNetwork({
+      ...{ context, handshakes, clock: io.clock, acceptsPlaintext },
+      verifiesServerHost: verifiesHosts,
+      verifyCaller: async (certificate, address) =>
+        !verifiesCaller || namesMember?.(certificate) || namesAddress(certificate, address),
+      onFailure: (peer, reason) => {
+        const suppressed = this.warnings.ask();
+        if (suppressed === null) return;
+        io.logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');
+      },
+    });
+  }
+}
