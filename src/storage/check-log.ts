@@ -1,7 +1,8 @@
 import { equalBytes } from '../base/bytes.ts';
 import { stagedProblem } from './adoption.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
-import { withFile } from './files.ts';
+import { type Paths, withFile } from './files.ts';
+import { acceptLossCommand, missingLogAdvice } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { GENESIS_HASH } from './record.ts';
 import { GIVEN_UP, isGivenUp } from './recovery.ts';
@@ -35,7 +36,7 @@ const GENESIS: Anchor = { slot: 0, hash: GENESIS_HASH };
 interface Context {
   readonly block: Superblock;
   readonly snapshots: readonly SnapshotInfo[];
-  readonly dataDir: string;
+  readonly paths: Paths;
 }
 
 /** Whether the next start will begin the log anew, whatever is in it. */
@@ -66,11 +67,10 @@ class LogCheck implements LogReport {
   constructor(place: LogPlace, context: Context) {
     this.place = place;
     this.context = context;
-    const { dataDir } = context;
     // An old copy would make a voter forget what it has promised, and so would an accepted loss.
     this.advice =
       'Start an ensemble member to repair it from its peers. For a standalone server, restore ' +
-      `a backup, or run "quoll check --accept-loss ${dataDir}".`;
+      `a backup, or run "${acceptLossCommand(context.paths)}".`;
   }
 
   async run(): Promise<LogReport> {
@@ -79,8 +79,12 @@ class LogCheck implements LogReport {
     if (isInstalling(block, snapshots)) return this;
     const needed = firstNeeded(this.found, this.newest?.slot ?? 0);
     const newest = this.found.at(-1)?.segment;
-    if (newest !== undefined && isGivenUp(newest.sequence, block)) {
-      this.fatal(newest.path, -1, GIVEN_UP);
+    if (newest === undefined || isGivenUp(newest.sequence, block)) {
+      const { disk, directory } = this.place;
+      const what = newest === undefined ? 'the directory contains no log segment' : GIVEN_UP;
+      const advice = await missingLogAdvice(disk, this.context.paths);
+      this.problems.push(fatal(newest?.path ?? directory, -1, what, advice));
+      return this;
     }
     let sequence = this.found[0]?.segment.sequence ?? 0;
     for (const [index, { segment, bad }] of this.found.entries()) {
@@ -96,7 +100,7 @@ class LogCheck implements LogReport {
     }
     if (this.torn !== null) this.problems.push(this.torn);
     if (block.adoption !== null) await this.checkStaged(block.adoption);
-    this.checkEnds();
+    if (newest.firstSlot > 0) this.fatal(newest.path, -1, 'the next segment is missing');
     this.checkRange();
     return this;
   }
@@ -168,15 +172,6 @@ class LogCheck implements LogReport {
     const anchor = this.previous ?? this.newest ?? GENESIS;
     const problem = await stagedProblem(this.place, adoption, anchor);
     if (problem !== null) this.fatal(problem.file, problem.offset, problem.what);
-  }
-
-  private checkEnds(): void {
-    const newest = this.found[this.found.length - 1]?.segment;
-    if (newest === undefined) {
-      this.fatal(this.place.directory, -1, 'the directory contains no log segment');
-    } else if (newest.firstSlot > 0) {
-      this.fatal(newest.path, -1, 'the next segment is missing');
-    }
   }
 
   private checkRange(): void {

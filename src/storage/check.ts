@@ -3,6 +3,8 @@ import { type Disk, isDiskError } from '../io/disk.ts';
 import { checkLog, fatal, isInstalling, note, type Problem } from './check-log.ts';
 import { StorageError } from './errors.ts';
 import { listIfThere, numberInName, pathsOf, withFile } from './files.ts';
+import { isMovePending } from './log-location.ts';
+import { withReturnedLog } from './recovery.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { verifySnapshot } from './snapshot-reader.ts';
 import { readSuperblocks, type Superblock } from './superblock.ts';
@@ -34,10 +36,13 @@ export interface CheckOptions {
 
 /** Reads everything and changes nothing. Meant for a directory that nobody serves. */
 export async function check(disk: Disk, options: CheckOptions): Promise<CheckReport> {
-  const paths = pathsOf(options.dataDir, options.dataLogDir);
+  const configured = pathsOf(options.dataDir, options.dataLogDir);
+  const paths = (await isMovePending(disk, configured)) ? pathsOf(options.dataDir) : configured;
   const problems: Problem[] = [];
   const copies = await readSuperblocks(disk, options.checksums, paths.own);
-  const identity = copies.newest;
+  const { newest } = copies;
+  const place = { disk, checksums: options.checksums, directory: paths.log };
+  const identity = newest && ((await withReturnedLog({ ...place, ...newest }, newest)) ?? newest);
   for (const what of copies.problems) {
     problems.push(note(paths.own, what, 'The next start repairs it from the other copies.'));
   }
@@ -55,10 +60,7 @@ export async function check(disk: Disk, options: CheckOptions): Promise<CheckRep
   const log =
     identity === null
       ? null
-      : await checkLog(
-          { disk, checksums: options.checksums, directory: paths.log, ...identity },
-          { block: identity, snapshots, dataDir: options.dataDir },
-        );
+      : await checkLog({ ...place, ...identity }, { block: identity, snapshots, paths });
   problems.push(...(log?.problems ?? []), ...notesOf(paths.own, identity, snapshots));
   const found = log?.found ?? [];
   const sizes = [...snapshots, ...found.map(({ segment }) => segment)].map(({ bytes }) => bytes);
@@ -85,8 +87,9 @@ function notesOf(
   const problems: Problem[] = [];
   if (block?.isDamaged === true) {
     const what = 'acknowledged entries may be missing; this member does not vote';
-    const advice =
-      'The member votes again once a leader has restored them, or after --accept-loss.';
+    const advice = block.isLogAbsent
+      ? 'The member votes again once its log disk is back, or a leader has restored them.'
+      : 'The member votes again once a leader has restored them, or after --accept-loss.';
     problems.push(note(own, what, advice));
   }
   if (block !== null && block.adoption !== null) {

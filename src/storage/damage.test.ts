@@ -261,10 +261,8 @@ describe('a file of the log', () => {
     await mountLog(machine, disk);
     expectSame(await recover(machine.copy(), { repair: true }));
     const { problems } = await check(machine, { checksums, dataDir: DATA_DIR });
-    expect(problems).toMatchObject([
-      { isFatal: false, what: expect.stringMatching(/may be missing/) },
-    ]);
-    const found = await recover(machine, { acceptLoss: true });
+    expect(problems).toEqual([]);
+    const found = await recover(machine, { repair: true });
     expectSame(found);
     expect([found.storage.isDamaged, found.storage.report.lossFiles]).toEqual([false, []]);
     await found.storage.close();

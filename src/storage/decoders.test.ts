@@ -44,12 +44,14 @@ function noise(choose: (below: number) => number): Uint8Array {
 test('a superblock decodes to what was encoded, or to a complaint', () => {
   const choose = random(11);
   for (let i = 0; i < COUNT; i++) {
+    const health = choose(3);
     const block = {
       sequence: choose(1000) * 4_294_967_296 + choose(1000),
       clusterId: CLUSTER,
       replicaId: new Uint8Array(16).fill(choose(256)),
       state: noise(choose),
-      isDamaged: choose(2) === 1,
+      isDamaged: health > 0,
+      isLogAbsent: health > 1,
       logStart: { segment: choose(1000), slot: choose(1000) },
       installSlot: choose(2) * choose(1000),
       adoption:

@@ -2,10 +2,11 @@ import { endAdoption, readStaged } from './adoption.ts';
 import { StorageError } from './errors.ts';
 import { appendAll, Log } from './log.ts';
 import { createFreshSegments, eraseBehind, removeSegment, renewLastWrite } from './log-cutting.ts';
+import { recordLocation } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { eraseRange } from './loss.ts';
 import type { StorageParts } from './parts.ts';
-import { LogRecovery, type RecoveredLog } from './recovery.ts';
+import { LogRecovery, type RecoveredLog, withReturnedLog } from './recovery.ts';
 import { SEGMENT_BYTES_FIRST, type Segment } from './segment.ts';
 import { findSegments } from './segments.ts';
 import type { LogStart } from './superblock.ts';
@@ -54,6 +55,8 @@ export class LogOpening {
 
   private async *recover(): AsyncGenerator<LogEntry[], Log, undefined> {
     const { options, place, report, reserve, superblock } = this.parts;
+    const restored = await withReturnedLog(place, superblock.current);
+    if (restored !== null) await superblock.update(restored);
     const { adoption, logStart, isDamaged } = superblock.current;
     if (adoption !== null) {
       const segments = (await findSegments(place)).map(({ segment }) => segment);
@@ -64,13 +67,13 @@ export class LogOpening {
       {
         place,
         reserve,
-        dataDir: options.dataDir,
+        paths: this.parts.paths,
         acceptLoss: options.acceptLoss ?? false,
         repair: options.repair ?? false,
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         logStart,
         isDamaged,
-        beforeLoss: (start) => this.noteLoss(start),
+        beforeLoss: (start, isAbsent) => this.noteLoss(start, isAbsent),
         erase: (segment, from, to, slot) => this.erase(segment, from, to, slot),
         report,
       },
@@ -130,11 +133,15 @@ export class LogOpening {
   }
 
   /** Durable before anything that can't be read is cut off. */
-  private noteLoss(logStart: LogStart): Promise<void> {
+  private noteLoss(logStart: LogStart, isAbsent = false): Promise<void> {
     const { options, superblock } = this.parts;
     // An accepted loss ends what was missing before once the log is open.
     const isDamaged = superblock.current.isDamaged || options.acceptLoss !== true;
-    return superblock.update({ isDamaged, logStart, adoption: null });
+    const before = superblock.current;
+    // A log that was being rewritten is not intact when it returns.
+    const wasIntact = before.isDamaged ? before.isLogAbsent : before.adoption === null;
+    const isLogAbsent = isAbsent && wasIntact && before.installSlot === 0 && !options.acceptLoss;
+    return superblock.update({ isDamaged, isLogAbsent, logStart, adoption: null });
   }
 
   private async settle(log: Log): Promise<void> {
@@ -146,6 +153,7 @@ export class LogOpening {
     }
     // The installed snapshot turned out damaged, and what it was to replace was enough.
     if (installSlot > 0) await superblock.update({ installSlot: 0 });
+    await recordLocation(this.parts.disk, this.parts.paths);
   }
 
   /** A snapshot took the place of the log, and the crash came before the log was new. */

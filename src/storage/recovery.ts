@@ -2,7 +2,8 @@ import { equalBytes } from '../base/bytes.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
 import { StorageError } from './errors.ts';
-import { hex16 } from './files.ts';
+import { hex16, type Paths } from './files.ts';
+import { acceptLossCommand, missingLogAdvice } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { copyAside, setFileAside } from './loss.ts';
 import { GENESIS_HASH } from './record.ts';
@@ -16,14 +17,14 @@ import {
   type Segment,
 } from './segment.ts';
 import { type FoundSegment, findSegments, isUsed } from './segments.ts';
-import type { LogStart } from './superblock.ts';
+import type { LogStart, SuperblockContent } from './superblock.ts';
 import type { Anchor, LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
 
 export interface RecoveryOptions {
   readonly place: LogPlace;
   /** Damage must be no reason to need space that nobody has. */
   readonly reserve: Reserve;
-  readonly dataDir: string;
+  readonly paths: Paths;
   readonly acceptLoss: boolean;
   /** Damage is set aside for peers to repair, instead of ending the start. */
   readonly repair: boolean;
@@ -32,7 +33,7 @@ export interface RecoveryOptions {
   readonly logStart: LogStart;
   readonly isDamaged: boolean;
   /** Makes durable that entries are given up, before any is; and where the log begins then. */
-  readonly beforeLoss: (logStart: LogStart) => Promise<void>;
+  readonly beforeLoss: (logStart: LogStart, isLogAbsent: boolean) => Promise<void>;
   /** Erases what stands behind the entry of `slot`, where the log ends from now on. */
   readonly erase: (segment: Segment, from: number, to: number, slot: number) => Promise<void>;
   readonly report: RecoveryReport;
@@ -75,6 +76,21 @@ export function isGivenUp(
   return ahead < 0 || (ahead >= SEGMENTS_APART / 2 && !isDamaged);
 }
 
+/**
+ * The superblock as it was before the log went absent, if that log is back; else null. A damaged
+ * member acknowledges nothing, so the log lacks nothing unless recovery now finds it corrupt.
+ */
+export async function withReturnedLog<T extends SuperblockContent>(
+  place: LogPlace,
+  block: T,
+): Promise<T | null> {
+  if (!block.isDamaged || !block.isLogAbsent) return null;
+  // An adoption in progress belongs to the log that stood in for this one.
+  const restored = { ...block, isDamaged: false, isLogAbsent: false, adoption: null };
+  const newest = (await findSegments(place)).at(-1)?.segment;
+  return newest === undefined || isGivenUp(newest.sequence, restored) ? null : restored;
+}
+
 /** Where the log can't be read any further, and why. */
 interface Break {
   readonly index: number;
@@ -82,6 +98,8 @@ interface Break {
   readonly offset: number;
   readonly to: number;
   readonly error: StorageError;
+  /** No file of the log is here, so none of it is cut. */
+  readonly isLogAbsent?: true;
 }
 
 /**
@@ -119,7 +137,7 @@ export class LogRecovery {
     // A segment that begins before the snapshot's slot is believed about what it follows; from
     // that slot on the snapshot's hash vouches for the chain.
     let previous = begins > 0 && begins <= this.anchor.slot ? null : this.anchor;
-    let broken = this.found.length === 0 ? this.withoutSegments() : this.givenUpBefore();
+    let broken = await this.absence();
     for (let index = start; broken === null && index < this.found.length; index++) {
       broken = this.badFile(index, start);
       if (broken !== null) break;
@@ -147,19 +165,21 @@ export class LogRecovery {
     return (this.found[index] as FoundSegment).segment;
   }
 
-  private withoutSegments(): Break {
-    const what = 'the directory contains no log segment (is dataLogDir mounted?)';
-    return this.fileBreak(0, this.options.place.directory, this.anchor.slot + 1, what);
-  }
-
   /**
-   * Its disk may not have been mounted at an earlier start, which began another log. It looks
-   * whole, and lacks all that was acknowledged since.
+   * There is no log, or an abandoned one from a start with another disk mounted. That one looks
+   * intact, and lacks all that was acknowledged since.
    */
-  private givenUpBefore(): Break | null {
-    const { sequence, path } = this.segmentAt(this.found.length - 1);
-    if (!isGivenUp(sequence, this.options)) return null;
-    return this.fileBreak(0, path, this.anchor.slot + 1, GIVEN_UP);
+  private async absence(): Promise<Break | null> {
+    const { place, paths } = this.options;
+    const newest = this.found.at(-1)?.segment;
+    if (newest !== undefined && !isGivenUp(newest.sequence, this.options)) return null;
+    const [file, what] =
+      newest === undefined
+        ? [place.directory, 'the directory contains no log segment (is dataLogDir mounted?)']
+        : [newest.path, GIVEN_UP];
+    const advice = await missingLogAdvice(place.disk, paths);
+    const error = new StorageError('damage', file, -1, this.anchor.slot + 1, what, advice);
+    return { index: 0, offset: 0, to: 0, error, isLogAbsent: true };
   }
 
   private badFile(index: number, start: number): Break | null {
@@ -311,7 +331,7 @@ export class LogRecovery {
     if (!acceptLoss) report.damage = { slot, message };
     const isPart = broken.offset > SEGMENT_HEADER_BYTES;
     const whole = isPart ? broken.index + 1 : broken.index;
-    await this.options.beforeLoss(this.logStartWithout(whole));
+    await this.options.beforeLoss(this.logStartWithout(whole), broken.isLogAbsent === true);
     for (const { segment } of this.found.slice(whole).reverse()) {
       report.lossFiles.push(await setFileAside(place, segment.path));
     }
@@ -389,7 +409,7 @@ export class LogRecovery {
   private advice(): string {
     return (
       'Acknowledged entries may be affected. Restore the directory from a backup, or ' +
-      `run "quoll check --accept-loss ${this.options.dataDir}" to keep the earlier entries and ` +
+      `run "${acceptLossCommand(this.options.paths)}" to keep the earlier entries and ` +
       'discard the rest.'
     );
   }

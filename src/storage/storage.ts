@@ -7,6 +7,7 @@ import { type Paths, pathsOf, removeIfThere, removeTemporaries } from './files.t
 import { format, refuseForeignFiles } from './format.ts';
 import { SnapshotInstall } from './install.ts';
 import type { Log } from './log.ts';
+import { moveLogIfNeeded } from './log-location.ts';
 import { LogOpening, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
 import type { StorageParts } from './parts.ts';
@@ -84,7 +85,10 @@ async function openLocked(
   const place = { disk, checksums, directory: paths.own, reserve };
   const store = await SuperblockStore.open(place, superblock);
   try {
-    if (copies.newest !== null) await makeSure(disk, paths, store);
+    if (copies.newest !== null) {
+      await makeSure(disk, paths, store);
+      await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger));
+    }
     const parts = { disk, options, paths, locks, reserve, superblock: store, report };
     const storage = new Storage(parts);
     await storage.open();
@@ -409,7 +413,7 @@ export class Storage {
     this.changing = true;
     try {
       const staysLog = await this.log.holds(announced);
-      if (!staysLog) await this.superblock.update({ installSlot: slot });
+      if (!staysLog) await this.superblock.update({ installSlot: slot, isLogAbsent: false });
       const info = await this.snapshots.take(temporary, announced);
       if (!staysLog) await resetLog(this.superblock, this.log, { slot, hash });
       this.bytesAtSnapshot = this.log.bytesAppended;

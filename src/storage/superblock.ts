@@ -12,7 +12,7 @@ import type { Identity } from './types.ts';
  * is under way. Three files with the same content; the newest valid one counts.
  *
  * ```
- *  0  header CRC-32, over bytes 4 to 128     60  flags: 1 = entries are missing
+ *  0  header CRC-32, over bytes 4 to 128     60  flags: 1 = entries missing, 2 = log absent
  *  4  magic "QSUP"                           64  segment that the log began with, 8 bytes
  *  8  format version, 4 bytes                72    and behind which slot, 8 bytes
  * 12  state length                           80  slot of the snapshot being installed, or 0
@@ -32,6 +32,8 @@ const FILE_BYTES = 4096;
 const MAGIC = 0x51535550;
 const VERSION = 2;
 const FLAG_DAMAGED = 1;
+/** A version that does not know this flag drops it, and waits for a repair from peers. */
+const FLAG_LOG_ABSENT = 2;
 export const SUPERBLOCK_COPIES = 3;
 
 /** A change of the log's tail that is committed and may not have been carried out. */
@@ -61,6 +63,8 @@ export interface SuperblockContent {
   readonly state: Uint8Array;
   /** Entries that were acknowledged may be missing: until they are back, no vote. */
   readonly isDamaged: boolean;
+  /** The only reason for `isDamaged` is that the whole log was absent at a start. */
+  readonly isLogAbsent: boolean;
   readonly logStart: LogStart;
   /** A snapshot of this slot takes the place of the whole log once it has its name; 0: none. */
   readonly installSlot: number;
@@ -74,6 +78,7 @@ export interface Superblock extends Identity, SuperblockContent {
 export const BLANK_CONTENT: SuperblockContent = {
   state: new Uint8Array(0),
   isDamaged: false,
+  isLogAbsent: false,
   logStart: { segment: 0, slot: 0 },
   installSlot: 0,
   adoption: null,
@@ -97,7 +102,8 @@ export function encodeSuperblock(checksums: Checksums, block: Superblock): Uint8
   bytes.set(block.clusterId, 24);
   bytes.set(block.replicaId, 40);
   view.setUint32(56, checksums.crc32(state, 0, state.length, 0));
-  view.setUint32(60, block.isDamaged ? FLAG_DAMAGED : 0);
+  const absent = block.isLogAbsent ? FLAG_LOG_ABSENT : 0;
+  view.setUint32(60, block.isDamaged ? FLAG_DAMAGED | absent : 0);
   setU64(view, 64, block.logStart.segment);
   setU64(view, 72, block.logStart.slot);
   setU64(view, 80, block.installSlot);
@@ -148,6 +154,7 @@ function decodeChanges(view: DataView): Omit<SuperblockContent, 'state'> {
   };
   return {
     isDamaged: (view.getUint32(60) & FLAG_DAMAGED) !== 0,
+    isLogAbsent: (view.getUint32(60) & FLAG_LOG_ABSENT) !== 0,
     logStart: { segment: getU64(view, 64), slot: getU64(view, 72) },
     installSlot: getU64(view, 80),
     adoption: fromSlot === 0 ? null : adoption,

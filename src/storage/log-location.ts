@@ -1,0 +1,132 @@
+import { utf8Decode, utf8Encode } from '../base/utf8.ts';
+import { type Disk, isDiskError } from '../io/disk.ts';
+import type { Logger } from '../io/logger.ts';
+import {
+  createWhole,
+  listIfThere,
+  type Paths,
+  pathsOf,
+  removeIfThere,
+  withFile,
+  writeAll,
+} from './files.ts';
+import { isSegmentName } from './segment.ts';
+
+/**
+ * In dataDir: the path of the dataLogDir last used. While it exists, a log in dataDir is an old
+ * copy, which must not stand in for a log disk that is not mounted.
+ */
+const LOCATION = 'log-location';
+/** In dataLogDir, from before the first file is copied until the last original is removed. */
+const MOVING = 'moving';
+const COPY_BYTES = 1_048_576;
+
+/** True if a dataLogDir was added to the configuration, and the log is still in dataDir. */
+export async function isMovePending(disk: Disk, paths: Paths): Promise<boolean> {
+  if (paths.logParent === paths.own || (await exists(disk, paths.own, LOCATION))) return false;
+  if (!(await hasSegments(disk, pathsOf(paths.dataDir).log))) return false;
+  return !(await hasSegments(disk, paths.log)) || exists(disk, paths.logParent, MOVING);
+}
+
+/** Moves the log into a new dataLogDir. Writing `LOCATION` commits; every step can be repeated. */
+export async function moveLogIfNeeded(disk: Disk, paths: Paths, logger: Logger): Promise<void> {
+  if (paths.logParent === paths.own) return;
+  const from = pathsOf(paths.dataDir).log;
+  if (await isMovePending(disk, paths)) {
+    logger.info({ from, to: paths.log }, 'moving the transaction log to dataLogDir');
+    await createWhole(disk, paths.logParent, MOVING, async () => {});
+    await disk.syncDirectory(paths.dataLogDir);
+    await removeLog(disk, paths.log);
+    for (const name of await logFiles(disk, from)) await copyFile(disk, from, paths.log, name);
+    await writeLocation(disk, paths);
+  }
+  if (!(await exists(disk, paths.logParent, MOVING))) return;
+  if ((await readLocation(disk, paths)) !== paths.dataLogDir) return;
+  await removeLog(disk, from);
+  await disk.remove(`${paths.logParent}/${MOVING}`);
+  await disk.syncDirectory(paths.logParent);
+}
+
+/** Records where the log is in use. A full disk leaves that to the next start. */
+export async function recordLocation(disk: Disk, paths: Paths): Promise<void> {
+  const current = paths.logParent === paths.own ? null : paths.dataLogDir;
+  if ((await readLocation(disk, paths)) === current) return;
+  try {
+    if (current !== null) return await writeLocation(disk, paths);
+    await removeIfThere(disk, `${paths.own}/${LOCATION}`);
+    await disk.syncDirectory(paths.own);
+  } catch (error) {
+    if (!isDiskError(error, 'ENOSPC')) throw error;
+  }
+}
+
+/** What to do about a log directory without segments. The log is usually intact elsewhere. */
+export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string> {
+  const last = await readLocation(disk, paths);
+  if (last !== null && last !== '' && last !== paths.dataLogDir) {
+    return (
+      `The log was last in ${pathsOf(paths.dataDir, last).log}. Set dataLogDir (--data-log-dir) ` +
+      `to ${last}, or move those files to ${paths.log}.`
+    );
+  }
+  return (
+    'Mount the disk of the log, or correct dataLogDir (--data-log-dir). If the log is ' +
+    'permanently lost, see "Missing log" in docs/operating/backup-and-recovery.md.'
+  );
+}
+
+/** The command that truncates this log at its corruption. */
+export function acceptLossCommand({ dataDir, dataLogDir }: Paths): string {
+  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${dataLogDir}`;
+  return `quoll check --accept-loss ${dataDir}${flag}`;
+}
+
+/** Empty if the file is unreadable: a bad sector there must not prevent a start. */
+async function readLocation(disk: Disk, paths: Paths): Promise<string | null> {
+  if (!(await exists(disk, paths.own, LOCATION))) return null;
+  try {
+    return await withFile(disk, `${paths.own}/${LOCATION}`, async (file) => {
+      const bytes = new Uint8Array(await file.size());
+      return utf8Decode(bytes, 0, await file.read(bytes, 0));
+    });
+  } catch (error) {
+    if (isDiskError(error, 'EIO')) return '';
+    throw error;
+  }
+}
+
+function writeLocation(disk: Disk, { own, dataLogDir }: Paths): Promise<void> {
+  return createWhole(disk, own, LOCATION, (file) => writeAll(file, [utf8Encode(dataLogDir)], 0));
+}
+
+async function exists(disk: Disk, directory: string, name: string): Promise<boolean> {
+  return (await listIfThere(disk, directory)).includes(name);
+}
+
+async function hasSegments(disk: Disk, directory: string): Promise<boolean> {
+  return (await listIfThere(disk, directory)).some(isSegmentName);
+}
+
+/** Segments and staged adoptions, oldest first. */
+async function logFiles(disk: Disk, directory: string): Promise<string[]> {
+  return (await listIfThere(disk, directory)).filter((name) => /\.(qlog|adopt)$/.test(name));
+}
+
+async function removeLog(disk: Disk, directory: string): Promise<void> {
+  for (const name of await logFiles(disk, directory)) {
+    await disk.remove(`${directory}/${name}`);
+    await disk.syncDirectory(directory);
+  }
+}
+
+function copyFile(disk: Disk, from: string, to: string, name: string): Promise<void> {
+  return createWhole(disk, to, name, (target) =>
+    withFile(disk, `${from}/${name}`, async (source) => {
+      const size = await source.size();
+      const block = new Uint8Array(Math.min(size, COPY_BYTES));
+      for (let at = 0; at < size; at += block.length) {
+        await writeAll(target, [block.subarray(0, await source.read(block, at))], at);
+      }
+    }),
+  );
+}
