@@ -61,7 +61,10 @@ export interface ServerKeys {
    * value makes snapshots more frequent. Default: 4194304.
    */
   readonly snapSizeLimitInKb?: number;
-  /** Snapshots to keep. Values below 3 are raised to 3. Default: 3. */
+  /**
+   * Snapshots to keep. Values below 3 are raised to 3. A small volume keeps fewer, with a warning.
+   * Default: 3.
+   */
   readonly 'autopurge.snapRetainCount'?: number;
   /** Interval between checks for empty containers and expired TTL znodes. Default: 60000. */
   readonly 'znode.container.checkIntervalMs'?: number;

@@ -70,7 +70,7 @@ export const storage: KeySection = {
       'autopurge.snapRetainCount',
       int(0),
       '3',
-      'Snapshots to keep. Values below 3 are raised to 3.',
+      'Snapshots to keep. Values below 3 are raised to 3. A small volume keeps fewer, with a warning.',
       fileKey,
     ),
     accepted(
