@@ -77,8 +77,8 @@ export function isGivenUp(
 }
 
 /**
- * The superblock as it was before the log went absent, if that log is back; else null. A damaged
- * member acknowledges nothing, so the log lacks nothing unless recovery now finds it corrupt.
+ * The superblock as it was before the log went absent, if that log is back; else null. The member
+ * has not voted for any entry since, so the log lacks nothing unless recovery finds it corrupt.
  */
 export async function withReturnedLog<T extends SuperblockContent>(
   place: LogPlace,

@@ -44,7 +44,7 @@ export function fits(usage: Usage, retained: Sizes): boolean {
   return retained.log <= logMax && retained.snapshots <= snapshotsMax;
 }
 
-/** Log growth after which a snapshot is due. The floor keeps a nearly full volume from thrashing. */
+/** Log growth after which a snapshot is due. The floor prevents thrashing on a full volume. */
 export function intervalBytes(usage: Usage, snapshotBytes: number): number {
   const budget = logBudget(usage);
   const forLog = budget - (usage.isShared ? SNAPSHOTS_AT_PEAK * snapshotBytes : 0);

@@ -185,6 +185,16 @@ export class Storage {
     return this.superblock.current.isDamaged;
   }
 
+  /** True while the return of an absent log would clear `isDamaged`. */
+  get isLogAbsent(): boolean {
+    return this.isDamaged && this.superblock.current.isLogAbsent;
+  }
+
+  /** Must be durable before this member votes for an entry that the absent log lacks. */
+  abandonAbsentLog(done: (error: Error | null) => void): void {
+    tell(this.superblock.update({ isLogAbsent: false }), done);
+  }
+
   /** Saves the state of the consensus protocol: durable once `done` runs. One at a time. */
   saveState(state: Uint8Array, done: (error: Error | null) => void): void {
     assert(!this.saving, 'a superblock write is already in progress');

@@ -90,7 +90,7 @@ class Scenario {
 
   saysWhatToDo() {
     const line = this.place.log.split('\n').find((text) => /space/i.test(text));
-    const isAdvice = /make (room|space)|free (some )?space|delete|enlarge/i.test(line ?? '');
+    const isAdvice = /make (room|space)|free (some |disk )?space|delete|enlarge/i.test(line ?? '');
     const problem = line === undefined ? 'no line about space' : `no advice in: ${line}`;
     this.report.check('the log says what to do', [isAdvice ? null : problem]);
   }

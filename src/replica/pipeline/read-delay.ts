@@ -10,7 +10,7 @@ interface DelayedRead {
 
 /** A slower write points to a stalled disk or a lost leader, and neither may block reads. */
 const DELAY_MS_MAX = 20;
-/** Under constant writes every read would wait, so a connection waits only this share of its time. */
+/** Under constant writes every read would wait, so each connection gets this share of time. */
 const TIME_SHARE = 1 / 10;
 /** The period over which that share is averaged. */
 const WINDOW_MS = 1_000;

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
 import { DiskError } from '../../io/disk.ts';
+import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { SimDisk } from '../../io/memory/disk.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Log } from '../../storage/log.ts';
+import { entriesBehind, recover } from '../../storage/test-fixture.ts';
 import { ReplicaStore } from './store.ts';
 
 const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: LONE_CONFIGURATION };
@@ -33,6 +36,8 @@ class Bench {
         adopt: (_, done) => answer(done),
         saveState: (_, done) => answer(done),
         log: null as unknown as Log,
+        isLogAbsent: false,
+        abandonAbsentLog: answer,
       },
       clock: this.clock,
       logger: { debug: note, info: note, warn: note, error: note },
@@ -57,6 +62,22 @@ describe('the store of a replica', () => {
       expect(bench.tries).toBe(3);
       expect(bench.logged).toHaveLength(1);
     }
+  });
+
+  it.each([
+    { decidedSlot: 1, isDamaged: false },
+    { decidedSlot: 0, isDamaged: true },
+  ])('distrusts an absent log once it votes without it: %j', async ({ decidedSlot, isDamaged }) => {
+    const disk = new SimDisk();
+    const open = async (dataLogDir: string) =>
+      (await recover(disk, { dataLogDir, repair: true })).storage;
+    await (await open('/mounted')).close();
+    const storage = await open('/empty');
+    const store = new ReplicaStore({ storage, clock: new SimClock(), logger: silentLogger });
+    const entries = entriesBehind(storage.log.tail, [new Uint8Array(1)]);
+    expect(await new Promise((done) => store.append(entries, decidedSlot, done))).toBeNull();
+    await storage.close();
+    expect((await open('/mounted')).isDamaged).toBe(isDamaged);
   });
 
   it('passes every other error on at once', () => {

@@ -10,7 +10,10 @@ import { DISK_FULL_RETRY_MS } from './policy.ts';
 type Done = (error: Error | null) => void;
 
 export interface StoreOptions {
-  readonly storage: Pick<Storage, 'adopt' | 'saveState' | 'log'>;
+  readonly storage: Pick<
+    Storage,
+    'adopt' | 'saveState' | 'log' | 'isLogAbsent' | 'abandonAbsentLog'
+  >;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -28,7 +31,16 @@ export class ReplicaStore implements DurableStore {
   }
 
   append(entries: readonly Entry[], decidedSlot: number, done: Done): void {
-    this.options.storage.log.append(entries, decidedSlot, done);
+    const { storage } = this.options;
+    if (!storage.isLogAbsent || (entries.at(-1)?.slot ?? 0) <= decidedSlot) {
+      storage.log.append(entries, decidedSlot, done);
+      return;
+    }
+    // A damaged member still accepts entries under its old ballot, and its vote may decide them.
+    this.retryWhileFull(
+      (tried) => storage.abandonAbsentLog(tried),
+      (error) => (error === null ? storage.log.append(entries, decidedSlot, done) : done(error)),
+    );
   }
 
   saveState(state: HardState, done: Done): void {
