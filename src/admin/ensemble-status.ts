@@ -36,7 +36,6 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     leaderId: () => paxos.leaderId ?? (isVoter(paxos.configuration, 0) ? -1 : 0),
     decidedSlot: () => paxos.decidedSlot,
     lastSlot: () => paxos.lastSlot,
-    digestText: () => digests.newestText,
     hasMembershipMismatch: options.hasMembershipMismatch,
     digestsCompared: () => digests.compared,
   };

@@ -71,8 +71,6 @@ export interface EnsembleStatus {
   leaderId(): number;
   decidedSlot(): number;
   lastSlot(): number;
-  /** The newest digest of the state that was compared with the others', `slot digest` in hexadecimal. */
-  digestText(): string;
   /** Digests that were compared. */
   digestsCompared(): number;
   /** The server lines control the membership and differ from it. */

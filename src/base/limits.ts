@@ -75,8 +75,11 @@ export const DESCRIPTORS_RESERVED = 256;
 /** Watches of one connection; the request that would add one more gets an error. */
 export const WATCHES_PER_CONNECTION_MAX = 1_000_000;
 
-/** Letters of all watched paths together; beyond it no watch is added. They lie on V8's heap. */
-export const WATCHED_LETTERS_MAX = 268_435_456;
+/** Heap of all watches, however large the heap is: a Map holds at most 2^24 paths. */
+export const WATCHES_BYTES_MAX = 4_294_967_296;
+
+/** A getEphemerals reply. It repeats the parents' names, so it can be far larger than the tree. */
+export const EPHEMERALS_REPLY_BYTES_MAX = 67_108_864;
 
 /** Identities of one connection; adding one more fails the auth packet. */
 export const IDENTITIES_PER_CONNECTION_MAX = 64;

@@ -51,32 +51,36 @@ export function utf8Encode(text: string): Uint8Array {
 /** From here on one call for many letters is worth its price. */
 const LONG_TEXT_BYTES = 64;
 /** Letters that one call makes a string of: arguments lie on the stack. */
-const ASCII_RUN_MAX = 4096;
+const RUN_MAX = 4096;
 
-/** Decodes leniently, as Java does: each malformed byte becomes U+FFFD. */
+/**
+ * Decodes leniently, as Java does: each malformed byte becomes U+FFFD. A string built character by
+ * character would stay a rope in V8, at 32 bytes of heap for each character.
+ */
 export function utf8Decode(bytes: Uint8Array, from: number, to: number): string {
   let text = '';
   let at = from;
   while (at < to) {
-    const isLong = to - at > LONG_TEXT_BYTES;
-    const end = isLong ? asciiEnd(bytes, at, Math.min(to, at + ASCII_RUN_MAX)) : at;
-    if (end > at) {
-      // Letter by letter, a path as long as a frame took 65 ms.
+    const end = Math.min(to, at + RUN_MAX);
+    if (end - at > LONG_TEXT_BYTES && asciiEnd(bytes, at, end) === end) {
       text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, end));
       at = end;
       continue;
     }
-    const lead = bytes[at] as number;
-    if (lead < 0x80) {
-      text += String.fromCharCode(lead);
-      at += 1;
-      continue;
-    }
-    const point = decodePoint(bytes, at, to);
-    text += String.fromCodePoint(point < 0 ? 0xfffd : point);
-    at += point < 0 ? 1 : encodedLength(point);
+    const units: number[] = [];
+    while (at < end) at += pushCharacter(bytes, at, to, units);
+    text += Reflect.apply(String.fromCharCode, null, units);
   }
   return text;
+}
+
+/** Appends the UTF-16 units of the character at `at`, and returns its length in bytes. */
+function pushCharacter(bytes: Uint8Array, at: number, to: number, units: number[]): number {
+  const lead = bytes[at] as number;
+  const point = lead < 0x80 ? lead : decodePoint(bytes, at, to);
+  if (point > 0xffff) units.push(0xd7c0 + (point >> 10), 0xdc00 | (point & 0x3ff));
+  else units.push(point < 0 ? 0xfffd : point);
+  return encodedLength(point);
 }
 
 function asciiEnd(bytes: Uint8Array, from: number, to: number): number {

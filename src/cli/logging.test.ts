@@ -146,3 +146,11 @@ describe('the logger of the process', () => {
     closeSync(full);
   });
 });
+
+it.each(['json', 'pretty'] as const)('%s logs escape control characters', async (format) => {
+  const log = logger({ format });
+  await log.open(0);
+  log.warn({ user: 'a\n\x1b\x9b\u2028' }, 'rejected');
+  await log.close();
+  expect(written()).toMatch(/a\\+u000a\\+u001b\\+u009b\\+u2028/);
+});

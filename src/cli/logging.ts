@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type Pino from 'pino';
+import { printable } from '../base/printable.ts';
 import type { LogFormat, LogLevel } from '../config/server-config.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { LogFile, writeOut } from './log-file.ts';
@@ -121,7 +122,7 @@ function plainLine(line: Line): Buffer {
     value instanceof Error ? (value.stack ?? value.message) : value,
   ]);
   const all = { level, time: timeMs, ...Object.fromEntries(plain), msg: message };
-  return Buffer.from(`${JSON.stringify(all)}\n`);
+  return Buffer.from(`${printable(JSON.stringify(all))}\n`);
 }
 
 /** For an installation that lacks the library: a server without logs would be worse. */
@@ -150,10 +151,20 @@ async function openSink(options: LoggingOptions): Promise<Sink> {
   );
   return {
     write: ({ level, timeMs, fields, message }) =>
-      logger[level]({ time: timeMs, ...fields }, message),
+      logger[level]({ time: timeMs, ...printableFields(fields) }, message),
     close: async () => file?.close(),
     flush: () => file?.flush(),
   };
+}
+
+/** JSON leaves C1 controls and Unicode line separators unescaped; fields may quote clients. */
+function printableFields(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([key, value]) => [
+      key,
+      typeof value === 'string' ? printable(value) : value,
+    ]),
+  );
 }
 
 /** For people: synchronous, so that lines and standard output keep their order. */

@@ -24,7 +24,7 @@ const BELOW_RANGE: ReadonlyMap<string, number> = new Map([
 
 /**
  * Reads an irregular value as ZooKeeper 3.9 does, or returns null if ZooKeeper rejects it too.
- * ZooKeeper validates only the keys that are specific to zoo.cfg. It reads all others as Java system
+ * ZooKeeper validates only the keys specific to zoo.cfg. It reads all others as Java system
  * properties, where a malformed number means the default and anything but `true` means false.
  */
 export function coerceValue(key: ConfigKey, text: string): Coerced | null {

@@ -1,5 +1,6 @@
 /** A server inside a program, in a thread of its own: what `quoll/server` exports. */
 
+import { printable } from '../base/printable.ts';
 import { checkOptions, Option } from '../client/options.ts';
 import { ConfigurationError, loadByCode } from '../config/by-code.ts';
 import type { ServerConfig } from '../config/server-config.ts';
@@ -183,5 +184,5 @@ function closed(): ServerError {
 function toStandardError({ level, message, fields }: LogLine): void {
   if (level === 'info') return;
   const details = Object.entries(fields).map(([key, value]) => ` ${key}=${value}`);
-  console.error(`quoll: ${level}: ${message}${details.join('')}`);
+  console.error(printable(`quoll: ${level}: ${message}${details.join('')}`));
 }

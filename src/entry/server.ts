@@ -15,6 +15,7 @@ import {
   maxFileDescriptors,
   NodeLoopDelay,
   openFileDescriptors,
+  processMemory,
 } from '../io/node/process-facts.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
@@ -59,6 +60,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     gssapi: new NodeGssapi(config.krb5Config),
     checksums: new NodeChecksums(),
     process: PROCESS,
+    memory: processMemory(),
     localToken: token,
     ...(stopped === undefined ? {} : { stopped }),
   });

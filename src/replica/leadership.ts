@@ -167,6 +167,11 @@ export class Leadership {
     this.reports.push({ probe: this.paxos.confirm(), peer, number, mark: this.lastMark });
   }
 
+  /** The syncs that a server received in one event loop turn count as one. */
+  get pendingSyncs(): number {
+    return this.questions.length + this.earlyIndexRequests.length;
+  }
+
   onReadIndexRequest(peer: number, number: number): void {
     const slot = this.paxos.readIndex;
     this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });

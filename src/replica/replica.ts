@@ -212,6 +212,11 @@ export class Replica {
     this.sessions.detach(client, attachment);
   }
 
+  /** Syncs that this leader has not answered yet. */
+  get pendingSyncs(): number {
+    return this.leadership.pendingSyncs;
+  }
+
   /** `client` hears by `onBarrier` once all is applied here that was decided when it asked. */
   requestBarrier(client: Client): void {
     this.readIndexes.request(client);

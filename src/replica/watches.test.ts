@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { WATCHED_LETTERS_MAX } from '../base/limits.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Acl } from '../state/acl.ts';
 import { ChangeKind, Changes } from '../state/outcome.ts';
@@ -158,15 +157,15 @@ describe('watches (protocol 9.2 to 9.4)', () => {
   });
 });
 
-it('their paths are bounded together, however few they are', () => {
+it('the heap estimate includes the length of paths', () => {
   const watches = new Watches();
   const listener = new Listener();
   watches.add(listener, '/short', WatchMode.data);
-  expect(watches.isFull).toBe(false);
-  watches.add(listener, `/${'x'.repeat(WATCHED_LETTERS_MAX)}`, WatchMode.data);
-  expect(watches.isFull).toBe(true);
+  expect(watches.heapBytes).toBeLessThan(1_000);
+  watches.add(listener, `/${'x'.repeat(100_000)}`, WatchMode.data);
+  expect(watches.heapBytes).toBeGreaterThan(200_000);
   watches.drop(listener);
-  expect(watches.isFull).toBe(false);
+  expect(watches.heapBytes).toBe(0);
 });
 
 it('a watcher that an event ends leaves nothing behind', () => {

@@ -1,4 +1,3 @@
-import { WATCHED_LETTERS_MAX } from '../base/limits.ts';
 import { Summary } from '../base/summary.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Event } from '../protocol/constants.ts';
@@ -19,6 +18,14 @@ export const DATA_TABLE: number = WatchMode.data | WatchMode.persistent | WatchM
 const CHILD_TABLE = WatchMode.child | WatchMode.persistent;
 /** Event types of watches are 1 to 4. */
 const EVENT_TYPES = 5;
+/** Heap estimates, with hash table slack: a path without its text, and one watcher of it. */
+const PATH_BYTES = 320;
+const WATCHER_BYTES = 80;
+
+/** The most heap that `count` new watches take, if their paths have `chars` characters in total. */
+export function watchBytes(count: number, chars: number): number {
+  return count * (PATH_BYTES + WATCHER_BYTES) + 2 * chars;
+}
 
 /** Whoever watches: a client's connection. */
 export interface Watcher {
@@ -51,13 +58,8 @@ export class Watches {
   /** How many were told of an event, by its type; what nobody watched counts nothing. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
   private notifications = 0;
-  /** Letters of all paths that somebody watches. */
-  private letters = 0;
-
-  /** Paths may be as long as a frame, so that their number alone bounds nothing. */
-  get isFull(): boolean {
-    return this.letters > WATCHED_LETTERS_MAX;
-  }
+  /** Estimated heap of all watches. */
+  heapBytes = 0;
 
   get count(): number {
     return this.dataCount + this.childCount;
@@ -72,7 +74,7 @@ export class Watches {
     if (entry === undefined) {
       entry = { path, modes: new Map() };
       this.paths.set(path, entry);
-      this.letters += path.length;
+      this.heapBytes += PATH_BYTES + 2 * path.length;
     }
     const before = entry.modes.get(watcher) ?? 0;
     if ((before & mode) === mode) return;
@@ -108,7 +110,7 @@ export class Watches {
   }
 
   private matchOne(changes: Changes, i: number, zxid: number): void {
-    const bytes = changes.bytes[i] as Uint8Array;
+    const bytes = changes.bytesOf(i);
     const from = changes.pathFrom[i] as number;
     const to = changes.pathTo[i] as number;
     const acl = changes.acl[i] as Acl;
@@ -210,6 +212,7 @@ export class Watches {
     this.dataCount += Number(isIn(DATA_TABLE, after)) - Number(isIn(DATA_TABLE, before));
     this.childCount += Number(isIn(CHILD_TABLE, after)) - Number(isIn(CHILD_TABLE, before));
     this.recursive += ((after & WatchMode.recursive) - (before & WatchMode.recursive)) / 8;
+    this.heapBytes += WATCHER_BYTES * (Math.sign(after) - Math.sign(before));
     if (after !== 0) {
       entry.modes.set(watcher, after);
       watcher.watched.add(entry);
@@ -219,7 +222,7 @@ export class Watches {
     watcher.watched.delete(entry);
     if (entry.modes.size > 0) return;
     this.paths.delete(entry.path);
-    this.letters -= entry.path.length;
+    this.heapBytes -= PATH_BYTES + 2 * entry.path.length;
   }
 }
 

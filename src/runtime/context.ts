@@ -1,4 +1,5 @@
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
+import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -25,6 +26,7 @@ export function createContext(options: {
   localToken: string | null;
   /** What the process may have open; -1: nobody tells. */
   descriptorsMax: number;
+  memory?: ProcessMemory | undefined;
   /** False while a write would find no space where it is decided, or here. */
   hasRoom: () => boolean;
   /** True while not even the reserve can hold what is appended. */
@@ -35,11 +37,13 @@ export function createContext(options: {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
+  const memory = memoryBudget(options.memory);
   refuseMissingHash(config.digestAlg, secrets);
   return {
     replica,
     state: replica.state,
     limits: {
+      memory,
       frameBytesMax: config.juteMaxbuffer,
       minSessionTimeoutMs: config.minSessionTimeoutMs,
       maxSessionTimeoutMs: config.maxSessionTimeoutMs,
@@ -64,7 +68,7 @@ export function createContext(options: {
     ),
     secrets,
     sasl: options.sasl ?? null,
-    pool: new OutputPool(),
+    pool: new OutputPool(memory.unreadBytes),
     traffic: new Traffic(),
     counters: new Counters(),
     connections: new Set(),
@@ -78,7 +82,7 @@ export function createContext(options: {
     readOnly: () => options.availability.isReadOnly,
     refusesClients: () => options.availability.refusesClients,
     leaderlessMs: () => options.availability.leaderlessMs,
-    memoryFull: memoryGauge(replica.state),
+    memoryFull: memoryGauge(replica.state, memory.aclBytes),
     fourLetterWord,
   };
 }
@@ -91,13 +95,13 @@ function connectionsMaxOf(configured: number, descriptorsMax: number): number {
 }
 
 /** Asked for each write, and counted anew for each slot: nothing else changes the state. */
-function memoryGauge(state: State): () => boolean {
+function memoryGauge(state: State, aclBytesMax: number): () => boolean {
   let slot = -1;
   let isFull = false;
   return () => {
     if (state.slot !== slot) {
       slot = state.slot;
-      isFull = state.isFull;
+      isFull = state.isFull || state.acls.bytesUsed >= aclBytesMax;
     }
     return isFull;
   };

@@ -124,7 +124,8 @@ describe('the servers of an ensemble', () => {
       }
       return digests.size === 1;
     });
-    expect([...digests][0]).toMatch(/\t0x[0-9a-f]+ [0-9a-f]{16}$/);
+    expect([...digests][0]).toMatch(/\t[1-9]\d*$/);
+    expect(await leader.figure('quoll_state_digest_slot')).toBeGreaterThan(0);
   });
 
   it('follow on without a vote when they are removed', async () => {

@@ -1,5 +1,6 @@
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
+import type { ProcessMemory } from '../base/memory-budget.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
@@ -38,6 +39,8 @@ export interface Io {
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */
   readonly process?: ProcessProbe;
+  /** Absent: unlimited. */
+  readonly memory?: ProcessMemory;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still waits for other servers, which may take for ever. */

@@ -1,5 +1,4 @@
 import {
-  COMMANDS_PENDING_BYTES_MAX,
   OUTPUT_HIGH_WATER_BYTES,
   OUTSTANDING_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
@@ -25,7 +24,7 @@ export function isStalled(caller: Caller, nowMs: number): boolean {
     pending.requests >= REQUESTS_DEFERRED_MAX ||
     pending.byteCount >= OUTSTANDING_BYTES_MAX ||
     context.inFlight.requests >= context.limits.outstandingMax ||
-    context.replica.pendingBytes >= COMMANDS_PENDING_BYTES_MAX
+    context.replica.pendingBytes >= context.limits.memory.pendingWriteBytes
   );
 }
 

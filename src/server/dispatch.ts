@@ -57,6 +57,7 @@ export function drainPending(caller: Caller, reader: Reader, nowMs: number): voi
       reader.reset(bytes, view, from, to);
       runDeferred(caller, reader);
       replies.recordDeferred(elapsedMs(nowMs, arrivedUs));
+      if (pending.requests > 0) replies.checkDeferredOutput();
     }
     if (caller.phase === 'leaving' || caller.phase === 'closed') return;
   }

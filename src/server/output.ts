@@ -71,6 +71,11 @@ export class Output {
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;
   }
 
+  /** Brings the pool's total up to date before the next flush. */
+  recount(): void {
+    this.count(this.bytes);
+  }
+
   flush(): void {
     if (this.leaving === null) {
       this.leaving = this.gathering;

@@ -1,3 +1,4 @@
+import { OUTPUT_HIGH_WATER_BYTES } from '../base/limits.ts';
 import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { Err, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
@@ -162,7 +163,18 @@ export class Replies {
     this.traffic.packetsSent++;
     this.owner.context.traffic.packetsSent++;
     this.owner.markDirty();
-    if (!this.output.isTooMuch) return;
+    if (this.output.isTooMuch) this.dropSlowClient();
+  }
+
+  /** Reads that waited for a write cannot be paused, so only disconnecting bounds their replies. */
+  checkDeferredOutput(): void {
+    const { pool } = this.owner.context;
+    if (this.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
+    this.output.recount();
+    if (pool.unreadBytes > 2 * pool.unreadBytesMax) this.dropSlowClient();
+  }
+
+  private dropSlowClient(): void {
     this.owner.context.counters.slowConsumersDropped++;
     this.owner.context.refusals.log(SLOW, this.owner.remoteAddress, {
       unreadBytes: this.output.bytes,

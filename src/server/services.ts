@@ -1,3 +1,4 @@
+import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
@@ -11,6 +12,7 @@ import type { Counters, Traffic } from './stats.ts';
 
 /** What a server is configured to allow. */
 export interface ServerLimits {
+  readonly memory: MemoryBudget;
   /** Longest frame accepted from a client: `jute.maxbuffer`. */
   readonly frameBytesMax: number;
   readonly minSessionTimeoutMs: number;

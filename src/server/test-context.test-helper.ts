@@ -1,4 +1,5 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
+import { memoryBudget } from '../base/memory-budget.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -43,6 +44,7 @@ export function createServerContext(
       connectionsMax: 0,
       handshakeTimeoutMs: 5_000,
       enforceAuthSchemes: null,
+      memory: memoryBudget(),
       outstandingMax: Number.POSITIVE_INFINITY,
       largeRequestBytes: Number.POSITIVE_INFINITY,
       largeRequestsBytesMax: 0,

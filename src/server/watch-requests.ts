@@ -2,12 +2,20 @@ import { WATCHES_PER_CONNECTION_MAX } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { AddWatchMode, Err, Event, Op, WatcherType } from '../protocol/constants.ts';
-import { WatchMode } from '../replica/watches.ts';
+import { WatchMode, watchBytes } from '../replica/watches.ts';
 import type { Caller } from './caller.ts';
 
-/** True if `asked` more watches would exceed the connection's limit, or the watch table is full. */
-export function exceedsWatchLimit({ watched, context }: Caller, asked: number): boolean {
-  return watched.size + asked > WATCHES_PER_CONNECTION_MAX || context.replica.watches.isFull;
+const WATCH_LIMIT =
+  'watch rejected: too many watches; set fewer, or raise the heap with --max-old-space-size';
+
+/** True if `asked` more watches would exceed the connection's limit or the server's memory. */
+export function exceedsWatchLimit(caller: Caller, asked: number, chars = 0): boolean {
+  const { replica, limits, refusals } = caller.context;
+  const bytes = replica.watches.heapBytes + watchBytes(asked, chars);
+  const watches = caller.watched.size + asked;
+  if (watches <= WATCHES_PER_CONNECTION_MAX && bytes <= limits.memory.watchBytes) return false;
+  refusals.log(WATCH_LIMIT, caller.remoteAddress, { watches, bytes });
+  return true;
 }
 
 /** Catch-up events carry no transaction of their own. */
@@ -70,13 +78,13 @@ export function removeWatches(caller: Caller, reader: Reader): number {
 export function setWatches(caller: Caller, reader: Reader, opcode: number): number {
   const withPersistent = opcode === Op.setWatches2;
   const relativeZxid = reader.i64();
+  const asked = countPaths(reader, withPersistent ? 5 : 3);
+  if (exceedsWatchLimit(caller, asked, reader.end - reader.at)) return Err.throttledOp;
   const data = decodePaths(reader);
   const exist = decodePaths(reader);
   const child = decodePaths(reader);
   const persistent = withPersistent ? decodePaths(reader) : [];
   const recursive = withPersistent ? decodePaths(reader) : [];
-  const asked = data.length + exist.length + child.length + persistent.length + recursive.length;
-  if (exceedsWatchLimit(caller, asked)) return Err.throttledOp;
   for (const path of data) setData(caller, path, relativeZxid);
   for (const path of exist) setExist(caller, path);
   for (const path of child) setChild(caller, path, relativeZxid);
@@ -86,6 +94,17 @@ export function setWatches(caller: Caller, reader: Reader, opcode: number): numb
   // One of the events may have been too much for a client that does not read.
   if (caller.phase === 'closed') watches.drop(caller);
   return Err.ok;
+}
+
+/** Reads ahead without allocating: one large request can name more paths than the heap holds. */
+function countPaths(reader: Reader, lists: number): number {
+  const from = reader.at;
+  let paths = 0;
+  for (let list = 0; list < lists; list++) {
+    for (let count = reader.i32(); count > 0; count--, paths++) reader.span();
+  }
+  reader.at = from;
+  return paths;
 }
 
 function decodePaths(reader: Reader): string[] {

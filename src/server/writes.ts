@@ -1,6 +1,7 @@
 import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { takesMemory, wellFormedWrite } from '../state/state.ts';
+import { hasNullAcl } from '../state/write-request.ts';
 import type { Caller } from './caller.ts';
 import { PendingKind } from './pending.ts';
 
@@ -13,7 +14,7 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
   }
   const from = reader.at;
   const formed = opcode === Op.closeSession || wellFormedWrite(opcode, reader);
-  if (!formed && opcode !== Op.multi) {
+  if (opcode === Op.multi ? formed && hasNullAcl(reader) : !formed) {
     refuse(caller, xid, Err.marshallingError);
     return;
   }

@@ -17,7 +17,7 @@ export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 export class Changes {
   count = 0;
   readonly kind: number[] = [];
-  /** The path of change i is `bytes[i][pathFrom[i], pathTo[i])`, UTF-8; the root is "/". */
+  /** The path of change i is `bytesOf(i)[pathFrom[i], pathTo[i])`, UTF-8; the root is "/". */
   readonly bytes: Uint8Array[] = [];
   readonly pathFrom: number[] = [];
   readonly pathTo: number[] = [];
@@ -25,8 +25,15 @@ export class Changes {
   readonly acl: Acl[] = [];
   readonly parentAcl: Acl[] = [];
   private paths: Writer = new Writer(1024);
+  private readonly deferred = new Map<number, () => Uint8Array>();
+
+  bytesOf(i: number): Uint8Array {
+    const bytes = this.bytes[i] as Uint8Array;
+    return bytes === NO_BYTES ? (this.deferred.get(i)?.() ?? bytes) : bytes;
+  }
 
   clear(): void {
+    if (this.deferred.size > 0) this.deferred.clear();
     // What they hold would stay in memory for as long as no command has as many changes.
     for (let i = 0; i < this.count; i++) {
       this.bytes[i] = NO_BYTES;
@@ -61,6 +68,17 @@ export class Changes {
     const at = paths.at;
     paths.raw(path, from, to);
     this.add(kind, paths.bytes, at, paths.at, acl, parent);
+  }
+
+  /** Drops the copy that `addCopy` has just made; `build` returns the same path on demand. */
+  deferLast(build: () => Uint8Array): void {
+    const i = this.count - 1;
+    const from = this.pathFrom[i] as number;
+    this.bytes[i] = NO_BYTES;
+    this.pathFrom[i] = 0;
+    this.pathTo[i] = this.paths.at - from;
+    this.paths.at = from;
+    this.deferred.set(i, build);
   }
 }
 

@@ -143,13 +143,22 @@ describe('each read', () => {
     c.create('/a');
     for (const path of ['/ab', '/a/b', '/b']) c.create(path, '', 1);
     h.open().create('/a/other', '', 1);
-    for (const prefix of ['', '  ', '/']) {
+    for (const prefix of ['', '  ', '/', '/ ', '\t/']) {
       expect(ephemerals(h, c, prefix)).toEqual(['/ab', '/a/b', '/b']);
     }
     expect(ephemerals(h, c, '/a')).toEqual(['/ab', '/a/b']);
     expect(ephemerals(h, c, '/ab/longer')).toEqual([]);
     c.delete('/a/b');
     expect(ephemerals(h, c, '')).toEqual(['/ab', '/b']);
+  });
+
+  it('ephemerals below a long path are deleted with their full paths', () => {
+    const { c } = start();
+    const parent = `/${'p'.repeat(2_000)}`;
+    const paths = ['/a', `${parent}/b`, '/c', `${parent}/d`];
+    c.create(parent);
+    for (const path of paths) c.create(path, '', 1);
+    expect(c.close().changes).toEqual(paths.map((path) => `deleted ${path}`));
   });
 
   it('getEphemerals of a session that is gone is SessionExpired', () => {

@@ -1,4 +1,4 @@
-import { MULTI_READ_BYTES_MAX } from '../base/limits.ts';
+import { EPHEMERALS_REPLY_BYTES_MAX, MULTI_READ_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
@@ -102,7 +102,7 @@ export class Query {
     const { tree, sessions } = this.context;
     const session = sessions.get(sessionHigh, sessionLow);
     if (session === undefined) return Err.sessionExpired;
-    const all = isBlank(prefix, from, to) || (to - from === 1 && prefix[from] === SLASH);
+    const all = isBlankOrRoot(prefix, from, to);
     const countAt = out.at;
     let count = 0;
     out.i32(0);
@@ -113,6 +113,10 @@ export class Query {
       out.patchI32(at, out.at - at - 4);
       if (all || startsWith(out.bytes, at + 4, out.at, prefix, from, to)) count++;
       else out.at = at;
+      if (out.at - countAt > EPHEMERALS_REPLY_BYTES_MAX) {
+        out.at = countAt;
+        return Err.marshallingError;
+      }
     }
     out.patchI32(countAt, count);
     return Err.ok;
@@ -183,8 +187,12 @@ export class Query {
   }
 }
 
-function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
-  for (let at = from; at < to; at++) if ((bytes[at] as number) > BLANK_MAX) return false;
+function isBlankOrRoot(bytes: Uint8Array, from: number, to: number): boolean {
+  let slashes = 0;
+  for (let at = from; at < to; at++) {
+    const byte = bytes[at] as number;
+    if (byte > BLANK_MAX && (byte !== SLASH || ++slashes > 1)) return false;
+  }
   return true;
 }
 

@@ -1,4 +1,5 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Context } from './context.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
@@ -7,6 +8,7 @@ import { Verdict } from './outcome.ts';
 import type { Session } from './sessions.ts';
 import type { Row } from './tree/layout.ts';
 
+const COPIED_PARENT_BYTES_MAX = 1_024;
 const TWO_32 = 4_294_967_296;
 const SERVER_BYTE = 0xff00_0000;
 
@@ -101,12 +103,29 @@ export function closeSession(c: Context, session: Session): void {
     const next = tree.listNext(row);
     path.clear();
     tree.writePath(row, path);
+    const parent = tree.parent(row);
+    const parentBytes = path.at - tree.nameLength(row) - 1;
     removeNode(c, row, path.bytes, 0, path.at);
+    if (parentBytes > COPIED_PARENT_BYTES_MAX)
+      deferPath(c, parent, path.bytes.slice(parentBytes, path.at));
     row = next;
   }
   tree.dropList(session.list);
   c.sessions.close(session);
   c.outcome.closedSession = true;
+}
+
+/**
+ * The tree stores a long parent path once, but a copy for each ephemeral could take gigabytes on
+ * every replica. The parent is no ephemeral, so it exists until the next command.
+ */
+function deferPath({ tree, outcome }: Context, parent: Row, tail: Uint8Array): void {
+  outcome.changes.deferLast(() => {
+    const path = new Writer();
+    tree.writePath(parent, path);
+    path.raw(tail, 0, tail.length);
+    return path.written();
+  });
 }
 
 /** Takes as long for a near miss as for a far one. */

@@ -119,14 +119,14 @@ function mixedAcl(random: Random): readonly ACL[] {
 }
 
 /**
- * Without nulls. A multi that meets one fails in 3.9.5 with an exception that leaves the changes of
+ * No null parts. A multi that meets one fails in 3.9.5 with an exception that leaves the changes of
  * its earlier operations pending until the next write is applied, so that what a pipelined request
  * behind it sees is chance.
  */
-export function randomAclInMulti(random: Random, place: Place): readonly ACL[] {
+export function randomAclInMulti(random: Random, place: Place): readonly ACL[] | null {
   const acl = randomAcl(random, place);
-  const nulls = acl?.some(({ id }) => id.scheme === null || id.id === null) ?? true;
-  return acl === null || nulls ? OPEN_ACL : acl;
+  const nulls = acl?.some(({ id }) => id.scheme === null || id.id === null) ?? false;
+  return nulls ? OPEN_ACL : acl;
 }
 
 export function randomData(random: Random): Uint8Array | null {

@@ -1,3 +1,4 @@
+import { printable } from '../../base/printable.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { EnsembleStatus, ServerStatus } from '../status.ts';
 
@@ -35,7 +36,7 @@ function ensembleLines(ensemble: EnsembleStatus): string[] {
     `quorumPort=${conf.quorumPort}`,
     `peerType=${ensemble.isObserver() ? 1 : 0}`,
     'membership: ',
-    ensemble.membershipText(),
+    ...ensemble.membershipText().split('\n').map(printable),
   ];
 }
 

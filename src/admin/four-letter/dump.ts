@@ -8,7 +8,7 @@ const CONNECTION_BUCKET_MS = 10_000;
 
 /** `dump`: who expires when, ephemerals by session, connections by the end of their time-out. */
 export function dumpText(context: ServerContext): string {
-  const lines = new Lines();
+  const lines = new Lines(context.limits.memory.answerChars);
   const { clock } = context.replica;
   const shiftMs = clock.wallMs() - clock.monotonicMs();
   dumpSessions(context, shiftMs, lines);
@@ -48,7 +48,7 @@ function dumpEphemerals(context: ServerContext, lines: Lines): void {
   for (const { high, low, list } of owners) {
     lines.add(`${sessionHex(high, low)}:`);
     for (let row = tree.listFirst(list); row !== 0; row = tree.listNext(row)) {
-      lines.add(`\t${tree.pathString(row)}`);
+      lines.addPath('\t', tree.pathString(row));
     }
   }
 }

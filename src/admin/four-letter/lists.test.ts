@@ -167,3 +167,10 @@ describe('lines of an answer', () => {
     expect(`${lines}`).toBe('1234\n... and 2 more lines\n');
   });
 });
+
+it.each(['wchc', 'wchp'])('%s escapes control characters in paths', (word) => {
+  const server = wordServer();
+  const body = watchBody('/é\n\x1b[2J\x9b\u2028', AddWatchMode.persistent);
+  server.exchange(server.client(), request(1, Op.addWatch, body));
+  expect(ask(server, word)).toContain('\\u000a\\u001b[2J\\u009b\\u2028\n');
+});

@@ -1,3 +1,4 @@
+import { printable } from '../../base/printable.ts';
 import type { Histogram, Summary } from '../../base/summary.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { emitMetrics } from '../metrics/series.ts';
@@ -19,7 +20,6 @@ export function monitorText(status: ServerStatus, context: ServerContext): strin
   lines.line('server_state', status.mode());
   if (status.ensemble !== null) {
     lines.line('peer_state', status.ensemble.peerState());
-    lines.line('quoll_state_digest', status.ensemble.digestText());
   }
   emitMetrics(status, context, lines);
   return lines.text;
@@ -42,7 +42,8 @@ class MonitorLines implements MetricsSink {
   }
 
   keyedGauge(name: string, key: string, value: number): void {
-    this.gauge(`${key}_${name}`, value);
+    // Clients choose the key, and many collectors split a line at its first blank.
+    this.gauge(`${printable(key).replace(/\s/g, '_')}_${name}`, value);
   }
 
   counter(name: string, value: number): void {

@@ -1,4 +1,5 @@
 import { FOUR_LETTER_ANSWER_CHARS_MAX } from '../../base/limits.ts';
+import { printable } from '../../base/printable.ts';
 
 /**
  * Lines of an answer that may have millions of them. From the limit on they are left out, and the
@@ -17,6 +18,11 @@ export class Lines {
     const isFull = this.left > 0 || this.text.length + line.length >= this.charsMax;
     if (isFull) this.left++;
     else this.text += `${line}\n`;
+  }
+
+  /** A path that a client chose. Watched paths are not validated, so it may contain anything. */
+  addPath(indent: string, path: string): void {
+    this.add(this.left > 0 ? '' : indent + printable(path.slice(0, this.charsMax)));
   }
 
   toString(): string {

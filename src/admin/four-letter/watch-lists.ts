@@ -24,14 +24,14 @@ export function watchSummary(context: ServerContext): string {
 
 /** `wchc`. */
 export function watchesByConnection(context: ServerContext): string {
-  const lines = new Lines();
+  const lines = new Lines(context.limits.memory.answerChars);
   for (const connection of context.connections) {
     let head: string | null = sessionOf(connection);
     for (const { path, modes } of connection.watched) {
       if (((modes.get(connection) ?? 0) & DATA_TABLE) === 0) continue;
       if (head !== null) lines.add(head);
       head = null;
-      lines.add(`\t${path}`);
+      lines.addPath('\t', path);
     }
   }
   return `${lines}\n`;
@@ -39,13 +39,13 @@ export function watchesByConnection(context: ServerContext): string {
 
 /** `wchp`. */
 export function watchesByPath(context: ServerContext): string {
-  const lines = new Lines();
+  const lines = new Lines(context.limits.memory.answerChars);
   const ids = sessionsOfWatchers(context);
   for (const { path, modes } of context.replica.watches.entries()) {
     let head: string | null = path;
     for (const [watcher, bits] of modes) {
       if ((bits & DATA_TABLE) === 0) continue;
-      if (head !== null) lines.add(head);
+      if (head !== null) lines.addPath('', head);
       head = null;
       lines.add(`\t${ids.get(watcher) ?? '0x0'}`);
     }

@@ -19,11 +19,15 @@ export function emitEnsemble(
   sink.gauge('quoll_last_slot', ensemble.lastSlot());
   sink.gauge('quoll_applied_slot', state.slot);
   sink.gauge('quoll_epoch', Math.floor(state.zxid / 2 ** 32));
+  const digest = context.replica.digests.newest;
+  sink.gauge('quoll_state_digest', digest.value);
+  sink.gauge('quoll_state_digest_slot', digest.slot);
   sink.counter('quoll_digests_compared', ensemble.digestsCompared());
   sink.gauge('quoll_membership_mismatch', Number(ensemble.hasMembershipMismatch()));
   const followers = ensemble.followers();
   if (followers === null) return;
   emitFollowers(followers, sink);
+  sink.gauge('pending_syncs', context.replica.pendingSyncs);
   sink.gauge('leader_uptime', ensemble.leaderUptimeMs());
   const { count, last, max, min } = context.replica.stats.batchBytes;
   sink.gauge('last_proposal_size', count === 0 ? -1 : last);
@@ -41,6 +45,6 @@ function emitFollowers(all: readonly FollowerStatus[], sink: MetricsSink): void 
   sink.gauge('synced_followers', count('voter', true));
   sink.gauge('synced_non_voting_followers', count('learner', true));
   sink.gauge('synced_observers', count('observer', true));
-  sink.gauge('pending_syncs', here.filter(({ isSynced }) => !isSynced).length);
+  sink.gauge('quoll_unsynced_learners', here.filter(({ isSynced }) => !isSynced).length);
   for (const { id, lagSlots } of all) sink.keyedGauge('quoll_lag_slots', `${id}`, lagSlots);
 }

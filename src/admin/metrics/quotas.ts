@@ -8,6 +8,8 @@ import type { MetricsSink } from './sink.ts';
 
 const ROOT_OF_QUOTAS = utf8Encode('/zookeeper/quota');
 const LIMITS = 'zookeeper_limits';
+/** A name may be as long as a request, and is repeated in four metrics. */
+const NAMESPACE_BYTES_MAX = 255;
 const STATS = 'zookeeper_stats';
 
 /** Limits and usage, added up over all quotas at and below one child of the root. */
@@ -24,6 +26,7 @@ export function emitQuotas(tree: Tree, sink: MetricsSink): void {
   const budget = { left: QUOTA_NODES_TOLD_MAX };
   const children = top === 0 ? 0 : tree.firstChild(top);
   for (let row = children; row !== 0 && budget.left > 0; row = tree.nextSibling(row)) {
+    if (tree.nameLength(row) > NAMESPACE_BYTES_MAX) continue;
     const sums = { countLimit: 0, bytesLimit: 0, countUsage: 0, bytesUsage: 0 };
     if (!addBelow(tree, row, sums, budget)) continue;
     const name = nameOf(tree, row);

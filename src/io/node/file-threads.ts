@@ -13,8 +13,9 @@ const { parentPort } = require('node:worker_threads');
 parentPort.on('message', ([name, args]) => {
   try {
     const result = fs[name + 'Sync'](...args);
-    if (name === 'read') parentPort.postMessage([null, args[1].subarray(0, result)], [args[1].buffer]);
-    else parentPort.postMessage([null, typeof result === 'object' && !Array.isArray(result) ? plain(result) : result]);
+    const isStats = name.includes('stat');
+    if (name !== 'read') parentPort.postMessage([null, isStats ? plain(result) : result]);
+    else parentPort.postMessage([null, args[1].subarray(0, result)], [args[1].buffer]);
   } catch ({ message, code, errno, syscall, path }) {
     parentPort.postMessage([{ message, code, errno, syscall, path }]);
   }

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   DirectorySize,
   environmentEntries,
@@ -85,3 +85,11 @@ describe('the delay of the loop', () => {
 async function ticks(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setTimeout(resolve, 20));
 }
+
+it('reports the environment when the working directory is gone', () => {
+  const cwd = vi.spyOn(process, 'cwd').mockImplementation(() => {
+    throw new Error('ENOENT');
+  });
+  onTestFinished(() => cwd.mockRestore());
+  expect(environmentEntries()).toContainEqual(['user.dir', '<NA>']);
+});

@@ -3,6 +3,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { homedir, hostname, release, tmpdir, type, userInfo } from 'node:os';
 import { dirname } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { getHeapStatistics } from 'node:v8';
+import type { ProcessMemory } from '../../base/memory-budget.ts';
 import { memoryBytes } from './machine.ts';
 
 const DESCRIPTORS = '/proc/self/fd';
@@ -26,6 +28,13 @@ export function maxFileDescriptors(): number {
   } catch {
     return UNKNOWN;
   }
+}
+
+/** V8's limit includes the young generation: up to 48 MiB, or 192 MiB in newer versions. */
+export function processMemory(): ProcessMemory {
+  const limit = getHeapStatistics().heap_size_limit;
+  const young = (Number.parseInt(process.versions.node, 10) > 22 ? 192 : 48) * 1_048_576;
+  return { heapBytes: Math.max(limit - young, limit / 4), totalBytes: memoryBytes() };
 }
 
 /** Java's names of architectures where they differ from those of Node.js. */

@@ -33,7 +33,7 @@ describe('replicas compare their states', () => {
     const { digests } = group.replica(leader);
     expect(digests.compared).toBeGreaterThanOrEqual(3);
     const [one] = group.followers();
-    expect(group.replica(one).digests.newestText).toBe(digests.newestText);
+    expect(group.replica(one).digests.newest).toEqual(digests.newest);
   });
 
   it('and the follower that differs from the others ends, saying what to do', () => {

@@ -68,11 +68,10 @@ export class DigestCheck {
     return this.votes.compared;
   }
 
-  get newestText(): string {
-    const newest = this.own[this.own.length - 1];
-    if (newest === undefined) return 'none';
-    const half = (value: number): string => (value >>> 0).toString(16).padStart(8, '0');
-    return `0x${newest.slot.toString(16)} ${half(newest.high)}${half(newest.low)}`;
+  /** For monitoring: 48 bits of the newest digest, which a float holds exactly. Zeros if none. */
+  get newest(): { readonly slot: number; readonly value: number } {
+    const { slot = 0, high = 0, low = 0 } = this.own.at(-1) ?? {};
+    return { slot, value: (high & 0xffff) * 2 ** 32 + (low >>> 0) };
   }
 
   /** All commands of the slot have been applied. The digest costs something: only now and then. */

@@ -102,6 +102,7 @@ export class ReplicaInstance {
       logger,
       sasl: io.sasl,
       localToken: io.localToken ?? null,
+      memory: io.memory,
       descriptorsMax: status.maxFileDescriptors(),
       hasRoom: () => disk.acceptsWrites,
       isExhausted: () => disk.isExhausted,

@@ -48,7 +48,7 @@ export function resultOf(outcome: Outcome): Result {
   const texts: string[] = [];
   for (let i = 0; i < changes.count; i++) {
     const path = utf8Decode(
-      changes.bytes[i] as Uint8Array,
+      changes.bytesOf(i),
       changes.pathFrom[i] as number,
       changes.pathTo[i] as number,
     );

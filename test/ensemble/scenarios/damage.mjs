@@ -23,11 +23,11 @@ function flipSomewhere(ensemble, id, random) {
   return `byte ${offset} of ${path}`;
 }
 
-/** Slot and digest of the state, of each server that runs. */
+/** Digest of the state, of each server that runs. */
 async function digests(ensemble) {
   const texts = ensemble.runningIds.map((id) => fourLetterWord(ensemble.port(id), 'mntr'));
   return (await Promise.all(texts)).map(
-    (text) => /^zk_quoll_state_digest\t(.+)$/m.exec(text ?? '')?.[1] ?? 'none',
+    (text) => /^zk_quoll_state_digest\t([1-9]\d*)$/m.exec(text ?? '')?.[1] ?? 'none',
   );
 }
 

@@ -1,0 +1,40 @@
+import {
+  COMMANDS_PENDING_BYTES_MAX,
+  FOUR_LETTER_ANSWER_CHARS_MAX,
+  OUTPUT_ALL_MAX_BYTES,
+  WATCHES_BYTES_MAX,
+} from './limits.ts';
+
+export interface ProcessMemory {
+  /** The limit of V8's old generation. */
+  readonly heapBytes: number;
+  /** The limit of the cgroup, or else the machine's memory. */
+  readonly totalBytes: number;
+}
+
+/** The limits that depend on the memory of the process. They are local: apply never reads them. */
+export interface MemoryBudget {
+  readonly watchBytes: number;
+  readonly aclBytes: number;
+  readonly pendingWriteBytes: number;
+  readonly unreadBytes: number;
+  readonly answerChars: number;
+}
+
+const UNLIMITED: ProcessMemory = {
+  heapBytes: Number.POSITIVE_INFINITY,
+  totalBytes: Number.POSITIVE_INFINITY,
+};
+
+export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITED): MemoryBudget {
+  // The other half of the memory is the tree's by default.
+  const heap = Math.min(heapBytes, totalBytes / 2);
+  return {
+    watchBytes: Math.min(heap / 3, WATCHES_BYTES_MAX),
+    aclBytes: heap / 4,
+    // Writes in flight pass the ACL limit unchecked, and grow about sixfold on the heap.
+    pendingWriteBytes: Math.min(heap / 64, COMMANDS_PENDING_BYTES_MAX),
+    unreadBytes: Math.min(totalBytes / 16, OUTPUT_ALL_MAX_BYTES),
+    answerChars: Math.min(heap / 128, FOUR_LETTER_ANSWER_CHARS_MAX),
+  };
+}

@@ -1,0 +1,119 @@
+// Drives a server with a 256 MB heap into each limit that bounds its memory. It must reject the
+// excess and keep serving. Usage: node test/platform/memory.mjs [CASE...]
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
+import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
+
+const [MARSHALLING, QUOTA, THROTTLED] = [-5, -125, -127];
+const [MULTI_READ, SET_WATCHES, GET_EPHEMERALS] = [22, 101, 103];
+/** The container in which V8 picks this heap. It is emulated, and compared with the peak RSS. */
+const CONTAINER_MIB = 512;
+const large = 'x'.repeat(1_000_000);
+const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
+const create = (zk, path, data = '', flags = 0) => zk.write({ kind: 'create', path, data, flags });
+const watch = (zk, path) => zk.call(OpCode.addWatch, new Fields().text(path).int(1).done());
+const readLarge = new Fields().text('/a').flag(false).done();
+
+async function untilRejected(code, depth, send) {
+  for (let sent = 0; ; sent += depth) {
+    const failed = (await Promise.all(times(depth, (i) => send(sent + i)))).find(({ err }) => err);
+    if (failed !== undefined) return assert.equal(failed.err, code);
+  }
+}
+
+function fillWatches(zk) {
+  return untilRejected(THROTTLED, 1, (n) => {
+    const body = new Fields().long(0).int(0).int(5000);
+    for (let i = 0; i < 5000; i++) body.text(`/services/orders/instances/${n}/${i}`);
+    return zk.call(SET_WATCHES, body.int(0).done());
+  });
+}
+
+function fillAcls(zk) {
+  return untilRejected(QUOTA, 32, (n) => {
+    const body = new Fields().text(`/acl${n}`).text('').int(1000);
+    for (let i = 0; i < 1000; i++) body.int(31).text('digest').text(`${n}:${i}`);
+    return zk.call(OpCode.create, body.int(0).done());
+  });
+}
+
+const cases = {
+  'long-watches': (zk) => untilRejected(THROTTLED, 4, (n) => watch(zk, `/${n}${'ж'.repeat(4e5)}`)),
+  async 'watches-and-acls'(zk) {
+    await fillWatches(zk);
+    await fillAcls(zk);
+  },
+  tree: (zk) => untilRejected(QUOTA, 64, (n) => create(zk, `/${n}`, large)),
+  async ephemerals(zk) {
+    await create(zk, `/${large}`);
+    for (let i = 0; i < 300; i++) await create(zk, `/${large}/${i}`, '', Flag.ephemeral);
+    assert.equal((await zk.call(GET_EPHEMERALS, new Fields().text('/').done())).err, MARSHALLING);
+    await zk.closeSession();
+  },
+  async 'multi-read'(zk) {
+    await create(zk, '/a', large);
+    const body = new Fields();
+    times(5000, () => body.int(OpCode.getData).flag(false).int(-1).raw(readLarge));
+    const reply = await zk.call(MULTI_READ, body.int(-1).flag(true).int(-1).done());
+    assert.equal(reply.err, MARSHALLING);
+  },
+  async 'unread-replies'(zk, open) {
+    await create(zk, '/a', large);
+    const slow = await Promise.all(times(30, open));
+    for (const [i, one] of slow.entries()) {
+      one.socket.pause().cork();
+      create(one, `/a/${i}`).catch(() => {});
+      times(100, () => one.send(OpCode.getData, readLarge, () => {}));
+      one.socket.uncork();
+    }
+    while ((await zk.getChildren('/a')).names.length < slow.length) await zk.sync();
+  },
+  async 'unread-events'(zk, open) {
+    const path = `/${large}`;
+    await create(zk, path);
+    for (const one of await Promise.all(times(30, open))) {
+      await watch(one, '/');
+      one.socket.pause();
+    }
+    for (let i = 0; i < 40; i++) await zk.write({ kind: 'set', path, data: '', version: -1 });
+  },
+  async identities(_, open) {
+    for (const [i, one] of (await Promise.all(times(500, open))).entries()) {
+      await one.authenticate('digest', `${i}${large.slice(0, 60_000)}:password`);
+    }
+  },
+};
+
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(cases)) {
+  const directory = mkdtempSync(`${tmpdir()}/quoll-memory-`);
+  const preload = `${directory}/container.cjs`;
+  writeFileSync(preload, `process.constrainedMemory = () => ${CONTAINER_MIB} * 2 ** 20;`);
+  const env = { NODE_OPTIONS: `--max-old-space-size=256 --require ${preload}` };
+  const port = await freePort();
+  const server = await startServer('quoll', writeConfig(directory, port), port, { env });
+  const clients = [];
+  const open = async () => {
+    clients.push(await Connection.open(port));
+    return clients.at(-1);
+  };
+  try {
+    await cases[name](await open(), open);
+    for (const word of ['wchc', 'wchp', 'dump', 'cons', 'mntr']) await fourLetterWord(port, word);
+    assert.notEqual(await (await open()).getData('/'), null);
+    const status = readFileSync(`/proc/${server.child.pid}/status`, 'utf8');
+    const peakMib = Math.round(/VmHWM:\s*(\d+)/.exec(status)[1] / 1024);
+    assert.ok(peakMib < CONTAINER_MIB, `peak RSS is ${peakMib} MiB`);
+    console.log(`ok ${name}: peak RSS ${peakMib} MiB`);
+  } catch (error) {
+    console.error(
+      `FAILED ${name}: ${error.message}\n${readFileSync(server.logPath, 'utf8').slice(-1000)}`,
+    );
+    process.exitCode = 1;
+  } finally {
+    for (const client of clients) client.drop();
+    await server.stop(0);
+    rmSync(directory, { recursive: true });
+  }
+}
