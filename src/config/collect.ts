@@ -1,3 +1,4 @@
+import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
 import { coerceValue } from './coerce.ts';
 import type { ConfigKey } from './key.ts';
 import { CONFIG_KEYS, isFamily, keyByName, keyByProperty } from './keys.ts';
@@ -135,7 +136,7 @@ function nearestSpelling(name: string, source: Source): string | null {
 function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void {
   if (earlier.source.kind !== 'file' || later.source.kind !== 'file') return;
   // A member that vanishes from the configuration may leave two majorities behind.
-  if (/^(server|group|weight)\./.test(later.name) && earlier.text !== later.text) {
+  if (/^(server|group|weight)\./.test(later.name) && canonical(earlier) !== canonical(later)) {
     const message = `duplicate of line ${earlier.source.line}; remove one`;
     problems.push({ severity: 'error', source: later.source, key: later.name, message });
     return;
@@ -146,6 +147,12 @@ function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void
     key: later.name,
     message: `overrides the value in line ${earlier.source.line}`,
   });
+}
+
+/** A reconfig writes the full form of a line that a script may then append in a short form. */
+function canonical({ text }: Entry): string {
+  const line = parseServerLine(text);
+  return typeof line === 'string' ? text : printServerLine(line);
 }
 
 function understand(candidate: Candidate, problems: Problem[]): Setting | null {

@@ -31,7 +31,7 @@ function portOf(d: Derivation, server: OwnServer | null): number {
   const client = server?.client;
   if (server == null || client == null) return port;
   const source = d.settings.sourceOf('clientPort');
-  if (source.kind === 'default') {
+  if (source.kind === 'default' || (port !== client.port && yieldsToLine(d, 'clientPort'))) {
     noteDerived(d, 'clientPort', String(client.port), server.source);
     return client.port;
   }
@@ -59,6 +59,7 @@ function addressOf(d: Derivation, server: OwnServer | null): string | undefined 
   if (source.kind === 'file' && address !== lineHost) {
     // ZooKeeper compares resolved addresses, so a host name may well agree.
     const areLiterals = /^[\d.]+$/.test(`${address}${lineHost}`);
+    if (areLiterals && yieldsToLine(d, 'clientPortAddress')) return lineHost;
     report(
       d,
       areLiterals ? 'error' : 'warning',
@@ -67,6 +68,14 @@ function addressOf(d: Derivation, server: OwnServer | null): string | undefined 
     );
   }
   return address;
+}
+
+/** A reconfig rewrites the server line, and leaves the other keys of the file as they are. */
+function yieldsToLine(d: Derivation, key: string): boolean {
+  if (d.settings.sourceOf(key).kind !== 'file' || !d.settings.boolean('reconfigEnabled'))
+    return false;
+  report(d, 'warning', key, "differs from this server's line, which takes precedence; remove it");
+  return true;
 }
 
 export function withoutBrackets(host: string | undefined): string | undefined {

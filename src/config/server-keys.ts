@@ -216,8 +216,8 @@ export interface ServerKeys {
    */
   readonly [server: `server.${number}`]: string;
   /**
-   * File with the server, group and weight lines. Quoll never rewrites it: after a reconfig, the
-   * membership in the log takes precedence.
+   * File with the server, group and weight lines. A reconfig rewrites these lines if the file is
+   * writable. The membership in the log takes precedence.
    */
   readonly dynamicConfigFile?: string;
   /**

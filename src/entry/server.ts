@@ -17,6 +17,7 @@ import {
   openFileDescriptors,
   processMemory,
 } from '../io/node/process-facts.ts';
+import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
@@ -59,6 +60,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     secrets,
     gssapi: new NodeGssapi(config.krb5Config),
     checksums: new NodeChecksums(),
+    rewriteFile,
     process: PROCESS,
     memory: processMemory(),
     localToken: token,

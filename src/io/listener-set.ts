@@ -52,7 +52,7 @@ export class ListenerSet {
       let error = await this.bind(key, options);
       // A new host name, or a wildcard, may overlap an address that this set still holds.
       const overlapping = unwanted().filter(([, { port }]) => port === options.port);
-      if (error !== null && overlapping.length > 0) {
+      if (error !== null && 'code' in error && error.code === 'EADDRINUSE') {
         for (const [oldKey, old] of overlapping) await this.retire(oldKey, old);
         error = await this.bind(key, options);
         for (const [oldKey, old] of error === null ? [] : overlapping) {

@@ -6,6 +6,7 @@ import type { Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress } from '../protocol/server-line.ts';
 import { type Accept, EarlyConnection } from '../server/early-connection.ts';
 import type { Io } from './io.ts';
+import { writeLocalAccess } from './local-access.ts';
 
 /** Beyond this the oldest is closed, so that idle connections cannot block a health probe. */
 const EARLY_CONNECTIONS_MAX = 256;
@@ -25,14 +26,14 @@ export class ClientListener {
   private readonly sockets: ListenerSet;
   private readonly secureSockets: ListenerSet;
   private readonly early = new Set<EarlyConnection>();
-  private wanted: ClientAddress;
+  private wanted: readonly ClientAddress[];
   private target: Accept | null = null;
 
   constructor(config: ServerConfig, io: Io, status: ServerStatus) {
     this.config = config;
     this.io = io;
     this.fourLetterWord = createFourLetterWords(status);
-    this.wanted = { host: config.clientPortAddress, port: config.clientPort };
+    this.wanted = [{ host: config.clientPortAddress, port: config.clientPort }];
     const tls = io.security?.clients;
     if (config.clientTls !== null && tls == null) {
       throw new Error('secureClientPort: TLS is not available in this process');
@@ -56,16 +57,35 @@ export class ClientListener {
     return this.secureSockets.first?.port ?? null;
   }
 
-  /** Binds the address, unless it is bound already. Returns the errors. */
-  async listen(address: ClientAddress = this.wanted): Promise<Error[]> {
-    this.wanted = address;
+  /** Binds the addresses that are not bound yet. Returns the errors. */
+  async listen(): Promise<Error[]> {
     const { clientTls, listenBacklog: backlog } = this.config;
-    const plain = clientTls?.clientPortMode === 'closed' ? [] : [{ ...address, backlog }];
-    const errors = await this.sockets.listenOn(plain);
+    const plain = clientTls?.clientPortMode === 'closed' ? [] : this.wanted;
+    const errors = await this.sockets.listenOn(plain.map((address) => ({ ...address, backlog })));
     if (clientTls?.securePort == null) return errors;
     // Handshakes are slow, so a burst of clients would overflow the default backlog.
     const secure = { ...clientTls.securePort, backlog: backlog ?? SECURE_BACKLOG };
     return [...(await this.secureSockets.listenOn([secure])), ...errors];
+  }
+
+  /**
+   * Listens on `main` (null: as configured) and `extra`; open connections stay. An address without
+   * a host keeps the configured one, so that it does not expose the port on other interfaces.
+   */
+  async moveTo(main: ClientAddress | null, extra: ClientAddress | null): Promise<Error[]> {
+    const { clientPortAddress, clientPort, dataDir } = this.config;
+    const first = main ?? { host: undefined, port: clientPort };
+    const all = extra === null || extra.port === first.port ? [first] : [first, extra];
+    this.wanted = all.map(({ host = clientPortAddress, port }) => ({ host, port }));
+    const before = this.sockets.first;
+    const errors = await this.listen();
+    if (this.sockets.first === before) return errors;
+    const { disk, logger, localToken: token } = this.io;
+    const { address, port } = this;
+    logger.info({ address, port }, 'client port moved');
+    if (token !== undefined)
+      await writeLocalAccess(disk, dataDir, { address, port, token }, logger);
+    return errors;
   }
 
   /** Throws unless the server is listening. */

@@ -57,7 +57,7 @@ describe('an ensemble honours', () => {
   it('quorumListenOnAllIPs', async () => {
     const hosts = async (lines: readonly string[]): Promise<unknown[]> => {
       const ensemble = await ensembleOf(lines);
-      const [between, clients] = ensemble.networks.get(1)?.listened ?? [];
+      const [clients, between] = ensemble.networks.get(1)?.listened ?? [];
       return [between?.host, clients?.host];
     };
     expect(await hosts(['quorumListenOnAllIPs=true'])).toEqual([undefined, '127.0.0.1']);

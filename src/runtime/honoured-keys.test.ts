@@ -503,6 +503,7 @@ const ENSEMBLE_KEYS = [
   'weight.<id>',
   'standaloneEnabled',
   'peerType',
+  'quoll.bootstrap',
   'quorumListenOnAllIPs',
   'leaderServes',
   'quoll.linearizableReads',

@@ -47,6 +47,8 @@ export interface Io {
   readonly stopped?: AbortSignal;
   /** Who shows it is on this machine (`local-access.ts`); absent: nobody can. */
   readonly localToken?: string;
+  /** Atomically edits a configuration file; absent: files are never rewritten. */
+  readonly rewriteFile?: (path: string, edit: (bytes: Uint8Array) => Uint8Array) => Promise<void>;
   readonly hooks?: ReplicaHooks;
   /** Sizes of files; absent: the usual ones. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;

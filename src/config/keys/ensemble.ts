@@ -38,7 +38,7 @@ export const ensemble: KeySection = {
       'dynamicConfigFile',
       text,
       null,
-      'File with the server, group and weight lines. Quoll never rewrites it: after a reconfig, the membership in the log takes precedence.',
+      'File with the server, group and weight lines. A reconfig rewrites these lines if the file is writable. The membership in the log takes precedence.',
       fileKey,
     ),
     honoured(

@@ -89,7 +89,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
 function outside(servers: readonly unknown[]): AgentOptions['role'] {
   const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
   return {
-    ...{ hasPeers: true, serverId: 999, servers },
+    ...{ hasPeers: true, serverId: 999, isDynamic: true, servers },
     turn: () => new Turn(clock),
     canGossip: () => true,
     gossipEndpoint: (gossip: never, findHost: never) =>
@@ -221,7 +221,9 @@ describe("a server's part in gossip", () => {
   });
 
   it('that can not say where it is leaves nothing open, however often it tries', async () => {
-    const { config } = load({ file: 'dataDir=/d\ngossip.join=127.0.0.1\ngossip.address=zürich' });
+    const { config } = load({
+      file: 'dataDir=/d\ngossip.join=127.0.0.1\ngossip.insecure=true\ngossip.address=zürich',
+    });
     const agent = newAgent(config as ServerConfig, outside([]));
     agent.start();
     await run(35_000);

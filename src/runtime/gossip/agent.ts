@@ -120,6 +120,15 @@ export class GossipAgent {
     void this.startDriver();
   }
 
+  /** Moves to the role's current endpoint. Without a driver, the next start does that. */
+  async rebind(): Promise<void> {
+    const { driver } = this;
+    if (driver === null || this.isStopped) return;
+    this.driver = null;
+    await driver.stop();
+    await this.startDriver();
+  }
+
   announce(entry: Entry): void {
     this.driver?.announce(entry);
   }

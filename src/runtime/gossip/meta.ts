@@ -59,13 +59,14 @@ export async function observerEndpoint(
   return { ...endpoint, bulkAddress: addressText({ host: endpoint.host, port }) };
 }
 
-/** From the member's own server line. */
-export function memberEndpoint(config: EnsembleConfig): GossipEndpoint {
+/** From the member's own server line; `advertised` replaces its host for peers. */
+export function memberEndpoint(config: EnsembleConfig, advertised?: string): GossipEndpoint {
   const own = config.servers.find(({ id }) => id === config.serverId)?.addresses[0];
   if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
-  const { host, quorumPort, electionPort } = own;
+  const { quorumPort, electionPort } = own;
+  const host = advertised ?? own.host;
   return {
-    listenHost: config.quorumListenOnAllIPs ? undefined : host,
+    listenHost: config.quorumListenOnAllIPs ? undefined : own.host,
     host,
     port: electionPort,
     bulkAddress: addressText({ host, port: quorumPort }),

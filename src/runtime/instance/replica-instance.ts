@@ -125,6 +125,7 @@ export class ReplicaInstance {
     listener.attach((stream) => this.clientPort.accept(stream));
     this.peering.start(this.replica, config, this.gossip);
     this.gossip?.start();
+    this.followMembership();
     this.availability.start((which) => this.clientPort.drop(which));
     this.options.storage.scrub((damage) => this.onCorruption(damage));
     this.reaper.start();
@@ -266,8 +267,17 @@ export class ReplicaInstance {
     if (entry.kind === EntryKind.configuration) {
       this.peering.membersChanged();
       this.gossip?.membersChanged();
+      this.followMembership();
     }
     if (this.restarting === null) this.snapshotter.applied(entry.slot, entry.hash);
+  }
+
+  /** Skips the outdated configurations that a new server replays while it catches up. */
+  private followMembership(): void {
+    const { role, listener, recovered } = this.options;
+    const { membership } = recovered.state;
+    const isCurrent = (membership?.number ?? 0) >= recovered.hardState.configuration.id;
+    role.local?.follow(isCurrent ? membership : null, listener, () => void this.gossip?.rebind());
   }
 
   private onCorruption(damage: ScrubbedDamage): void {

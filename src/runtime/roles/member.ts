@@ -21,10 +21,11 @@ import {
   lineOf,
   peerAddresses,
 } from '../../cluster/voters.ts';
-import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
+import { hasWildcard } from '../../protocol/server-line.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
@@ -32,6 +33,7 @@ import { chainHash } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
+import { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
@@ -51,6 +53,7 @@ import {
 /** A server that a server line names, whether it votes or observes. */
 export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = false;
+  readonly local: LocalConfiguration;
   readonly line: string;
   readonly nonMembers: NonMembers = new NonMembers();
   /** Null if the files do not control the membership. */
@@ -60,6 +63,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
     super(io, config, identity, dataDir);
+    this.local = new LocalConfiguration(io, config, this.listener);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -164,8 +168,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     });
   }
 
-  gossipEndpoint(): Promise<GossipEndpoint> {
-    return Promise.resolve(memberEndpoint(this.config));
+  async gossipEndpoint(_: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint> {
+    const { bound } = this.local;
+    const advertised = hasWildcard(bound) && this.hasPeers ? await findHost() : undefined;
+    return memberEndpoint({ ...this.config, servers: [bound] }, advertised);
   }
 
   createPeering(options: PeeringOptions): Peering {
@@ -174,6 +180,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.bootstrapper?.stop();
+    await this.local.close();
     await this.listener.close();
   }
 }

@@ -7,6 +7,7 @@ import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 import type { GossipRole } from '../gossip/meta.ts';
+import type { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { Availability } from './availability.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 
@@ -28,6 +29,8 @@ export interface ServerRole extends GossipRole {
   readonly config: EnsembleConfig | null;
   /** The server exchanges its log with peers. */
   readonly isReplicated: boolean;
+  /** Only a server that has a server line follows reconfig. */
+  readonly local?: LocalConfiguration;
   readonly timing: Pick<EnsembleConfig, 'heartbeatIntervalMs' | 'electionTimeoutMs'>;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;

@@ -1,0 +1,119 @@
+import type { PeerListener } from '../../cluster/transport/listener.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { EnsembleText, NamedServer } from '../../protocol/ensemble-text.ts';
+import { type Membership, membershipText } from '../../state/membership.ts';
+import type { ClientListener } from '../client-listener.ts';
+import type { Io } from '../io.ts';
+import { quorumSockets } from '../roles/quorum-port.ts';
+import { applyChange, sameAddresses, withServerLines } from './server-lines.ts';
+
+const RETRY_MS = 5_000;
+
+/** Keeps a member's listening sockets and configuration file in step with reconfig. */
+export class LocalConfiguration {
+  /** This server's line, once its quorum addresses are bound. */
+  bound: NamedServer;
+  private readonly io: Io;
+  private readonly config: EnsembleConfig;
+  private readonly peers: PeerListener;
+  private readonly configured: NamedServer;
+  private servers: readonly NamedServer[];
+  private previous: Membership | null = null;
+  /** This server's line in the log at startup. A read-only file may have older ports. */
+  private logged: NamedServer | undefined;
+  private pending: Promise<unknown> = Promise.resolve();
+  private cancelRetry: () => void = () => {};
+  private lastErrors = '';
+  private isClosed = false;
+
+  constructor(io: Io, config: EnsembleConfig, peers: PeerListener) {
+    this.io = io;
+    this.config = config;
+    this.peers = peers;
+    this.servers = config.servers;
+    const own = this.ownIn(config.servers);
+    if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
+    this.bound = this.configured = own;
+  }
+
+  /** `onMoved` is called if the peer addresses change. */
+  follow(membership: Membership | null, clients: ClientListener, onMoved: () => void): void {
+    this.pending = this.pending.then(async () => {
+      if (this.isClosed) return;
+      if (membership !== null && this.config.mayHaveGrown) await this.adopt(membership);
+      const before = this.bound;
+      const isBound = await this.listen(clients);
+      if (!sameAddresses(before, { ...this.bound, client: before.client })) onMoved();
+      this.cancelRetry();
+      if (isBound) return;
+      this.cancelRetry = this.io.clock.after(RETRY_MS, () => this.follow(null, clients, onMoved));
+    });
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.pending;
+    this.cancelRetry();
+  }
+
+  private ownIn(servers: readonly NamedServer[]): NamedServer | undefined {
+    return servers.find(({ id }) => id === this.config.serverId);
+  }
+
+  private async adopt(membership: Membership): Promise<void> {
+    const { previous, servers } = this;
+    const { members, hierarchical, version } = membership;
+    this.previous = membership;
+    const own = this.ownIn(members);
+    // A learner or a removed server needs its own line to start again.
+    if (own === undefined || membership.number === 1) return;
+    if (previous === null) this.logged = own;
+    else if (!sameAddresses(own, this.logged ?? own)) this.logged = undefined;
+    const isOutdated =
+      previous === null
+        ? members.some((member) => !servers.some(({ id }) => id === member.id))
+        : membershipText({ ...previous, version }) !== membershipText(membership);
+    if (!isOutdated) return;
+    this.servers = applyChange(servers, (previous ?? membership).members, members);
+    await this.save({ servers: this.servers, hierarchical });
+  }
+
+  private async save(ensemble: EnsembleText): Promise<void> {
+    const { rewriteFile, logger } = this.io;
+    const { file } = this.config;
+    if (file === undefined || rewriteFile === undefined) return;
+    try {
+      await rewriteFile(file, (bytes) => withServerLines(bytes, ensemble));
+      logger.info({ file }, 'server lines updated after reconfig');
+    } catch (error) {
+      const message =
+        'cannot update the server lines after reconfig; copy them from /zookeeper/config';
+      logger.warn({ file, reason: String(error) }, message);
+    }
+  }
+
+  /** True if every address is bound. */
+  private async listen(clients: ClientListener): Promise<boolean> {
+    const { logged, configured } = this;
+    const own = this.ownIn(this.servers) ?? configured;
+    const ports = own.addresses.map(({ quorumPort }) => quorumPort);
+    const extra = logged?.addresses.filter(({ quorumPort }) => !ports.includes(quorumPort)) ?? [];
+    const errors = await this.peers.listenOn(
+      quorumSockets(this.config, [...own.addresses, ...extra]),
+    );
+    if (errors.length === 0) this.bound = own;
+    // Flags may override the client address of the configured line.
+    const [moved = null, additional = null] = [own.client, logged?.client ?? null].map((client) =>
+      sameAddresses(configured, { ...configured, client }) ? null : client,
+    );
+    const reason = [...errors, ...(await clients.moveTo(moved, additional))].join('; ');
+    if (reason !== '' && reason !== this.lastErrors) {
+      this.io.logger.warn(
+        { reason },
+        "cannot listen on an address of this server's line; retrying",
+      );
+    }
+    this.lastErrors = reason;
+    return reason === '';
+  }
+}
