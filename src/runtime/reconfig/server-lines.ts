@@ -8,7 +8,7 @@ import { isWildcardHost, printServerLine, type ServerLine } from '../../protocol
 
 /** A server, group or weight line with its continuation lines. */
 const MEMBERSHIP_LINE =
-  /(?<=^(?:\xef\xbb\xbf)?)[ \t\f]*(?:server|group|weight)\.\d+(?:\\\r\n|\\[\s\S]|[^\\\r\n])*(?:\r\n|\r|\n)?/gm;
+  /(?<=^(?:\xef\xbb\xbf)?)[ \t\f]*(server|group|weight)\.\d(\\\r\n|\\.|[^\\\r\n])*\r?\n?/gms;
 
 /**
  * The local server lines after the members changed from `before` to `after`. Addresses that the
