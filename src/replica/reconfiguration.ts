@@ -67,7 +67,7 @@ export function proposalFor(
   return { kind: EntryKind.configuration, body: writer.written() };
 }
 
-/** True if the reconfig may succeed once live followers have synced, or the level is raised. */
+/** True if the reconfig may succeed once live followers have synced or the level is raised. */
 export function awaitsFollowers(
   command: Uint8Array,
   state: State,

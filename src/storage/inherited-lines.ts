@@ -35,3 +35,9 @@ export async function writeInheritedLines(
     if (!isDiskError(error, 'ENOSPC')) throw error;
   }
 }
+
+/** A member writes both files before it fetches anything; a standalone server writes neither. */
+export async function hasRunAsMember(disk: Disk, dataDir: string): Promise<boolean> {
+  const names = await disk.list(`${dataDir}/quoll`);
+  return names.includes(NAME) || names.includes('identity');
+}

@@ -35,7 +35,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   cli: [...SERVER, 'client', 'entry'],
 };
 
-const PURE = [...CORES, 'client/core'];
+const PURE = [...CORES, 'client/core', 'cluster/reconciler/plan.ts'];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
 const NODE_ALLOWED = ['io/node/', 'cli/', 'admin/http/', 'security/tls/', 'security/peers/'];

@@ -55,7 +55,7 @@ export async function genesisOf(storage: Storage): Promise<Entry | null> {
   return { ...first, body: first.body.slice() };
 }
 
-function completed(task: (done: (error: Error | null) => void) => void): Promise<void> {
+export function completed(task: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     task((error) => (error === null ? resolve() : reject(error)));
   });

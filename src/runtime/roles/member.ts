@@ -11,7 +11,7 @@ import {
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
 import { resolveWildcards } from '../../cluster/bootstrap/wildcards.ts';
-import { Probes, serveProbes } from '../../cluster/reconciler/probe.ts';
+import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
 import { NonMembers } from '../../cluster/transport/non-members.ts';
 import {
@@ -35,6 +35,7 @@ import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { BootstrapResult } from './bootstrap.ts';
+import { convertStandaloneData } from './conversion.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
@@ -42,7 +43,6 @@ import { ReplicatedRole } from './replicated.ts';
 import type { ServerRole } from './role.ts';
 import { loadServerLines } from './server-lines.ts';
 import {
-  checkConversion,
   checkMemberData,
   hasUnlistedVoters,
   isEmpty,
@@ -90,11 +90,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return recovered;
   }
 
-  async bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
-    checkMemberData(this, recovered, this.dataDir);
+  async bootstrap(storage: Storage, found: Recovered): Promise<Recovered> {
     const { io, dataDir, config } = this;
-    const { clusterId } = storage.identity;
-    await checkConversion(config, recovered, new Probes(this, io.clock), { clusterId, dataDir });
+    const recovered = await convertStandaloneData({ role: this, io, storage, dataDir }, found);
+    checkMemberData(this, recovered, dataDir);
     if (this.reconciles)
       this.serverLines = await loadServerLines(io.disk, dataDir, config, recovered);
     const isNew = isEmpty(recovered) && !hasUnlistedVoters(this, recovered);

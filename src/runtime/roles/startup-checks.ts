@@ -1,6 +1,5 @@
-import type { Probes } from '../../cluster/reconciler/probe.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
-import { LONE_SERVER_ID, peerAddresses } from '../../cluster/voters.ts';
+import { LONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
@@ -46,26 +45,6 @@ export class VoterDataError extends StorageError {
     super('foreign', dataDir, -1, -1, what, advice);
     this.voter = voter;
   }
-}
-
-/** A standalone log may start an ensemble, unless the servers in the files already have one. */
-export async function checkConversion(
-  { servers, serverId }: EnsembleConfig,
-  recovered: Recovered,
-  probes: Probes,
-  own: { readonly clusterId: Uint8Array; readonly dataDir: string },
-): Promise<void> {
-  if (recovered.state.membership !== null || isEmpty(recovered)) return;
-  if (hasOtherVoters(recovered.hardState.configuration, serverId)) return;
-  const peers = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
-  const replies = await Promise.all(peers.map((peer) => probes.ask(peer.serverId, peer.addresses)));
-  if (replies.flat().every(({ clusterId }) => sameId(clusterId ?? own.clusterId, own.clusterId)))
-    return;
-  const what =
-    'data directory belongs to a standalone server, but its peers have the data of another ensemble';
-  const advice =
-    'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
-  reject({ what, advice }, own.dataDir);
 }
 
 /** Rejects data on which a member would never find a leader, or would lead without its peers. */

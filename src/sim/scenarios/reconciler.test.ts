@@ -106,6 +106,15 @@ describe('edited server lines', () => {
     await elects(scene, [2, 3], files(THREE));
   });
 
+  it('grow a standalone server with any myid, once a quorum of its peers is empty', async () => {
+    const ids = [100, 101, 102];
+    const scene = await ensemble([100]);
+    scene.start(100, files(ids));
+    expect(await scene.electedMeanwhile()).toEqual([]);
+    await roll(scene, [101, 102], files(ids));
+    await converges(scene, ids);
+  });
+
   it('remove voters that were stopped first', async () => {
     const scene = await ensemble(FIVE);
     for (const id of [4, 5]) scene.kill(id);

@@ -172,8 +172,8 @@ describe('a server that is started for another part than its data have', () => {
   it('says whose they are instead of waiting for a leader', async () => {
     const scene = new Scene();
     await scene.serveAlone(2);
-    scene.start(2, linesOf(2));
-    expect(await scene.endOf(2)).toContain('Name it server.1');
+    scene.start(2, linesOf(1, 2, 3));
+    expect(await scene.endOf(2)).toContain('Move the data to server 1');
   });
 
   it('says which member’s they are', async () => {

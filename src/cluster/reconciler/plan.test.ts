@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest';
+import { UNBOUND } from '../../state/membership.ts';
+import { genesisMembership, identityOf } from '../../state/testing/commands.ts';
+import { plan, REPLACE_AFTER_MS, type ServerView, type View } from './plan.ts';
+import { decodeServerLines, encodeServerLines } from './server-lines.ts';
+
+/** Voters 1 to 3, and observer 4. */
+const membership = genesisMembership();
+
+function lines(ids: number[]) {
+  const members = membership.members.filter(({ id }) => ids.includes(id));
+  return { desired: { ...membership, members }, isInherited: false };
+}
+
+function server(id: number, more: Partial<ServerView> = {}): [number, ServerView] {
+  return [id, { identity: identityOf(id), isSynced: true, lines: lines([1, 2, 3, 4]), ...more }];
+}
+
+const occupant = (identity: Uint8Array, seenForMs = REPLACE_AFTER_MS) =>
+  new Map([[3, { identity, seenForMs }]]);
+
+const VIEW: View = {
+  membership,
+  servers: new Map([server(1), server(2)]),
+  occupants: occupant(identityOf(99)),
+  autoReplace: true,
+  isReplacing: false,
+};
+
+describe('replacement', () => {
+  it('changes only the identity of the voter', () => {
+    const members = membership.members.map((one) =>
+      one.id === 3 ? { ...one, identity: identityOf(99) } : one,
+    );
+    expect(plan(VIEW)).toEqual({
+      kind: 'replace',
+      serverId: 3,
+      next: { ...membership, number: 2, members },
+    });
+  });
+
+  it.each<[string, Partial<View>]>([
+    ['it is disabled', { autoReplace: false }],
+    ['another one is in progress', { isReplacing: true }],
+    ['the voter is connected', { servers: new Map([server(1), server(2), server(3)]) }],
+    ['the others are no quorum', { servers: new Map([server(1), server(2, { isSynced: false })]) }],
+    ['the voter answers at its address', { occupants: occupant(identityOf(3)) }],
+    ['a copy of another voter answers', { occupants: occupant(identityOf(2)) }],
+    ['the new replica has only just appeared', { occupants: occupant(identityOf(99), 0) }],
+  ])('does not happen if %s', (_, change) => {
+    expect(plan({ ...VIEW, ...change })).toEqual({ kind: 'none' });
+  });
+
+  it('binds an unbound voter even if it is disabled', () => {
+    const members = membership.members.map((one) =>
+      one.id === 3 ? { ...one, identity: UNBOUND } : one,
+    );
+    expect(plan({ ...VIEW, autoReplace: false, membership: { ...membership, members } }).kind).toBe(
+      'replace',
+    );
+  });
+});
+
+describe('server lines', () => {
+  const pair = { lines: lines([1, 2]) };
+
+  it.each([
+    ['server 2 is not connected', [server(3)]],
+    ['server 2 has different server lines', [server(2)]],
+    ['server 2 is catching up', [server(2, { ...pair, isSynced: false })]],
+    ['reconfigEnabled=true', [server(2, pair), server(3, { lines: null })]],
+    ['separate ensembles', [server(2, pair), server(3, { lines: lines([3]) })]],
+  ])('are not applied: %s', (reason, others) => {
+    const servers = new Map([server(1, pair), ...others]);
+    expect(plan({ ...VIEW, servers, occupants: new Map() })).toEqual({
+      kind: 'wait',
+      reason: expect.stringContaining(reason),
+    });
+  });
+
+  it('from a peer are ignored if they are truncated or have no voter', () => {
+    const bytes = encodeServerLines(pair.lines);
+    expect(decodeServerLines(bytes)?.desired.members).toHaveLength(2);
+    expect(decodeServerLines(bytes.subarray(0, 40))).toBeNull();
+    expect(decodeServerLines(encodeServerLines(lines([4])))).toBeNull();
+  });
+});

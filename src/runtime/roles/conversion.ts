@@ -1,0 +1,98 @@
+import { Probes } from '../../cluster/reconciler/probe.ts';
+import { sameId } from '../../cluster/transport/hello.ts';
+import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import { LONE_CONFIGURATION, peerAddresses } from '../../cluster/voters.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import { hasOtherVoters } from '../../paxos/configuration.ts';
+import { encodeHardState } from '../../paxos/hard-state.ts';
+import { Quorums } from '../../paxos/quorum.ts';
+import { StorageError } from '../../storage/errors.ts';
+import { hasRunAsMember } from '../../storage/inherited-lines.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import { completed } from './bootstrap.ts';
+import type { ReplicatedRole } from './replicated.ts';
+import { isEmpty } from './startup-checks.ts';
+
+const RETRY_MS = 200;
+
+interface ConversionOptions {
+  readonly role: ReplicatedRole;
+  readonly io: Io;
+  readonly storage: Storage;
+  readonly dataDir: string;
+}
+
+/**
+ * Makes a member that starts on standalone or rescued data the sole voter, whatever its myid. The
+ * other servers in its files follow as learners until they are added. Other data is left as it is.
+ */
+export async function convertStandaloneData(
+  options: ConversionOptions,
+  recovered: Recovered,
+): Promise<Recovered> {
+  const { role, io, storage, dataDir } = options;
+  if (recovered.state.membership !== null || isEmpty(recovered)) return recovered;
+  const isSoleVoter = !hasOtherVoters(recovered.hardState.configuration, role.serverId);
+  // A learner that has fetched only the standalone part of the log has the same entries.
+  if (!isSoleVoter && (storage.isDamaged || (await hasRunAsMember(io.disk, dataDir))))
+    return recovered;
+  refuseUnlessFirstVoter(options);
+  await awaitEmptyQuorum(options);
+  if (isSoleVoter) return recovered;
+  const voters = [{ id: role.serverId, weight: 1, group: 0 }];
+  const configuration = {
+    ...LONE_CONFIGURATION,
+    quorums: { ...LONE_CONFIGURATION.quorums, voters },
+  };
+  const hardState = { ...recovered.hardState, configuration };
+  await completed((done) => storage.saveState(encodeHardState(hardState), done));
+  return { ...recovered, hardState };
+}
+
+/** If several servers have standalone data, such as copies of one backup, only one may lead. */
+function refuseUnlessFirstVoter({ role, dataDir }: ConversionOptions): void {
+  const first = Math.min(...role.initialConfiguration.quorums.voters.map(({ id }) => id));
+  if (first === role.serverId) return;
+  const advice =
+    `Move the data to server ${first}, and empty the other directories except for myid. Or start ` +
+    `this server once with only the line server.${role.serverId} and standaloneEnabled=false`;
+  throw refusal(dataDir, 'this server is not the voter with the lowest id', advice);
+}
+
+/** The other servers may already be an ensemble, so a quorum must show that they are not. */
+async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOptions): Promise<void> {
+  const own = storage.identity.clusterId;
+  const probes = new Probes(role, io.clock);
+  const quorums = new Quorums(role.initialConfiguration.quorums);
+  const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== role.serverId);
+  const empty = new Set([role.serverId]);
+  const ask = async ({ serverId, addresses }: PeerAddress): Promise<void> => {
+    for (const { clusterId } of await probes.ask(serverId, addresses)) {
+      if (!sameId(clusterId ?? own, own)) {
+        const advice =
+          'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
+        throw refusal(dataDir, 'its peers have the data of another ensemble', advice);
+      }
+      empty.add(serverId);
+    }
+  };
+  for (let round = 0; ; round++) {
+    await Promise.all(peers.map(ask));
+    if (quorums.isElectionQuorum(empty) && quorums.isWriteQuorum(empty)) return;
+    io.stopped?.throwIfAborted();
+    if (round === 0) {
+      const servers = peers.map(({ serverId }) => serverId).filter((id) => !empty.has(id));
+      io.logger.warn(
+        { servers },
+        'standalone or rescued data: waiting for peers with empty data directories',
+      );
+    }
+    await new Promise<void>((resolve) => io.clock.after(RETRY_MS, resolve));
+  }
+}
+
+function refusal(dataDir: string, problem: string, advice: string): StorageError {
+  const what = `data directory belongs to a standalone server, but ${problem}`;
+  return new StorageError('foreign', dataDir, -1, -1, what, advice);
+}
