@@ -10,6 +10,8 @@ export interface ReplicaHooks {
   onApplied(slot: number, digestHigh: number, digestLow: number): void;
   /** Who leads from now on, as far as is known here; null for nobody. */
   onLeader(leaderId: number | null): void;
+  /** The replica has a leader, and serves the data of this ensemble. */
+  onServing?(clusterId: Uint8Array): void;
   /** Gossip has ended by a fault of its own, which nobody else notices. */
   onGossipFailed?(error: unknown): void;
 }

@@ -1,5 +1,6 @@
 import type { ReplicaHooks } from '../replica/hooks.ts';
-import { BehaviourLevelError } from '../state/ensemble.ts';
+import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { ServingHistories } from './checkers/histories.ts';
 import { CLIENT_PORT, KEY_FILE, type Role, simulatedConfig } from './config.ts';
 import { DecidedLog } from './decided.ts';
 import { type ServerSetup, SimServer, type Surroundings } from './server.ts';
@@ -24,6 +25,8 @@ export interface ClusterOptions {
   readonly gossip: boolean;
   /** What they tell is encrypted, and must be. */
   readonly sealed?: boolean;
+  /** The feature level of the version that is installed first; absent: 1. */
+  readonly level?: number;
 }
 
 /** A process that has ended with an error. */
@@ -48,6 +51,7 @@ export class Cluster {
   readonly joined: SimServer[];
   readonly spares: SimServer[];
   readonly decided: DecidedLog = new DecidedLog();
+  readonly histories: ServingHistories = new ServingHistories();
   /** Processes that ended with an error which nothing that was done to them explains. */
   readonly failures: Failure[] = [];
   /** Whether an end with an error is what it should be. */
@@ -56,6 +60,10 @@ export class Cluster {
   leader: SimServer | null = null;
   private readonly awaiting = new Set<() => void>();
   private formed = false;
+  private readonly options: ClusterOptions;
+  /** What the files of all servers say. */
+  private readonly lines: readonly string[];
+  private impostor: SimServer | null = null;
   private readonly surroundings: Surroundings;
   private readonly starts = new Map<SimServer, () => void>();
 
@@ -67,6 +75,8 @@ export class Cluster {
       ...(gossip ? [] : ['gossip.enabled=false']),
       ...(options.sealed ? [`gossip.keyFile=${KEY_FILE}`] : []),
     ];
+    this.options = options;
+    this.lines = lines;
     const founders = new Map<number, Role>();
     for (let id = 1; id <= size; id++) {
       founders.set(id, id <= size - observers ? 'participant' : 'observer');
@@ -96,6 +106,7 @@ export class Cluster {
     });
     this.servers = all.slice(0, size);
     this.spares = all.slice(size);
+    for (const server of [...all, ...this.joined]) server.level = options.level ?? 1;
   }
 
   /** All machines that may run a server now. */
@@ -131,6 +142,44 @@ export class Cluster {
     this.startNow(server);
   }
 
+  /** Stops a server that is no longer a member. It keeps its disk. */
+  retire(server: SimServer): void {
+    const at = this.servers.indexOf(server);
+    if (at < 0) return;
+    this.spares.push(...this.servers.splice(at, 1));
+    server.kill();
+  }
+
+  /** Takes effect at the server's next start. */
+  writeServerLines(server: SimServer, serverLines: readonly string[]): void {
+    const own = this.options.ownLines[server.id - 1] ?? [];
+    server.config = simulatedConfig([...this.lines, ...own, ...serverLines], server.id, new Map());
+  }
+
+  /** Starts an empty server with myid 1 on another machine. It must never get into the ensemble. */
+  startImpostor(): void {
+    if (this.impostor !== null || !this.hasFormed) return;
+    const name = 'impostor';
+    const hosts = [name, 's2', 's3'];
+    const lines = hosts.map((host, i) => `server.${i + 1}=${host}:2888:3888;${CLIENT_PORT}`);
+    const ignore = (): void => {};
+    const onRecovering = (): void => {
+      this.decided.breaches.push('wrong myid: an empty server has evicted server 1');
+    };
+    this.impostor = new SimServer(this.surroundings, {
+      id: 1,
+      name,
+      config: simulatedConfig([...this.lines, ...lines], 1, new Map()),
+      clockRate: 1,
+      forgetfulDisk: false,
+      setup: this.options.setup,
+      hooks: { onRecovering, onDecided: ignore, onApplied: ignore, onLeader: ignore },
+      onExit: (server, error) => this.failures.push({ server, error, wasBlank: true }),
+    });
+    this.impostor.level = LEVEL_SUPPORTED;
+    this.impostor.start();
+  }
+
   /** Those that are started from now on are of the next version; an upgrade leaves none behind. */
   finishUpgrade(): void {
     const level = this.newestLevel;
@@ -160,7 +209,7 @@ export class Cluster {
   }
 
   private startNow(server: SimServer): void {
-    if (server.process !== null) return;
+    if (server.process !== null || this.spares.includes(server)) return;
     server.start();
   }
 
@@ -199,6 +248,7 @@ export class Cluster {
         world.trace.mixBytes(entry.hash);
         this.decided.decided(id, entry, world.nowUs);
       },
+      onServing: (clusterId) => this.histories.serves(id, clusterId),
       onRecovering: (slot) => this.decided.recovering(id, slot),
       onApplied: (slot, high, low) => {
         world.trace.mix(high);

@@ -3,6 +3,7 @@ import { SECTOR_BYTES } from '../io/memory/inode.ts';
 import type { NetworkWorld } from '../io/memory/network.ts';
 import type { SimProcess } from '../io/memory/process.ts';
 import type { Cluster } from './cluster.ts';
+import type { Deployer } from './deployer.ts';
 import type { Operator } from './operator.ts';
 import type { SimServer } from './server.ts';
 import { takingTurns } from './taking-turns.ts';
@@ -14,6 +15,8 @@ export interface Victims {
   /** Processes of clients. */
   readonly clients: readonly SimProcess[];
   readonly operator: Operator;
+  /** Present if files control the membership; the operator then sends no requests. */
+  readonly deployer?: Deployer | undefined;
   /** So many new clients connect, do little, and leave. */
   readonly addVisitors: (count: number) => void;
   readonly prng: Prng;
@@ -21,6 +24,7 @@ export interface Victims {
   readonly faults: readonly string[];
   /** Gives it a blank disk, if the budget allows one more. */
   readonly wipe: (server: SimServer) => void;
+  readonly hasWipedServer: () => boolean;
 }
 
 /** Begins a fault; the result ends it. */
@@ -255,6 +259,18 @@ export const ENSEMBLE_FAULTS: Readonly<Record<string, Fault>> = {
   /** Somebody joins, leaves, gets or loses a vote, whatever else is going on. */
   reconfigure: ({ operator }) => {
     void operator.change();
+    return () => {};
+  },
+};
+
+/** Faults of runs in which files control the membership. */
+export const DEPLOYMENT_FAULTS: Readonly<Record<string, Fault>> = {
+  editFiles: ({ deployer, hasWipedServer }) => {
+    deployer?.edit(hasWipedServer());
+    return () => {};
+  },
+  wrongMyid: ({ cluster }) => {
+    cluster.startImpostor();
     return () => {};
   },
 };

@@ -1,7 +1,7 @@
 import type { Prng } from '../base/prng.ts';
 import type { World } from '../io/memory/world.ts';
 import { bears, hasUnboundVoter, isMember } from './budget.ts';
-import { ENSEMBLE_FAULTS, FAULTS, LIES, type Victims } from './faults.ts';
+import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, type Victims } from './faults.ts';
 import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
 
@@ -26,11 +26,16 @@ export class Nemesis {
   /** Servers that have lost their disk and do not have everything back yet. */
   readonly wiped: Set<SimServer> = new Set<SimServer>();
 
-  constructor(world: World, victims: Omit<Victims, 'faults' | 'wipe'>, options: Options) {
+  constructor(
+    world: World,
+    victims: Omit<Victims, 'faults' | 'wipe' | 'hasWipedServer'>,
+    options: Options,
+  ) {
     this.world = world;
     this.victims = {
       ...victims,
       faults: options.faults,
+      hasWipedServer: () => this.wiped.size > 0,
       wipe: (server) => {
         if (this.mayLose(server)) this.wipe(server);
       },
@@ -71,7 +76,9 @@ export class Nemesis {
 
   private strike(): void {
     const { options, prng } = this;
-    if (prng.chance(LIE_SHARE) && this.maySuffer.length > 0) {
+    // A disk that lies counts until the end of the run, and would rule out most rollouts.
+    const mayLie = this.victims.deployer === undefined;
+    if (mayLie && prng.chance(LIE_SHARE) && this.maySuffer.length > 0) {
       this.lie(prng.pick(this.maySuffer));
       return;
     }
@@ -83,7 +90,7 @@ export class Nemesis {
     }
     // What is a minority of these voters might be none of the next.
     if (name === RECONFIGURE && this.unsound.size > 0) return;
-    const begin = FAULTS[name] ?? ENSEMBLE_FAULTS[name];
+    const begin = FAULTS[name] ?? ENSEMBLE_FAULTS[name] ?? DEPLOYMENT_FAULTS[name];
     if (begin === undefined) throw new Error(`there is no fault ${name}`);
     const forMs = prng.magnitude(FAULT_MS_MIN, FAULT_MS_MAX);
     this.note(name, { forMs });
@@ -103,7 +110,7 @@ export class Nemesis {
     const { cluster, operator } = this.victims;
     // Whose founder loses its disk before the others have heard of it founds another ensemble
     // (seed 91 of 2026-11-25): nobody has lost anything, but slot 1 of two ensembles is not one.
-    if (!cluster.hasFormed) return [];
+    if (!cluster.hasFormed || this.victims.deployer?.allowsWipe === false) return [];
     if (options.detectsOnly) return cluster.servers;
     const configuration = cluster.decided.settledConfiguration;
     const isSettled =
@@ -129,7 +136,7 @@ export class Nemesis {
     this.lying.delete(server);
     server.wipe();
     cluster.startLater(server);
-    void operator.replace(server).then(() => {
+    void operator.replace(server, this.victims.deployer === undefined).then(() => {
       this.note('has everything back', { server: server.name });
       this.wiped.delete(server);
     });

@@ -54,12 +54,12 @@ export class Operator {
     this.isBusy = false;
   }
 
-  /** As `quoll replace N`, until the server, blank, is a member again; then it catches up. */
-  async replace(server: SimServer): Promise<void> {
+  /** Resolves when a wiped server has caught up. `isManual`: runs `quoll replace N` meanwhile. */
+  async replace(server: SimServer, isManual: boolean): Promise<void> {
     const { actor, cluster } = this;
     // Somebody may have removed it meanwhile: then it comes back as anybody does.
     while (!server.isServing) {
-      await this.reconfig({ joiningServers: `replace.${server.id}` });
+      if (isManual) await this.reconfig({ joiningServers: `replace.${server.id}` });
       await actor.client.pause(TRY_AGAIN_MS);
     }
     const target = cluster.decided.lastSlot;

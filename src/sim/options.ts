@@ -1,4 +1,6 @@
 import { Prng } from '../base/prng.ts';
+import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { DEPLOYED_MAX } from './deployer.ts';
 import { ENSEMBLE_FAULTS, FAULTS } from './faults.ts';
 import { WIPE } from './nemesis.ts';
 import { STEP_NAMES } from './workload.ts';
@@ -43,6 +45,10 @@ export interface Options {
   readonly gossip: boolean;
   /** What they tell each other is encrypted. */
   readonly sealed: boolean;
+  /** The feature level of the version that is installed first. */
+  readonly level: number;
+  /** Files control the membership, and no command is run: see `Deployer`. */
+  readonly deploys: boolean;
   /** A planted bug, never drawn: disks that call synced what is not. It must be found. */
   readonly forgetfulDisks: boolean;
 }
@@ -110,6 +116,38 @@ function drawQuorums(prng: Prng, voters: number, all: number): string[] {
 
 export function drawOptions(seed: number, said: Partial<Options> = {}): Options {
   const root = new Prng(seed);
+  const options = drawRun(root, seed, said);
+  const isFree =
+    said.faults === undefined && said.lines === undefined && said.servers === undefined;
+  const deploys = said.deploys ?? (root.chance(0.2) && isFree);
+  return deploys ? { ...asDeployment(options, root.fork()), ...said } : options;
+}
+
+function asDeployment(options: Options, prng: Prng): Options {
+  const others = options.faults.filter((name) => name !== 'reconfigure');
+  const own = Array.from({ length: 1 + Math.floor(others.length / 4) }, () => ['editFiles', WIPE]);
+  const unwanted = /^(reconfigEnabled|quoll\.applyServerLines|quoll\.\w+QuorumSize|group|weight)/;
+  return {
+    ...options,
+    deploys: true,
+    level: LEVEL_SUPPORTED,
+    observers: 0,
+    joined: 0,
+    spares: DEPLOYED_MAX - options.servers,
+    faults: [...others, ...own.flat(), 'wrongMyid'],
+    faultEveryMs: Math.min(options.faultEveryMs, 800),
+    lyingDisksMax: 1,
+    detectsOnly: false,
+    // The rest of a rollout follows the last fault, with restarts and elections of its own.
+    livenessMs: 3 * options.livenessMs,
+    lines: [
+      ...options.lines.filter((line) => !unwanted.test(line)),
+      `standaloneEnabled=${options.servers === 1 || prng.chance(0.5)}`,
+    ],
+  };
+}
+
+function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
   const prng = root.fork();
   const servers = said.servers ?? drawSize(prng);
   const clients = prng.between(1, 6);
@@ -161,6 +199,8 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
     forgetfulDisks: false,
     gossip: servers > 1 && prng.chance(0.5),
     sealed: prng.chance(0.3),
+    level: faults.includes('upgrade') ? 1 : LEVEL_SUPPORTED,
+    deploys: false,
     ...said,
   };
 }

@@ -68,6 +68,8 @@ export class SimServer {
   readonly host: Host;
   readonly clock: MachineClock;
   readonly speed: DiskSpeed = { slowness: 1 };
+  /** Read at each start. */
+  config: ServerConfig;
   disk: SimDisk = new SimDisk();
   process: SimProcess | null = null;
   /** The behaviour level of the version that is installed, and that of the one that runs. */
@@ -84,6 +86,7 @@ export class SimServer {
   constructor(surroundings: Surroundings, options: ServerOptions) {
     this.surroundings = surroundings;
     this.options = options;
+    this.config = options.config;
     this.id = options.id;
     this.name = options.name;
     this.prng = surroundings.world.prng.fork();
@@ -111,7 +114,7 @@ export class SimServer {
     this.disk.schedule = timedBy(process, this.prng, this.speed);
     this.runningLevel = this.level;
     this.note('starts', { level: this.level });
-    startReplica(this.options.config, {
+    startReplica(this.config, {
       clock: new ProcessClock(process, this.clock),
       disk: this.disk,
       network: new SimNetwork(process, this.host),

@@ -18,6 +18,7 @@ import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { Cluster, type Failure } from './cluster.ts';
 import { SUPER_AUTH } from './config.ts';
+import { Deployer } from './deployer.ts';
 import { History } from './history.ts';
 import { moveNearWraps, WORN_SESSIONS } from './near-wraps.ts';
 import { Nemesis } from './nemesis.ts';
@@ -51,6 +52,7 @@ const CARELESS_RATE = 0.2;
 
 /** Everybody has heard everything by then. */
 const SETTLING_MS = 5_000;
+const RECONCILED_MS = 20_000;
 const OPERATOR_TIMEOUT_MS = 2_000;
 
 /** One run: faults and safety first, then no faults and liveness, then the checkers. */
@@ -62,6 +64,7 @@ export class Simulation {
   private readonly history = new History();
   private readonly clients: SimProcess[] = [];
   private nemesis: Nemesis | null = null;
+  private readonly deployer: Deployer | undefined;
   private visitors = 0;
   /** Nobody calls anything any more, and sessions are kept. */
   private isQuiet = false;
@@ -81,6 +84,7 @@ export class Simulation {
       ...(nearWraps ? { prepare: moveNearWraps } : {}),
     };
     this.cluster = new Cluster(surroundings, { ...options, size, setup });
+    this.deployer = options.deploys ? new Deployer(this.world, this.cluster) : undefined;
     this.cluster.mayEnd = (failure) => this.mayEnd(failure);
   }
 
@@ -101,6 +105,7 @@ export class Simulation {
       network,
       clients: this.clients,
       operator: this.addOperator(),
+      deployer: this.deployer,
       addVisitors: (count: number) => this.addVisitors(count),
       prng: world.prng.fork(),
     };
@@ -116,6 +121,11 @@ export class Simulation {
       return this.result(Verdict.liveness, [`no write was answered within ${limit}`]);
     }
     this.isQuiet = true;
+    if (!(await this.reconciles(nemesis))) {
+      return this.result(Verdict.liveness, [
+        'reconciler: the membership does not match the files and disks',
+      ]);
+    }
     await world.run(SETTLING_MS * 1_000, this.hasFindings);
     this.isSettled = !this.hasFindings();
     return this.judge();
@@ -125,6 +135,7 @@ export class Simulation {
   private heal(): void {
     this.network.links.heal();
     this.cluster.finishUpgrade();
+    this.deployer?.finish();
     for (const server of this.cluster.everyone) this.cluster.startLater(server, 0);
   }
 
@@ -150,6 +161,16 @@ export class Simulation {
     void write();
     await this.world.run(this.options.livenessMs * 1_000, () => isDone);
     return isDone;
+  }
+
+  private async reconciles({ wiped }: Nemesis): Promise<boolean> {
+    const { deployer, cluster, world } = this;
+    if (deployer === undefined) return true;
+    const isDone = (): boolean =>
+      this.hasFindings() ||
+      (deployer.hasConverged && !cluster.servers.some((one) => wiped.has(one)));
+    await world.run(RECONCILED_MS * 1_000, isDone);
+    return isDone();
   }
 
   /** A client's program that throws is a mistake of the simulator's. */
@@ -209,12 +230,15 @@ export class Simulation {
   private findings(): string[] {
     const { failures } = this.cluster;
     const ends = failures.map(({ server, error }) => `${server.name} ended: ${error}`);
-    return [...this.history.breaches, ...this.cluster.decided.breaches, ...ends];
+    const membership = [...this.cluster.histories.breaches, ...(this.deployer?.breaches ?? [])];
+    return [...membership, ...this.history.breaches, ...this.cluster.decided.breaches, ...ends];
   }
 
   private readonly hasFindings = (): boolean =>
     this.history.breaches.length +
       this.cluster.decided.breaches.length +
+      this.cluster.histories.breaches.length +
+      (this.deployer?.breaches.length ?? 0) +
       this.cluster.failures.length >
     0;
 
@@ -245,7 +269,7 @@ export class Simulation {
     // Whose disk has lied may be kept out by the others for good.
     const isWhole = this.isSettled && standings.every(({ isExcused }) => !isExcused);
     const wrong = check(this.history, cluster.decided, {
-      isAlone: servers === 1,
+      isAlone: servers === 1 && this.deployer === undefined,
       nearWraps,
       standings,
       runningLevels: isWhole ? cluster.servers.map(levelOf) : [],

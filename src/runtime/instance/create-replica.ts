@@ -1,7 +1,7 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
-import type { Entry } from '../../paxos/entry.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { Paxos } from '../../paxos/paxos.ts';
 import { Replica } from '../../replica/replica.ts';
 import { SessionIds } from '../../replica/sessions/session-ids.ts';
@@ -88,6 +88,7 @@ export function createReplica(
     },
     onDecided: (entries) => peering.decided(entries),
     onApplied: (entry) => {
+      if (entry.kind === EntryKind.opening) hooks?.onServing?.(storage.identity.clusterId);
       hooks?.onDecided(entry);
       hooks?.onApplied(entry.slot, state.digestHigh, state.digestLow);
       events.onApplied(entry);

@@ -13,7 +13,14 @@ export interface Edit {
 export interface PlantedBug {
   /** What the planted build does wrong. */
   readonly name: string;
-  readonly layer: 'consensus' | 'storage' | 'replica' | 'sessions' | 'server' | 'state';
+  readonly layer:
+    | 'consensus'
+    | 'storage'
+    | 'replica'
+    | 'sessions'
+    | 'server'
+    | 'state'
+    | 'membership';
   /** What that breaks: the rule, the paper, or where it happened. */
   readonly breaks: string;
   readonly edits: readonly Edit[];

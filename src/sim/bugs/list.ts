@@ -1,5 +1,6 @@
 import type { PlantedBug } from './bug.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
+import { MEMBERSHIP_BUGS } from './membership.ts';
 import { REPLICA_BUGS } from './replica.ts';
 import { SESSION_BUGS } from './sessions.ts';
 import { STATE_BUGS } from './state.ts';
@@ -12,4 +13,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...REPLICA_BUGS,
   ...SESSION_BUGS,
   ...STATE_BUGS,
+  ...MEMBERSHIP_BUGS,
 ];

@@ -13,7 +13,10 @@ export function checkConfigurations({ log }: Evidence): string[] {
   for (const { slot, configuration, members } of log) {
     const number = members?.number ?? 0;
     if (configuration === undefined) {
-      if (number !== known) breaches.push(`slot ${slot} changes the members, and is no stop-sign`);
+      // A standalone log names its only voter in an ordinary batch.
+      const isConversion = known === 0 && members?.members.length === 1;
+      if (number !== known && !isConversion)
+        breaches.push(`slot ${slot} changes the members, and is no stop-sign`);
     } else {
       const voters = configuration.quorums.voters.map(({ id }) => id);
       const decides = `${configuration.id}: ${voters.sort(byNumber)} and ${configuration.observers}`;
