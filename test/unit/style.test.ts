@@ -187,7 +187,8 @@ describe('style', () => {
   it('keeps clocks, dice, timers and promises out of the pure folders', () => {
     const wrong = sources
       .filter(
-        (source) => PURE.some((folder) => source.name.startsWith(`${folder}/`)) && !source.isTest,
+        (source) =>
+          PURE.some((folder) => `${source.name}/`.startsWith(`${folder}/`)) && !source.isTest,
       )
       .filter((source) => BANNED_IN_PURE.test(codeOnly(source.text)));
     expect(wrong.map((source) => source.name)).toEqual([]);

@@ -4,6 +4,7 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { LONE_CONFIGURATION, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { hasOtherVoters } from '../../paxos/configuration.ts';
+import { EntryKind } from '../../paxos/entry.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { StorageError } from '../../storage/errors.ts';
@@ -33,6 +34,8 @@ export async function convertStandaloneData(
 ): Promise<Recovered> {
   const { role, io, storage, dataDir } = options;
   if (recovered.state.membership !== null || isEmpty(recovered)) return recovered;
+  const hasStopSign = recovered.undecided.some(({ kind }) => kind === EntryKind.configuration);
+  if (hasStopSign || recovered.hardState.configuration.id > 1) return recovered;
   const isSoleVoter = !hasOtherVoters(recovered.hardState.configuration, role.serverId);
   // A learner that has fetched only the standalone part of the log has the same entries.
   if (!isSoleVoter && (storage.isDamaged || (await hasRunAsMember(io.disk, dataDir))))
