@@ -6,7 +6,8 @@ import { type ReplaceArguments, replaceMember } from '../replace.ts';
 
 const HELP = `
 A server that lost its disk also lost its Paxos promises, so it must rejoin with a new identity.
-Start it with a dataDir that contains only myid, then run this command against any other member.
+Start it with a dataDir that contains only myid. The leader readmits it automatically, unless
+quoll.autoReplace=false or its address has changed: then run this command against another member.
 Addresses and vote counts do not change. The command also works with reconfigEnabled=false.
 
 Examples:
