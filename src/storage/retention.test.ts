@@ -72,12 +72,17 @@ it('a volume that another program fills regains space from the log', async () =>
   expect([room, storage.snapshots.list().length]).toEqual([[false, true], 2]);
 });
 
-it('an early snapshot leaves half of the reserve for following a new leader', async () => {
-  const { storage, write, fill } = await volume(10_000);
-  await write(30, 1);
-  await fill();
-  expect([3, 3.1].map((units) => storage.isSnapshotDue(units * UNIT))).toEqual([true, false]);
-});
+it.each(['disk', 'quota'])(
+  'an early snapshot leaves half of the reserve of a full %s',
+  async (kind) => {
+    const { disk, storage, write, fill } = await volume(10_000);
+    const empty = await disk.space();
+    if (kind === 'quota') disk.space = async () => empty;
+    await write(30, 1);
+    await fill();
+    expect([3, 3.1].map((units) => storage.isSnapshotDue(units * UNIT))).toEqual([true, false]);
+  },
+);
 
 it('asks for no snapshot if purging is off', async () => {
   const { storage, write, fill } = await volume(100, Number.POSITIVE_INFINITY);

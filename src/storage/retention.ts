@@ -103,12 +103,15 @@ export class Retention {
     const { disk, paths, reserve } = this.parts;
     const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
+    const isShared = data.device === log.device;
+    // A full quota does not show in the free space of the file system.
+    const { hasRoom } = this.log;
     this.spareBytes = data.freeBytes - missingBytes;
+    if (isShared && !hasRoom) this.spareBytes = Math.min(this.spareBytes, 0);
     this.usage = {
       used: { snapshots: bytesOf(this.snapshots.list()), log: bytesOf(this.log.segments) },
-      // A full quota does not show in the free space of the file system.
-      free: { snapshots: data.freeBytes, log: this.log.hasRoom ? log.freeBytes : 0 },
-      isShared: data.device === log.device,
+      free: { snapshots: data.freeBytes, log: hasRoom ? log.freeBytes : 0 },
+      isShared,
     };
     return this.usage;
   }
