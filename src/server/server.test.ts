@@ -148,6 +148,17 @@ describe('sessions', () => {
     expect(server.client().closed).toBe(true);
   });
 
+  it('lose a silent old connection after they have moved', () => {
+    const server = new TestServer();
+    const [moved, other] = [server.client(), server.client()];
+    const [connection] = server.context.connections;
+    connection?.attachment?.moved(connection.attachment.lease);
+    server.clock.advance(10_000);
+    expect(moved.closed).toBe(false);
+    server.clock.advance(1_000);
+    expect([moved.closed, other.closed]).toEqual([true, false]);
+  });
+
   it('are refused to a client that has seen a later zxid than this server', () => {
     const server = new TestServer();
     const peer = server.network.dial();

@@ -88,7 +88,7 @@ export class ClientPort {
     const { connections, counters, limits, replica } = this.context;
     const nowMs = replica.clock.monotonicMs();
     for (const connection of connections) {
-      if (isReadOnlyAndSilent(connection, nowMs)) {
+      if (hasTimedOut(connection, nowMs)) {
         connection.close();
         continue;
       }
@@ -102,10 +102,9 @@ export class ClientPort {
   }
 }
 
-/** Nobody else keeps time for a session that only this server knows. */
-function isReadOnlyAndSilent(
-  { readOnlySession, nowMs: heardMs }: Connection,
-  nowMs: number,
-): boolean {
-  return readOnlySession !== null && nowMs - heardMs > readOnlySession.timeoutMs;
+/** Session expiry does not end these: a read-only session is local, and a moved one lives on. */
+function hasTimedOut(connection: Connection, nowMs: number): boolean {
+  const { attachment, readOnlySession, nowMs: heardMs } = connection;
+  const session = attachment?.hasMoved === true ? attachment : readOnlySession;
+  return session !== null && nowMs - heardMs > session.timeoutMs;
 }

@@ -23,12 +23,13 @@ export class Attachment {
   readonly high: number;
   readonly low: number;
   readonly generation: number;
-  timeoutMs: number;
+  readonly timeoutMs: number;
   readonly client: Client;
   /** When the session was last heard of here. */
   lease: Lease;
   /** The number of the last write submitted. */
   sequence = 0;
+  hasMoved = false;
   /** When the leader was last told of this session. */
   reportedMs: number = Number.NEGATIVE_INFINITY;
   /** When the newest report left that names this session and that a leader has confirmed. */
@@ -52,8 +53,8 @@ export class Attachment {
    * reads and pings: if it were closed, its client would take the session back at once. Apply
    * rejects its writes by their generation, which closes it.
    */
-  moved(lease: Lease, timeoutMs: number): void {
+  moved(lease: Lease): void {
+    this.hasMoved = true;
     this.lease = lease;
-    this.timeoutMs = Math.min(this.timeoutMs, timeoutMs);
   }
 }

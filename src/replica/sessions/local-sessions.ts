@@ -114,7 +114,7 @@ export class LocalSessions {
     const { sessionHigh: high, sessionLow: low } = outcome;
     const before = this.attachments.get(high, low);
     if (opening === undefined) {
-      before?.moved(lease, outcome.timeoutMs);
+      before?.moved(lease);
       return;
     }
     if (before !== undefined) {
