@@ -121,18 +121,6 @@ it(
   },
 );
 
-it('quoll.bootstrap=majority serves without one voter, which can vote later', SLOW, async () => {
-  const file = [
-    'quoll.bootstrap=majority',
-    ...(await threeLines(0, 255, 1001)).map(({ text }) => text),
-  ];
-  const [first] = await Promise.all([start(255, file), start(1001, file)]);
-  await (await clientOf(first)).create('/kept', 'x');
-  const zk = await clientOf(await start(0, file));
-  await first.end(true);
-  await expect.poll(() => zk.setData('/kept', 'y'), PATIENT).toBeDefined();
-});
-
 it('rejoins after losing its data, although its file lists only itself', SLOW, async () => {
   const [one, two, three] = await threeLines(1, 2, 3);
   const first = await start(1, [...RECONFIG, one.text]);

@@ -27,6 +27,8 @@ export interface AvailabilityOptions {
   readonly disk: DiskPolicy;
   /** False while the leader is heard here, and hears nothing from here. */
   readonly reachesLeader: () => boolean;
+  /** True while another ensemble claims this server (`SplitGuard`). */
+  readonly isSplit?: () => boolean;
 }
 
 /** Which clients the server accepts at the moment. */
@@ -74,7 +76,7 @@ export class EnsembleAvailability implements Availability {
   /** It leads and is told to leave clients to the others, or can't follow them any more. */
   get refusesClients(): boolean {
     const { ensemble, replica } = this.options;
-    if (this.options.disk.refusesClients) return true;
+    if (this.options.disk.refusesClients || this.options.isSplit?.()) return true;
     if (this.unreachableChecks >= CHECKS_BEFORE_UNREACHABLE) return true;
     return !ensemble.leaderServes && replica.paxos.role === 'leader';
   }

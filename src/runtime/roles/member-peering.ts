@@ -23,6 +23,7 @@ import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
+import { SplitGuard } from './split-guard.ts';
 
 /** How long a leader that is told to stop waits for another one. */
 const TRANSFER_MS_MAX = 1_000;
@@ -45,6 +46,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
 /** Everything that a member has to do with the others. */
 export class MemberPeering implements Peering {
   readonly peers: Peers;
+  readonly splitGuard: SplitGuard;
   private readonly observers: Observers;
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
@@ -64,6 +66,7 @@ export class MemberPeering implements Peering {
     const { peerIo, listener, identity, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
+    this.splitGuard = new SplitGuard(options, role.config);
     this.target = new ReplicaTarget(options);
     this.fetcher = new Fetcher({
       io: peerIo,
@@ -296,6 +299,7 @@ export class MemberPeering implements Peering {
   private refuse(hello: Hello): string | null {
     const { storage, role } = this.options;
     if (hello.clusterId === null || !sameId(hello.clusterId, storage.identity.clusterId)) {
+      void this.splitGuard.noteForeign(hello);
       return 'cluster id mismatch: the peer belongs to another ensemble';
     }
     if (hello.serverId === role.config.serverId)

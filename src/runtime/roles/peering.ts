@@ -30,6 +30,7 @@ export interface PeeringOptions {
 /** The connections of one replica instance to its peers. */
 export interface Peering {
   readonly peers: PeerPort;
+  readonly splitGuard?: { readonly isSplit: boolean };
   isConnected(serverId: number): boolean;
   /** False: what the leader says comes here, and nothing from here gets there. */
   readonly reachesLeader: boolean;

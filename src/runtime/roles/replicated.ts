@@ -68,7 +68,8 @@ export abstract class ReplicatedRole {
     const ensemble = this.config;
     parts.replica.stats.onLeader = onLeader;
     const reachesLeader = (): boolean => peering.reachesLeader;
-    return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader });
+    const isSplit = (): boolean => peering.splitGuard?.isSplit === true;
+    return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader, isSplit });
   }
 
   /** Creates or finds the ensemble. `clusterId` is set if the directory is already formatted. */

@@ -69,6 +69,10 @@ export class Scene {
     return this.statuses.get(id)?.ensemble ?? null;
   }
 
+  isServing(id: number): boolean {
+    return this.statuses.get(id)?.serving() === true;
+  }
+
   wipe(id: number): void {
     this.servers.get(id)?.wipe();
     this.reached.delete(id);

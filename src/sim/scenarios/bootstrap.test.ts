@@ -1,0 +1,102 @@
+import { expect, it } from 'vitest';
+import { Err } from '../../protocol/constants.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { serverLine } from '../config.ts';
+import { Scene } from './scene.test-helper.ts';
+
+const line = (id: number) => `server.${id}=${serverLine(id, 'participant')}`;
+const file = (...ids: number[]) => [
+  'standaloneEnabled=false',
+  'reconfigEnabled=true',
+  'gossip.enabled=false',
+  ...ids.map(line),
+];
+
+function newScene(seed = 1) {
+  const scene = new Scene(seed);
+  scene.level = LEVEL_SUPPORTED;
+  return scene;
+}
+
+/** Grown from one to three by reconfig, after which server 1 has lost its data. */
+async function grownAndWiped(seed: number) {
+  const scene = newScene(seed);
+  scene.start(1, file(1));
+  await scene.follow(1);
+  for (const id of [2, 3]) {
+    scene.start(id, file(1, id));
+    await scene.electedMeanwhile();
+    expect(await scene.reconfig(1, line(id), null)).toBe(Err.ok);
+  }
+  await scene.electedMeanwhile();
+  scene.kill(1);
+  scene.wipe(1);
+  return scene;
+}
+
+it.each([1, 2, 3])(
+  'a wiped server whose file lists only itself votes again (seed %i)',
+  async (seed) => {
+    const scene = await grownAndWiped(seed);
+    scene.start(1, file(1));
+    await scene.follow(1, 2, 3);
+    scene.kill(2);
+    scene.start(3, file(1, 3));
+    expect(await scene.electedMeanwhile()).not.toEqual([]);
+  },
+);
+
+it('a wiped server that its peers reach too late stops serving, also after a restart', async () => {
+  const scene = await grownAndWiped(1);
+  scene.network.links.split(['s1'], ['s2', 's3']);
+  scene.start(1, file(1));
+  await scene.until(() => scene.isServing(1));
+  scene.network.links.heal();
+  await scene.until(() => !scene.isServing(1));
+  scene.start(1, file(1));
+  await scene.electedMeanwhile();
+  expect([1, 2, 3].map((id) => scene.isServing(id))).toEqual([false, true, true]);
+  expect(scene.said.join()).toContain('possible split brain');
+});
+
+it.each([
+  ['all', []],
+  ['majority', [2, 3]],
+])('with quoll.bootstrap=%s and server 1 absent, %j serve', async (mode, serving) => {
+  const scene = newScene();
+  const lines = [`quoll.bootstrap=${mode}`, ...file(1, 2, 3)];
+  for (const id of [2, 3]) scene.start(id, lines);
+  await scene.world.run(10_000_000);
+  expect([2, 3].filter((id) => scene.isServing(id))).toEqual(serving);
+  scene.start(1, lines);
+  await scene.follow(1, 2, 3);
+});
+
+it.each([2_900, 3_000, 3_005, 3_050, 3_200])(
+  'majority bootstrap makes one ensemble if the lowest id starts after %i ms',
+  async (ms) => {
+    const scene = newScene(ms);
+    const lines = ['quoll.bootstrap=majority', ...file(1, 2, 3)];
+    for (const id of [2, 3]) scene.start(id, lines);
+    await scene.world.run(ms * 1_000);
+    scene.start(1, lines);
+    await scene.follow(1, 2, 3);
+    expect(scene.said.join()).not.toContain('cluster id mismatch');
+  },
+);
+
+it('voters 0, 255 and 2^31-1 each lead, and are replaced after losing their data', async () => {
+  const scene = newScene();
+  const ids = [0, 255, 2 ** 31 - 1];
+  for (const id of ids) scene.start(id, file(...ids));
+  for (let round = 0; round < 20 && new Set(scene.leaders).size < 3; round++) {
+    await scene.until(() => ids.every((id) => scene.isServing(id)));
+    await scene.electedMeanwhile();
+    const leader = scene.leaders.at(-1) as number;
+    scene.kill(leader);
+    scene.wipe(leader);
+    scene.start(leader, file(...ids));
+    await scene.follow(...ids);
+  }
+  expect(new Set(scene.leaders)).toEqual(new Set(ids));
+});
