@@ -125,7 +125,7 @@ function hardStateOf({ storage, firstConfiguration }: RecoverOptions): HardState
 }
 
 /** Keys of the path index: unpredictable, so that nobody can choose paths that collide. */
-function seedOf(secrets: Secrets): readonly [number, number] {
+export function seedOf(secrets: Secrets): readonly [number, number] {
   const bytes = secrets.randomBytes(8);
   const view = new DataView(bytes.buffer, bytes.byteOffset, 8);
   return [view.getInt32(0), view.getInt32(4)];

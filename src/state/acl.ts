@@ -254,7 +254,7 @@ export class AclTable {
   }
 }
 
-function heapBytesOf(acl: Acl): number {
+export function heapBytesOf(acl: Acl): number {
   return ACL_OVERHEAD_BYTES + 3 * acl.encoded.length;
 }
 

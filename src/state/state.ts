@@ -171,7 +171,7 @@ export class State {
   }
 }
 
-function freshContext(options: StateOptions): Context {
+export function freshContext(options: StateOptions): Context {
   const tree = new Tree(options);
   const acls = new AclTable();
   const lists = { containers: tree.newList(), ttls: tree.newList() };

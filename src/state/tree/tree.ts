@@ -391,6 +391,13 @@ export class Tree extends Znodes implements Parts {
     this.rows.extras.set(row, AVERSION, version);
   }
 
+  setOwner(row: Row, high: number, low: number): void {
+    this.rows.save(row);
+    this.digest.touchStat(row);
+    this.rows.extras.set(row, OWNER_HIGH, high);
+    this.rows.extras.set(row, OWNER_LOW, low);
+  }
+
   setAcl(row: Row, acl: number): void {
     this.rows.save(row);
     this.rows.setInt(row, ACL, acl);

@@ -1,0 +1,126 @@
+import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { Writer } from '../../base/writer.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import type { Context } from '../../state/context.ts';
+import { CONTAINER_HIGH, kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
+import type { Row } from '../../state/tree/layout.ts';
+import { nextInPreorder } from '../../state/tree/preorder.ts';
+import type { Tree } from '../../state/tree/tree.ts';
+import { corruption, longText, refusal } from './format.ts';
+import type { Owner, TreeBuilder } from './tree-builder.ts';
+
+const PASSWORD_SECRET = 0xb341_5c00n;
+const JAVA_RANDOM_MULTIPLIER = 0x5_deec_e66dn;
+const PASSWORD_BYTES = 16;
+const CONFIG_PATH = '/zookeeper/config';
+
+/** ZooKeeper derives it from the session id alone, with `java.util.Random`. */
+export function sessionPassword(high: number, low: number): Uint8Array {
+  const password = new DataView(new ArrayBuffer(PASSWORD_BYTES));
+  let seed = BigInt(longText(high, low)) ^ PASSWORD_SECRET ^ JAVA_RANDOM_MULTIPLIER;
+  for (let at = 0; at < PASSWORD_BYTES; at += 4) {
+    seed = BigInt.asUintN(48, seed * JAVA_RANDOM_MULTIPLIER + 11n);
+    password.setUint32(at, Number(seed >> 16n), true);
+  }
+  return new Uint8Array(password.buffer);
+}
+
+/** Guessing a missing ACL would either expose the znode or lock its users out. */
+export function checkAcls({ tree, unknownAcl }: TreeBuilder, file: string): void {
+  if (unknownAcl.id === 0) return;
+  let row = tree.root;
+  while (tree.acl(row) !== unknownAcl.id) row = nextInPreorder(tree, row, tree.root);
+  throw corruption(
+    { file, offset: -1 },
+    `the ACL of ${JSON.stringify(tree.pathString(row))} is in neither the snapshot nor the log`,
+  );
+}
+
+export function checkSessions({ owners }: TreeBuilder, directory: string): void {
+  for (const { high, low, timeoutMs } of owners.values()) {
+    if (timeoutMs === null || kindOf(high, low) === NodeKind.ephemeral) continue;
+    throw refusal(
+      directory,
+      `session id ${longText(high, low)} cannot be distinguished from a TTL`,
+      'Close the sessions that were opened on server 255, or use quoll import --drop-sessions',
+    );
+  }
+}
+
+/**
+ * Completes the builder's context as a Quoll state, removing what differs between the servers of
+ * one ensemble. Returns the number of ephemerals that were deleted for lack of a session.
+ */
+export function convert(
+  builder: TreeBuilder,
+  zxid: number,
+  secrets: Secrets,
+  dropSessions: boolean,
+): number {
+  const { context, tree } = builder;
+  const znodes = tree.count;
+  for (const owner of [...builder.owners.values()]) {
+    const { high, low, timeoutMs, list } = owner;
+    if (timeoutMs === null) convertLegacyTtls(context, owner);
+    if (timeoutMs === null || dropSessions) builder.closeSession(owner, zxid);
+    else {
+      context.sessions.open(high, low, timeoutMs, secrets.sha256(sessionPassword(high, low)), list);
+      sortList(tree, list);
+    }
+  }
+  sortList(tree, context.lists.containers);
+  sortList(tree, context.lists.ttls);
+  // Each server writes this znode itself at startup, and clients would follow its addresses.
+  const config = find(tree, CONFIG_PATH);
+  tree.setData(config, new Uint8Array(0), 0, 0);
+  tree.setVersion(config, 0);
+  tree.setMzxid(config, 0);
+  tree.setMtime(config, 0);
+  recountQuotas(context);
+  context.zxid = zxid;
+  return znodes - tree.count;
+}
+
+export function configText(tree: Tree): string {
+  const text = new Writer();
+  tree.writeData(find(tree, CONFIG_PATH), text);
+  return utf8Decode(text.bytes, 0, text.at);
+}
+
+/** ZooKeeper 3.5.3 stored a TTL under the top bit, where it looks like a closed session. */
+function convertLegacyTtls({ tree, lists }: Context, { high, low, list }: Owner): void {
+  if ((high & ~0xff) !== CONTAINER_HIGH) return;
+  for (const row of takeList(tree, list)) {
+    tree.setOwner(row, ttlOwnerHigh(0) | high, low);
+    tree.listAdd(lists.ttls, row);
+  }
+}
+
+/** ZooKeeper does not log usage, and recounts it at startup too. */
+function recountQuotas({ tree, quota, path }: Context): void {
+  const top = find(tree, '/zookeeper/quota');
+  for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
+    path.clear();
+    tree.writePath(row, path);
+    quota.computeIfStats(row, path.bytes, 0, path.at);
+  }
+}
+
+function sortList(tree: Tree, list: number): void {
+  const rows = takeList(tree, list).sort((a, b) => tree.czxid(a) - tree.czxid(b));
+  for (const row of rows) tree.listAdd(list, row);
+}
+
+function takeList(tree: Tree, list: number): Row[] {
+  const rows: Row[] = [];
+  for (let row = tree.listFirst(list); row !== 0; row = tree.listFirst(list)) {
+    tree.listRemove(list, row);
+    rows.push(row);
+  }
+  return rows;
+}
+
+function find(tree: Tree, path: string): Row {
+  const bytes = utf8Encode(path);
+  return tree.find(bytes, 0, bytes.length);
+}
