@@ -41,7 +41,7 @@ interface Sink {
 }
 
 const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
-/** Lines that wait for the writer; a start that logs more has lost its way. */
+/** Lines that wait for the writer. More are written without it: they may be audit records. */
 const WAITING_MAX = 1000;
 
 /**
@@ -110,7 +110,7 @@ class DeferredLogger implements ProcessLogger {
     if (LEVELS.indexOf(level) < this.threshold) return;
     const line = { level, timeMs: Date.now(), fields, message };
     if (this.sink !== null) this.sink.write(line);
-    else if (this.waiting.length < WAITING_MAX) this.waiting.push(line);
+    else if (this.waiting.push(line) >= WAITING_MAX) this.flush();
   }
 }
 

@@ -9,7 +9,7 @@ type Security = Pick<
   | 'digestAlg'
   | 'digestEnabled'
   | 'enforceAuthSchemes'
-  | 'jaas'
+  | 'audit' | 'jaas'
   | 'krb5Config'
   | 'sasl'
   | 'saslEnabled'
@@ -19,6 +19,7 @@ type Security = Pick<
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 const ENFORCE = 'enforce.auth.enabled';
 const SCHEMES = 'enforce.auth.schemes';
+const AUDIT_FILE = 'quoll.auditLogFile';
 const REQUIRE_SASL = 'sessionRequireClientSASLAuth';
 const PROVIDER =
   /^org\.apache\.zookeeper\.server\.auth\.(Digest|IP|SASL|X509)AuthenticationProvider$/;
@@ -47,12 +48,20 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
     digestAlg: settings.text('DigestAuthenticationProvider.digestAlg') ?? 'SHA1',
     digestEnabled,
     enforceAuthSchemes,
+    audit: auditOf(d),
     jaas,
     krb5Config: deriveKrb5Config(d, jaas),
     sasl,
     saslEnabled,
     hasX509Provider: providers.includes('x509'),
   };
+}
+
+function auditOf(d: Derivation): Security['audit'] {
+  const file = d.settings.text(AUDIT_FILE) ?? null;
+  if (d.settings.boolean('audit.enable')) return { file };
+  if (file !== null) report(d, 'warning', AUDIT_FILE, 'has no effect without audit.enable=true');
+  return null;
 }
 
 function providerSchemes(d: Derivation): string[] {

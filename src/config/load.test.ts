@@ -241,7 +241,6 @@ describe('what cannot be had', () => {
   it.each([
     'sessionRequireClientSASLAuth=true',
     'authProvider.own=com.example.Provider',
-    'audit.enable=true',
     'sslQuorum=true',
     'quorum.auth.enableSasl=true',
   ])('is refused: %s', (line) => {
@@ -252,6 +251,7 @@ describe('what cannot be had', () => {
   it.each([
     'sessionRequireClientSASLAuth=false',
     'audit.enable=FALSE',
+    'audit.enable=true',
     'authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
     'authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider',
     'peerType=participant',

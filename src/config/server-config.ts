@@ -66,6 +66,8 @@ export interface ServerConfig {
   readonly digestEnabled: boolean;
   /** A connection must own an identity of one of these schemes; empty: nothing is asked. */
   readonly enforceAuthSchemes: readonly string[];
+  /** Null disables the audit log. Without a file, its records go to the server log. */
+  readonly audit: { readonly file: string | null } | null;
   /** The JAAS file, with its passwords; null if none is configured. */
   readonly jaas: JaasFile | null;
   /** Path of krb5.conf; null selects the library's default. */

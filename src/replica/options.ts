@@ -1,7 +1,7 @@
 import type { Clock } from '../io/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { ExceededQuota } from '../state/outcome.ts';
+import type { ExceededQuota, Outcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { DurableStore } from './pipeline/writes.ts';
@@ -38,6 +38,8 @@ export interface ReplicaOptions {
   /** Replicas differ and no majority is right, from this slot on; null: that is over. */
   readonly onDispute?: (slot: number | null) => void;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
+  /** Sees the outcome of every command; valid during the call. */
+  readonly audit?: { applied(outcome: Outcome): void } | undefined;
   /** Entries are decided and durable here, and about to be applied; their bytes may change then. */
   readonly onDecided?: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */

@@ -1,3 +1,4 @@
+import type { AuditLog } from '../server/audit/audit-log.ts';
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
 import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
 import type { ServerConfig } from '../config/server-config.ts';
@@ -21,6 +22,7 @@ export function createContext(options: {
   replica: Replica;
   secrets: Secrets;
   logger: Logger;
+  audit?: AuditLog | undefined;
   sasl?: SaslService | undefined;
   /** Null: nobody can show to be on this machine. */
   localToken: string | null;
@@ -69,6 +71,7 @@ export function createContext(options: {
     secrets,
     sasl: options.sasl ?? null,
     pool: new OutputPool(memory.unreadBytes),
+    audit: options.audit ?? null,
     traffic: new Traffic(),
     counters: new Counters(),
     connections: new Set(),

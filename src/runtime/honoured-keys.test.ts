@@ -541,6 +541,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
+  'audit.enable': 'src/runtime/audit.test.ts',
+  'quoll.auditLogFile': 'src/runtime/audit.test.ts',
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
   'quoll.logLevel': 'src/cli/logging.test.ts',

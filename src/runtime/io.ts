@@ -1,3 +1,4 @@
+import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
@@ -35,6 +36,7 @@ export interface Io {
   readonly sasl?: SaslService;
   /** Required if the configuration asks for TLS or quorum authentication. */
   readonly security?: TransportSecurity;
+  readonly audit?: AuditLog;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

@@ -63,7 +63,7 @@ export class ServerProcess implements RunningServer {
     this.done = new Promise((resolve) => {
       this.settle = (error) => {
         status.stop();
-        void listener.close().then(() => resolve(error));
+        void Promise.all([listener.close(), io.audit?.stop()]).then(() => resolve(error));
       };
     });
   }
@@ -118,6 +118,7 @@ export class ServerProcess implements RunningServer {
     this.status.enter('stopping');
     const failure = await this.shutDown().then(() => null, errorOf);
     this.io.keyFile?.stop();
+    await this.io.audit?.stop();
     // It may have failed before its end could begin.
     this.settle(this.instance?.failure ?? failure);
   }
@@ -172,6 +173,7 @@ export class ServerProcess implements RunningServer {
   private async restart(): Promise<void> {
     try {
       await this.instance?.abandon();
+      this.io.audit?.abandonWrites();
       await this.storage?.close();
       while (!this.isStopped && !(await this.tryReopen())) {
         await new Promise<void>((resolve) => this.io.clock.after(DISK_FULL_RETRY_MS, resolve));

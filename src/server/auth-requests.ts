@@ -52,10 +52,11 @@ export function reportAuthFailure(
   reason: string,
   name?: string,
 ): void {
-  const { counters, refusals } = caller.context;
+  const { counters, refusals, audit } = caller.context;
   counters.authFailed++;
-  refusals.log('client authentication failed', caller.remoteAddress, {
-    scheme,
+  const { attachment: session, remoteAddress: ip } = caller;
+  audit?.authenticationFailed({ session, user: name, ip, scheme, reason });
+  refusals.log('client authentication failed', ip, {    scheme,
     user: name,
     reason,
   });

@@ -1,3 +1,4 @@
+import { reportAuthFailure } from './auth-requests.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
 import type { Operation } from './opcodes.ts';
@@ -8,6 +9,7 @@ import type { Operation } from './opcodes.ts';
  */
 export function authorize(caller: Caller, operation: Operation): number {
   if (operation.kind === 'auth' || isAuthenticated(caller)) return Err.ok;
+  reportAuthFailure(caller, 'none', 'the server requires authentication');
   return Err.sessionClosedRequireSaslAuth;
 }
 

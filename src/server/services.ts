@@ -1,4 +1,5 @@
 import type { MemoryBudget } from '../base/memory-budget.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
@@ -43,6 +44,7 @@ export interface Services {
   readonly authenticator: Authenticator;
   /** Null if SASL is not configured. */
   readonly sasl: SaslService | null;
+  readonly audit: AuditLog | null;
   readonly secrets: Secrets;
   readonly pool: OutputPool;
   readonly traffic: Traffic;

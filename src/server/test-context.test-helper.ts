@@ -54,6 +54,7 @@ export function createServerContext(
     authenticator: new Authenticator(auth, secrets),
     secrets,
     sasl: null,
+    audit: null,
     pool: new OutputPool(),
     traffic: new Traffic(),
     counters: new Counters(),

@@ -12,7 +12,8 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
     caller.close();
     return;
   }
-  const from = reader.at;
+  const { at: from, bytes, end } = reader;
+  const { audit } = context;
   const formed = opcode === Op.closeSession || wellFormedWrite(opcode, reader);
   if (opcode === Op.multi ? formed && hasNullAcl(reader) : !formed) {
     refuse(caller, xid, Err.marshallingError);
@@ -22,17 +23,16 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
   const hasSpace = opcode === Op.closeSession ? context.attachable() : context.writable();
   if (!hasSpace) {
     context.counters.requestsRefusedNoSpace++;
+    audit?.rejected(caller, attachment, opcode, bytes.subarray(from, end), Err.systemError);
     refuse(caller, xid, Err.systemError);
     return;
   }
   caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000);
-  if (context.memoryFull() && takesMemory(opcode, reader)) {
-    context.replica.commands.reject(attachment, opcode, xid, Err.quotaExceeded);
-    return;
-  }
-  const { view, end } = reader;
   const { commands } = context.replica;
-  commands.write(attachment, opcode, xid, caller.identities, view, from, end);
+  if (context.memoryFull() && takesMemory(opcode, reader)) {
+    commands.reject(attachment, opcode, xid, Err.quotaExceeded);
+  } else commands.write(attachment, opcode, xid, caller.identities, reader.view, from, end);
+  audit?.submitted(caller, attachment, opcode, bytes.subarray(from, end));
   // Nothing after a closeSession is answered; the connection closes with its outcome.
   if (opcode === Op.closeSession) caller.phase = 'finishing';
 }

@@ -5,7 +5,6 @@ import {
   type KeySection,
   list,
   loud,
-  refused,
   secret,
   text,
   word,
@@ -96,13 +95,8 @@ export const security: KeySection = {
       'the ensemble scheme is not supported, so clients that use it are rejected',
       loud,
     ),
-    refused(
-      'audit.enable',
-      boolean,
-      'false',
-      'Records each write in an audit log.',
-      'audit logging is not supported yet; remove the key or set it to false',
-    ),
+honoured('audit.enable', boolean, 'false', 'Records writes and failed authentications in an audit log.'),
+honoured('quoll.auditLogFile', text, null, 'File for the audit log, as JSON lines. If unset, audit records go to the server log.', { property: 'quoll.auditLogFile' }),
     accepted(
       'audit.impl.class',
       text,

@@ -25,6 +25,8 @@ export interface DeliveryOptions {
   readonly onMark: () => void;
   /** A soft quota is exceeded; valid during the call. */
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
+  /** Sees the outcome of every command; valid during the call. */
+  readonly audit?: { applied(outcome: Outcome): void } | undefined;
 }
 
 /** Tells everyone whom it concerns what became of a command. */
@@ -45,6 +47,7 @@ export class Delivery {
     digestPoints.note(outcome.zxid, state.tree);
     watches.match(outcome.changes, outcome.zxid);
     if (outcome.exceeded.what !== '') this.options.onSoftQuota?.(outcome.exceeded);
+    this.options.audit?.applied(outcome);
     if (outcome.closedSession) {
       leadership.expiry.stop(outcome.sessionHigh, outcome.sessionLow);
     }

@@ -80,6 +80,7 @@ export function createReplica(
         logger.warn(fields, 'slow fsync of the transaction log');
       },
     },
+    audit: io.audit,
     onFatal: events.onFatal,
     onDispute: (slot) => logDigestMismatch(logger, slot),
     // One server says it, as with ZooKeeper.

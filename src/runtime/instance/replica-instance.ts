@@ -100,6 +100,7 @@ export class ReplicaInstance {
       replica,
       secrets,
       logger,
+      audit: io.audit,
       sasl: io.sasl,
       localToken: io.localToken ?? null,
       memory: io.memory,

@@ -1,0 +1,7 @@
+/** An append-only text file. */
+export interface LineSink {
+  /** Never throws or waits. */
+  write(line: string): void;
+  /** Resolves when the lines so far are written or lost, or after a timeout. */
+  flush(): Promise<void>;
+}

@@ -1,0 +1,76 @@
+import { appendFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { errorOf } from '../../base/error-of.ts';
+import type { Clock } from '../clock.ts';
+import type { LineSink } from '../line-sink.ts';
+import type { Logger } from '../logger.ts';
+import { Seldom } from '../seldom.ts';
+
+const BUFFERED_CHARACTERS_MAX = 16_777_216;
+const FLUSH_TIMEOUT_MS = 5_000;
+const REPORT_EVERY_MS = 10_000;
+const PRIVATE = { mode: 0o600 };
+
+export class AuditFileError extends Error {
+  override readonly name = 'AuditFileError';
+}
+
+/** Opens the path for each batch of lines, so that log rotation needs no signal. */
+export class AuditFile implements LineSink {
+  private readonly path: string;
+  private readonly logger: Logger;
+  private readonly reports: Seldom;
+  private lines: string[] = [];
+  private characters = 0;
+  private lost = 0;
+  private writing: Promise<void> | null = null;
+
+  static async open(path: string, clock: Clock, logger: Logger): Promise<AuditFile> {
+    await appendFile(path, '', PRIVATE).catch((error: unknown) => {
+      throw new AuditFileError(
+        `cannot open the audit log: ${errorOf(error).message}; create its directory, or correct quoll.auditLogFile`,
+      );
+    });
+    return new AuditFile(resolve(path), clock, logger);
+  }
+
+  private constructor(path: string, clock: Clock, logger: Logger) {
+    this.path = path;
+    this.logger = logger;
+    this.reports = new Seldom(clock, REPORT_EVERY_MS);
+  }
+
+  write(line: string): void {
+    if (this.characters > BUFFERED_CHARACTERS_MAX) {
+      this.reportLoss(1, 'the disk is too slow');
+      return;
+    }
+    this.lines.push(line);
+    this.characters += line.length;
+    this.writing ??= this.drain();
+  }
+
+  async flush(): Promise<void> {
+    await Promise.race([this.writing, delay(FLUSH_TIMEOUT_MS, null, { ref: false })]);
+  }
+
+  private async drain(): Promise<void> {
+    while (this.lines.length > 0) {
+      const { lines } = this;
+      this.lines = [];
+      this.characters = 0;
+      await appendFile(this.path, `${lines.join('\n')}\n`, PRIVATE).catch((error: unknown) =>
+        this.reportLoss(lines.length, errorOf(error).message),
+      );
+    }
+    this.writing = null;
+  }
+
+  private reportLoss(count: number, reason: string): void {
+    this.lost += count;
+    if (this.reports.ask() === null) return;
+    const fields = { path: this.path, lost: this.lost, reason };
+    this.logger.error(fields, 'cannot write the audit log; records are lost');
+  }
+}

@@ -1,0 +1,156 @@
+import { utf8Decode } from '../../base/utf8.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { CommandKind } from '../../state/command.ts';
+import { ANY_SASL_USER, type Identities } from '../../state/identities.ts';
+import { type Outcome, Verdict } from '../../state/outcome.ts';
+import { visibleUser } from '../auth.ts';
+import { type AuditedRequest, describeReply, describeRequest } from './operations.ts';
+
+export type AuditRecord = Readonly<Record<string, string | number | undefined>>;
+
+export interface AuditSink {
+  write(record: AuditRecord): void;
+  flush(): Promise<void>;
+}
+
+/** What the audit log reads of a connection. */
+interface Client {
+  readonly remoteAddress: string;
+  readonly identities: Identities;
+}
+
+interface Session {
+  readonly high: number;
+  readonly low: number;
+}
+
+/** Identifies a write in the log. */
+interface WriteId extends Session {
+  readonly generation: number;
+  readonly sequence: number;
+}
+
+export interface AuthenticationFailure {
+  readonly session?: Session | null;
+  readonly user?: string | undefined;
+  readonly ip: string;
+  readonly scheme: string;
+  readonly reason: string;
+}
+
+/** Longer fields are truncated, so that a few large requests cannot fill the sink's buffer. */
+const FIELD_CHARACTERS_MAX = 4_096;
+
+/**
+ * Records the writes of this server's clients. Outcomes come from the replica and not from the
+ * connection, so a client cannot hide a write by disconnecting before it is applied.
+ */
+export class AuditLog {
+  private readonly sink: AuditSink;
+  private readonly serverUser: string;
+  private readonly inFlight = new Map<string, { actor: AuditRecord; request: AuditedRequest }>();
+  private isRunning = false;
+
+  constructor(sink: AuditSink, serverUser: string) {
+    this.sink = sink;
+    this.serverUser = serverUser;
+  }
+
+  start(): void {
+    this.isRunning = true;
+    this.write({ user: this.serverUser, operation: 'serverStart', result: 'success' });
+  }
+
+  stop(): Promise<void> {
+    this.abandonWrites();
+    if (this.isRunning) this.write({ user: this.serverUser, operation: 'serverStop', result: 'invoked' });
+    this.isRunning = false;
+    return this.sink.flush();
+  }
+
+  authenticationFailed({ session, user, ip, scheme, reason }: AuthenticationFailure): void {
+    const actor = { session: session ? sessionText(session) : undefined, user, ip };
+    this.write({ ...actor, operation: 'authenticate', result: 'failure', scheme, reason });
+  }
+
+  submitted(client: Client, id: WriteId, opcode: number, body: Uint8Array): void {
+    if (opcode === Op.closeSession) return;
+    const request = describeRequest(opcode, body);
+    this.inFlight.set(keyOf(id), { actor: actorOf(client, id), request });
+  }
+
+  /** A write that never reaches the log. */
+  rejected(client: Client, id: Session, opcode: number, body: Uint8Array, error: number): void {
+    if (opcode === Op.closeSession) return;
+    const { whole } = describeRequest(opcode, body);
+    this.write({ ...actorOf(client, id), ...whole, result: 'failure', error });
+  }
+
+  /** Takes the outcome of every command that the replica applies. */
+  applied(outcome: Outcome): void {
+    if (outcome.closedSession) this.ephemeralsDeleted(outcome);
+    if (outcome.kind !== CommandKind.write && outcome.kind !== CommandKind.reject) return;
+    const { sessionHigh: high, sessionLow: low, generation, sequence, verdict } = outcome;
+    const key = keyOf({ high, low, generation, sequence });
+    const { actor, request } = this.inFlight.get(key) ?? {};
+    if (request === undefined || verdict === Verdict.repeat) return;
+    this.inFlight.delete(key);
+    const error = verdict === Verdict.refused ? outcome.error || Err.sessionMoved : outcome.error;
+    const done = error === Err.ok ? describeReply(request, outcome.body.written()) : error;
+    if (typeof done === 'number') {
+      this.write({ ...actor, ...request.whole, result: 'failure', error: done });
+    } else for (const operation of done) this.write({ ...actor, ...operation, result: 'success' });
+  }
+
+  /** The replica has stopped. The other servers may still apply its writes. */
+  abandonWrites(): void {
+    for (const { actor, request } of this.inFlight.values()) {
+      for (const operation of request.parts ?? [request.whole]) {
+        this.write({ ...actor, ...operation, result: 'unknown' });
+      }
+    }
+    this.inFlight.clear();
+  }
+
+  private ephemeralsDeleted({ changes, sessionHigh: high, sessionLow: low }: Outcome): void {
+    const { count, bytes, pathFrom, pathTo } = changes;
+    for (let i = 0; i < count; i++) {
+      this.write({
+        session: sessionText({ high, low }),
+        user: this.serverUser,
+        operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire',
+        znode: utf8Decode(bytes[i] as Uint8Array, pathFrom[i] as number, pathTo[i] as number),
+        result: 'success',
+      });
+    }
+  }
+
+  private write(record: AuditRecord): void {
+    const fields: Record<string, string | number> = {};
+    for (const [name, value] of Object.entries(record)) {
+      if (value !== undefined) fields[name] = typeof value === 'string' ? truncate(value) : value;
+    }
+    this.sink.write(fields);
+  }
+}
+
+function truncate(text: string): string {
+  return text.length > FIELD_CHARACTERS_MAX ? `${text.slice(0, FIELD_CHARACTERS_MAX)}...` : text;
+}
+
+/** A client chooses its digest names freely, so they come last, where truncation removes them. */
+function actorOf({ identities, remoteAddress }: Client, session: Session): AuditRecord {
+  const users = identities.list
+    .filter(({ scheme }) => scheme !== 'super' && scheme !== ANY_SASL_USER)
+    .sort((a, b) => Number(a.scheme === 'digest') - Number(b.scheme === 'digest'))
+    .map(visibleUser);
+  return { session: sessionText(session), user: truncate(users.join(',')), ip: remoteAddress };
+}
+
+function sessionText({ high, low }: Session): string {
+  return `0x${((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)).toString(16)}`;
+}
+
+function keyOf({ high, low, generation, sequence }: WriteId): string {
+  return `${high | 0} ${low | 0} ${generation} ${sequence}`;
+}
