@@ -1,3 +1,4 @@
+import type { Connection } from './connection/load.ts';
 import type { Client } from '../client/client.ts';
 import { connectClient, type World } from '../client/open.ts';
 import { NodeClock } from '../io/node/clock.ts';
@@ -12,7 +13,7 @@ export class ConnectError extends Error {
 }
 
 /** Opens a session on one server, and reports the first failed attempt instead of retrying. */
-export function connectOnce(server: string, dialer: World['network']): Promise<Client> {
+export function connectOnce(server: string, connection: Connection): Promise<Client> {
   const abort = new AbortController();
   let attempts = 0;
   let reason = 'the server closed the connection without granting a session';
@@ -20,13 +21,14 @@ export function connectOnce(server: string, dialer: World['network']): Promise<C
     connect: (peer, open, failed) => {
       // The abort has no effect once the client has a session.
       if (++attempts > 1) queueMicrotask(() => abort.abort(new ConnectError(reason)));
-      return dialer.connect(peer, open, (error) => {
+      return connection.network.connect(peer, open, (error) => {
         reason = `cannot reach ${server}: ${error.message}`;
         failed(error);
       });
     },
   };
   const options = {
+    ...connection.authentication,
     signal: abort.signal,
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     connectTimeoutMs: TIMEOUT_MS,

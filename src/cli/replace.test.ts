@@ -1,3 +1,5 @@
+import { loadAuthentication } from './connection/authentication.ts';
+import type { AuthArguments } from './connection/options.ts';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
@@ -121,7 +123,7 @@ function fakeNetwork(connect: Connect): ReplaceHost['network'] {
 }
 
 function run(
-  args: Partial<ReplaceArguments>,
+  args: Partial<ReplaceArguments & AuthArguments>,
   connect: Connect | Dialer,
   files: Readonly<Record<string, string>> = {},
 ): Promise<Ran> {
@@ -132,10 +134,12 @@ function run(
     return text;
   };
   const network = connect instanceof Dialer ? connect : fakeNetwork(connect);
-  return ran((terminal) => replaceMember(all, { network, readFile }, terminal));
+  return ran(async (terminal) => {
+const authentication = loadAuthentication(all, {}, readFile);
+return replaceMember(all, { network, authentication, readFile }, terminal);});
 }
 
-function runAt(server: FakeServer, args: Partial<ReplaceArguments> = {}): Promise<Ran> {
+function runAt(server: FakeServer, args: Partial<ReplaceArguments & AuthArguments> = {}): Promise<Ran> {
   return run(args, async () => server);
 }
 

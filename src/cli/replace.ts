@@ -1,5 +1,5 @@
 import { ZooKeeperError } from '../client/errors.ts';
-import type { Credential, World } from '../client/open.ts';
+import type { Connection } from './connection/load.ts';
 import { Err } from '../protocol/constants.ts';
 import { SERVER_ID_MAX } from '../protocol/server-id.ts';
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
@@ -13,14 +13,11 @@ export interface ReplaceArguments {
   readonly member: string;
   /** host:port of any server of the ensemble; undefined: the one of `dataDir`. */
   readonly server: string | undefined;
-  /** scheme:credentials; undefined: nobody in particular. */
-  readonly auth: string | undefined;
   /** Of a server that runs on this machine: to be able to read it is leave enough. */
   readonly dataDir: string | undefined;
 }
 
-export interface ReplaceHost {
-  readonly network: World['network'];
+export interface ReplaceHost extends Connection {
   readFile(path: string): string;
 }
 
@@ -34,12 +31,12 @@ export async function replaceMember(
   if (!/^(0|[1-9]\d*)$/.test(member) || Number(member) > SERVER_ID_MAX) {
     throw new InvocationError(`"${member}" is not a server id; pass the N of a server.N line`);
   }
-  const { server, credentials } = resolveTarget(args, host);
+  const { server, token } = resolveTarget(args, host);
   parseServer(server);
   try {
-    const client = await connectOnce(server, host.network);
+    const client = await connectOnce(server, host);
     try {
-      if (credentials !== null) await client.addAuth(credentials.scheme, credentials.auth);
+      if (token !== null) await client.addAuth('local', token);
       const { data } = await client.reconfig({ joining: [`replace.${member}`] });
       terminal.out(`server.${member} is replaced. The configuration is now:\n${data}\n`);
     } finally {
@@ -48,6 +45,7 @@ export async function replaceMember(
     return ExitCode.ok;
   } catch (error) {
     if (!(error instanceof ConnectError || error instanceof ZooKeeperError)) throw error;
+const credentials = describeCredentials(host, token === null ? undefined : args.dataDir);
     const reason =
       error instanceof ZooKeeperError ? advice(error, member, credentials) : error.message;
     printFailure(terminal, `${server}: ${reason}`);
@@ -56,16 +54,15 @@ export async function replaceMember(
 }
 
 function resolveTarget(
-  { server, auth, dataDir }: ReplaceArguments,
+  { server, dataDir }: ReplaceArguments,
   host: ReplaceHost,
-): { server: string; credentials: Credentials | null } {
-  const credentials = auth === undefined ? null : parseAuth(auth);
+): { server: string; token: string | null } {
   if (dataDir !== undefined) {
     const local = readLocalAccess(dataDir, host);
-    const own = { scheme: 'local', auth: local.token, from: `the token of ${dataDir}` };
-    return { server: server ?? local.server, credentials: credentials ?? own };
+const token = host.authentication.auth?.length ? null : local.token;
+return { server: server ?? local.server, token };
   }
-  if (server !== undefined) return { server, credentials };
+  if (server !== undefined) return { server, token: null };
   throw new InvocationError(
     'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
   );
@@ -88,26 +85,20 @@ function readLocalAccess(dataDir: string, host: ReplaceHost): LocalAccess {
   return access;
 }
 
-interface Credentials extends Credential {
-  /** Their source, for error messages. */
-  readonly from: string;
+function describeCredentials({ authentication }: Connection, dataDir: string | undefined): string {
+  const used = [
+    authentication.sasl && 'the SASL credentials',
+    authentication.auth?.length && 'the --auth credentials',
+    dataDir && `the token of ${dataDir}`,
+  ];
+  return used.filter(Boolean).join(' or ') || 'no credentials';
 }
 
-function parseAuth(auth: string): Credentials {
-  const colon = auth.indexOf(':');
-  if (colon < 1)
-    throw new InvocationError('--auth must be scheme:credentials, such as digest:super:<password>');
-  return {
-    scheme: auth.slice(0, colon),
-    auth: auth.slice(colon + 1),
-    from: 'the --auth credentials',
-  };
-}
-
-function advice(error: ZooKeeperError, member: string, credentials: Credentials | null): string {
+function advice(error: ZooKeeperError, member: string, credentials: string): string {
   switch (error.code) {
+    case Err.sessionClosedRequireSaslAuth:
     case Err.authFailed:
-      return `authentication failed with ${credentials?.from ?? 'no credentials'}`;
+      return `authentication failed with ${credentials}`;
     case Err.noAuth:
       return 'only the super user or the local user of a server may replace a member; pass --data-dir DIR on its machine, or --auth digest:super:<password> (or QUOLL_AUTH), which requires DigestAuthenticationProvider.superDigest on the servers';
     case Err.newConfigNoQuorum:

@@ -1,3 +1,5 @@
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { loadConnection } from '../connection/load.ts';
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { type MembersArguments, showMembers } from '../members.ts';
@@ -18,14 +20,16 @@ If 4lw.commands.whitelist is set, it must include mbrs.
 Exit codes: 0 success, 1 failed, 2 invalid arguments.`;
 
 export function registerMembers(program: Command, { terminal, setExitCode }: CommandContext): void {
-  program
+  const command = program
     .command('members')
     .description('list the gossip members known to a server')
     .option('--server <host:port>', 'client address of any server', '127.0.0.1:2181')
     .option('--watch', 'refresh every second', false)
     .option('--json', 'print all fields as JSON', false)
-    .addHelpText('after', HELP)
-    .action(async (options: MembersArguments) => {
-      setExitCode(await showMembers(options, processMembersHost(terminal)));
+;
+addConnectionOptions(command).addHelpText('after', HELP)
+    .action(async (options: MembersArguments & ConnectionArguments) => {
+const { network } = await loadConnection(options);
+      setExitCode(await showMembers(options, processMembersHost(terminal, network)));
     });
 }

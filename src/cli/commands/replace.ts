@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { type Command, Option } from 'commander';
-import { Dialer } from '../../io/node/dialer.ts';
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { loadConnection } from '../connection/load.ts';
+import type { Command } from 'commander';
+import { readFile } from '../../io/node/machine.ts';
 import type { CommandContext } from '../command.ts';
 import { type ReplaceArguments, replaceMember } from '../replace.ts';
 
@@ -20,25 +21,16 @@ super user: the servers need DigestAuthenticationProvider.superDigest, or skipAC
 Exit codes: 0 replaced, 1 failed, 2 invalid arguments.`;
 
 export function registerReplace(program: Command, { terminal, setExitCode }: CommandContext): void {
-  program
+  const command = program
     .command('replace')
     .description('readmit a member that lost its data directory')
     .argument('<N>', 'server id, as in server.N')
     .option('--data-dir <dir>', 'the dataDir of a member that runs on this machine')
     .option('--server <host:port>', 'client address of any server of the ensemble')
-    .addOption(
-      new Option('--auth <scheme:credentials>', 'super user credentials').env('QUOLL_AUTH'),
-    )
-    .addHelpText('after', HELP)
-    .action(async (member: string, options: Omit<ReplaceArguments, 'member'>) => {
-      const { server, auth, dataDir } = options;
-      const args = { member, server, auth, dataDir };
-      setExitCode(
-        await replaceMember(
-          args,
-          { network: new Dialer(null), readFile: (path) => readFileSync(path, 'utf8') },
-          terminal,
-        ),
-      );
+;
+addConnectionOptions(command).addHelpText('after', HELP)
+    .action(async (member: string, options: Omit<ReplaceArguments, 'member'> & ConnectionArguments) => {
+      const host = { ...(await loadConnection(options)), readFile };
+      setExitCode(await replaceMember({ ...options, member }, host, terminal));
     });
 }

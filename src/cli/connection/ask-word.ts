@@ -1,0 +1,36 @@
+import type { Network, Peer, Stream, StreamHandler } from '../../io/network.ts';
+
+const ANSWER_TIMEOUT_MS = 5_000;
+/** Enough for `mbrs` with 5,000 live members and as many that are gone. */
+const ANSWER_BYTES_MAX = 16_777_216;
+
+/** The whole answer to a four-letter word. It needs no authentication other than TLS. */
+export function askWord(network: Pick<Network, 'connect'>, server: Peer, word: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const parts: Buffer[] = [];
+    let length = 0;
+    let close = (): void => {};
+    const fail = (error: Error): void => {
+      clearTimeout(timer);
+      reject(error);
+      close();
+    };
+    const timer = setTimeout(() => fail(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)), ANSWER_TIMEOUT_MS);
+    const onData = (bytes: Uint8Array): void => {
+      timer.refresh();
+      parts.push(Buffer.from(bytes));
+      length += bytes.length;
+      if (length > ANSWER_BYTES_MAX) fail(new Error(`response exceeds ${ANSWER_BYTES_MAX} bytes`));
+    };
+    const onClose = (): void => {
+      clearTimeout(timer);
+      resolve(Buffer.concat(parts).toString());
+    };
+    const open = (stream: Stream): StreamHandler => {
+      close = () => stream.destroy();
+      stream.write(Buffer.from(word));
+      return { onData, onClose, onDrain: () => {} };
+    };
+    close = network.connect(server, open, fail);
+  });
+}

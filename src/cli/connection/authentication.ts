@@ -1,0 +1,68 @@
+import { errorOf } from '../../base/error-of.ts';
+import type { ClientOptions, Credential } from '../../client/open.ts';
+import { digestMd5 } from '../../client/sasl.ts';
+import { JaasError, parseJaas } from '../../security/jaas.ts';
+import { type DigestLogin, digestLogin } from '../../security/jaas-logins.ts';
+import { InvocationError } from '../exit-code.ts';
+import type { AuthArguments, Environment } from './options.ts';
+
+export type Authentication = Pick<ClientOptions, 'auth' | 'sasl'>;
+
+type ReadFile = (path: string) => string;
+
+/** Errors name the option or line, and never quote it. */
+export function loadAuthentication(args: AuthArguments, env: Environment, readFile: ReadFile): Authentication {
+  const read: ReadFile = (path) => {
+    try {
+      return readFile(path);
+    } catch (error) {
+      throw new InvocationError(`cannot read ${path}: ${errorOf(error).message}`);
+    }
+  };
+  const auth = args.auth ? [parseCredential(args.auth, '--auth')] : [];
+  if (args.authFile) auth.push(...parseAuthFile(args.authFile, read(args.authFile)));
+  const login = saslLogin(args, env, read);
+  if (login === null) return { auth };
+  return { auth, sasl: digestMd5({ user: login.username, password: login.password }) };
+}
+
+function parseAuthFile(path: string, text: string): Credential[] {
+  const credentials = text
+    .split('\n')
+    .map((line) => line.trim())
+    .flatMap((line, i) => (/^(#|$)/.test(line) ? [] : parseCredential(line, `${path}:${i + 1}`)));
+  if (credentials.length > 0) return credentials;
+  throw new InvocationError(`${path} has no credentials; add a line scheme:credentials`);
+}
+
+function parseCredential(text: string, source: string): Credential {
+  const colon = text.indexOf(':');
+  if (colon > 0) return { scheme: text.slice(0, colon), auth: text.slice(colon + 1) };
+  throw new InvocationError(`${source} must be scheme:credentials, such as digest:super:<password>`);
+}
+
+function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): DigestLogin | null {
+  const { saslUser, saslPasswordFile, jaas } = args;
+  if (saslUser && jaas) throw new InvocationError('pass either --sasl-user or --jaas');
+  if (!saslUser) {
+    if (saslPasswordFile) throw new InvocationError('--sasl-password-file needs --sasl-user');
+    return jaas ? jaasLogin(jaas, read(jaas)) : null;
+  }
+  const { QUOLL_SASL_PASSWORD } = env;
+  const password = saslPasswordFile ? read(saslPasswordFile).replace(/\n+$/, '') : QUOLL_SASL_PASSWORD;
+  if (password !== undefined) return { username: saslUser, password };
+  throw new InvocationError('--sasl-user needs --sasl-password-file or QUOLL_SASL_PASSWORD');
+}
+
+function jaasLogin(path: string, text: string): DigestLogin {
+  try {
+    const login = digestLogin(parseJaas(text, new Map()).get('Client') ?? []);
+    if (login !== null) return login;
+  } catch (error) {
+    if (!(error instanceof JaasError)) throw error;
+    throw new InvocationError(`${path}:${error.line}: ${error.message}`);
+  }
+  throw new InvocationError(
+    `${path} has no Client section with username and password; commands do not support Kerberos`,
+  );
+}

@@ -1,0 +1,49 @@
+import { type Command, Option } from 'commander';
+
+export interface TlsArguments {
+  readonly tls?: boolean | undefined;
+  readonly tlsCa?: string | undefined;
+  readonly tlsCaPasswordFile?: string | undefined;
+  readonly tlsCert?: string | undefined;
+  readonly tlsKey?: string | undefined;
+  readonly tlsPasswordFile?: string | undefined;
+  readonly tlsServerName?: string | undefined;
+}
+
+export interface AuthArguments {
+  readonly auth?: string | undefined;
+  readonly authFile?: string | undefined;
+  readonly saslUser?: string | undefined;
+  readonly saslPasswordFile?: string | undefined;
+  readonly jaas?: string | undefined;
+}
+
+export type ConnectionArguments = TlsArguments & AuthArguments;
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+const OPTIONS = {
+  '--tls-ca <file>': 'trusted CAs, as PEM, PKCS#12 or JKS',
+  '--tls-ca-password-file <file>': 'password of --tls-ca; or set QUOLL_TLS_CA_PASSWORD',
+  '--tls-cert <file>': 'client certificate and key, as PEM, PKCS#12 or JKS',
+  '--tls-key <file>': 'PEM key, if --tls-cert has only the certificate',
+  '--tls-password-file <file>': 'password of the key; or set QUOLL_TLS_PASSWORD',
+  '--tls-server-name <name>': "name in the server's certificate, if not its host",
+  '--auth <scheme:credentials>': 'such as digest:user:password; visible in ps',
+  '--auth-file <file>': 'one scheme:credentials per line',
+  '--sasl-user <name>': 'authenticate by SASL DIGEST-MD5',
+  '--sasl-password-file <file>': 'password of --sasl-user; or set QUOLL_SASL_PASSWORD',
+  '--jaas <file>': 'JAAS file with username and password in section Client',
+};
+const GROUP = 'Connection options:';
+
+/** Adds the options that every connecting command has. `loadConnection` reads their values. */
+export function addConnectionOptions(command: Command): Command {
+  const tls = new Option('--tls', 'use TLS; implied by any --tls-* option or QUOLL_TLS=true');
+  command.addOption(tls.helpGroup(GROUP));
+  for (const [flags, help] of Object.entries(OPTIONS)) {
+    const option = new Option(flags, help).helpGroup(GROUP);
+    command.addOption(option.env(`QUOLL_${option.name().toUpperCase().replaceAll('-', '_')}`));
+  }
+  return command;
+}
