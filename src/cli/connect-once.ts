@@ -1,7 +1,7 @@
-import type { Connection } from './connection/load.ts';
 import type { Client } from '../client/client.ts';
 import { connectClient, type World } from '../client/open.ts';
 import { NodeClock } from '../io/node/clock.ts';
+import type { Connection } from './connection/load.ts';
 
 /** Long enough for a leader election. */
 const TIMEOUT_MS = 20_000;
@@ -13,7 +13,7 @@ export class ConnectError extends Error {
 }
 
 /** Opens a session on one server, and reports the first failed attempt instead of retrying. */
-export function connectOnce(server: string, connection: Connection): Promise<Client> {
+export async function connectOnce(server: string, connection: Connection): Promise<Client> {
   const abort = new AbortController();
   let attempts = 0;
   let reason = 'the server closed the connection without granting a session';
@@ -27,18 +27,27 @@ export function connectOnce(server: string, connection: Connection): Promise<Cli
       });
     },
   };
+  const { auth = [], ...sasl } = connection.authentication;
   const options = {
-    ...connection.authentication,
+    ...sasl,
     signal: abort.signal,
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     connectTimeoutMs: TIMEOUT_MS,
     requestTimeoutMs: TIMEOUT_MS,
   };
   const seed = Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
-  return connectClient(server, options, {
+  const client = await connectClient(server, options, {
     network,
     clock: new NodeClock(),
     diagnostics: null,
     seed,
   });
+  try {
+    // Unlike the `auth` option, this waits for the result before the command sends anything.
+    for (const credential of auth) await client.addAuth(credential.scheme, credential.auth);
+    return client;
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
 }

@@ -40,7 +40,10 @@ export function explain(error: unknown): Failure {
   if (error.name === 'ReplacedError' || error.name === 'BehaviourLevelError') {
     return { code: ExitCode.dataDirectory, message: error.message };
   }
-  if (error instanceof InvocationError || ['GssError', 'CredentialsError'].includes(error.name)) {
+  if (
+    error instanceof InvocationError ||
+    ['AuditFileError', 'GssError', 'CredentialsError'].includes(error.name)
+  ) {
     return { code: ExitCode.invocation, message: error.message };
   }
   if (error instanceof QuorumPortError) {

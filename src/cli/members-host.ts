@@ -18,7 +18,7 @@ export function processMembersHost(
   for (const output of outputs) output.on('error', stop);
   return {
     terminal,
-ask: (host, port, word) => askWord(network, { host, port }, word),
+    ask: (host, port, word) => askWord(network, { host, port }, word),
     wait: (ms) => {
       if (process.listenerCount('SIGINT') === 0) process.on('SIGINT', stop);
       return new Promise((resolve) => {

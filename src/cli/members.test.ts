@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { Dialer } from '../io/node/dialer.ts';
 import { InvocationError } from './exit-code.ts';
 import { type MembersArguments, showMembers } from './members.ts';
 import { processMembersHost } from './members-host.ts';
@@ -82,7 +83,7 @@ describe('quoll members', () => {
 
   it('looks no more when nobody reads what it prints', async () => {
     const output = new EventEmitter();
-    const host = processMembersHost(new Kept().terminal, [output]);
+    const host = processMembersHost(new Kept().terminal, new Dialer(null), [output]);
     const isWanted = host.wait(1_000_000);
     output.emit('error', new Error('EPIPE'));
     expect([await isWanted, await host.wait(1_000_000)]).toEqual([false, false]);

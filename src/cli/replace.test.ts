@@ -1,5 +1,3 @@
-import { loadAuthentication } from './connection/authentication.ts';
-import type { AuthArguments } from './connection/options.ts';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
@@ -10,6 +8,8 @@ import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { loadAuthentication } from './connection/authentication.ts';
+import type { AuthArguments } from './connection/options.ts';
 import { InvocationError } from './exit-code.ts';
 import { type ReplaceArguments, type ReplaceHost, replaceMember } from './replace.ts';
 import { type Ran, ran } from './terminal.test-helper.ts';
@@ -135,11 +135,15 @@ function run(
   };
   const network = connect instanceof Dialer ? connect : fakeNetwork(connect);
   return ran(async (terminal) => {
-const authentication = loadAuthentication(all, {}, readFile);
-return replaceMember(all, { network, authentication, readFile }, terminal);});
+    const authentication = loadAuthentication(all, {}, readFile);
+    return replaceMember(all, { network, authentication, readFile }, terminal);
+  });
 }
 
-function runAt(server: FakeServer, args: Partial<ReplaceArguments & AuthArguments> = {}): Promise<Ran> {
+function runAt(
+  server: FakeServer,
+  args: Partial<ReplaceArguments & AuthArguments> = {},
+): Promise<Ran> {
   return run(args, async () => server);
 }
 

@@ -1,9 +1,9 @@
 import { ZooKeeperError } from '../client/errors.ts';
-import type { Connection } from './connection/load.ts';
 import { Err } from '../protocol/constants.ts';
 import { SERVER_ID_MAX } from '../protocol/server-id.ts';
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
 import { ConnectError, connectOnce } from './connect-once.ts';
+import type { Connection } from './connection/load.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
 import { parseServer } from './server-address.ts';
 import { printFailure, type Terminal } from './terminal.ts';
@@ -45,7 +45,7 @@ export async function replaceMember(
     return ExitCode.ok;
   } catch (error) {
     if (!(error instanceof ConnectError || error instanceof ZooKeeperError)) throw error;
-const credentials = describeCredentials(host, token === null ? undefined : args.dataDir);
+    const credentials = describeCredentials(host, token === null ? undefined : args.dataDir);
     const reason =
       error instanceof ZooKeeperError ? advice(error, member, credentials) : error.message;
     printFailure(terminal, `${server}: ${reason}`);
@@ -59,8 +59,8 @@ function resolveTarget(
 ): { server: string; token: string | null } {
   if (dataDir !== undefined) {
     const local = readLocalAccess(dataDir, host);
-const token = host.authentication.auth?.length ? null : local.token;
-return { server: server ?? local.server, token };
+    const token = host.authentication.auth?.length ? null : local.token;
+    return { server: server ?? local.server, token };
   }
   if (server !== undefined) return { server, token: null };
   throw new InvocationError(

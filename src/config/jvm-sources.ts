@@ -93,7 +93,10 @@ function entriesOf(variable: string, text: string | undefined, problems: Problem
     const message = 'options that need a shell to evaluate are ignored; write out their values';
     problems.push(warning(source, message));
   }
-  const ignored = flags.ignored.filter((option) => !option.includes(UNKNOWN));
+  // An agent's arguments may hold a password, and a stray word may be the rest of an unquoted one.
+  const ignored = flags.ignored
+    .filter((option) => !option.includes(UNKNOWN))
+    .map((option) => (option.startsWith('-') ? option.replace(/=.*/s, '=...') : '...'));
   if (ignored.length > 0) {
     const message = `JVM options ignored: ${ignored.join(' ')}`;
     problems.push({ severity: 'info', source, key: null, message });

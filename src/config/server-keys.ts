@@ -169,6 +169,10 @@ export interface ServerKeys {
    * `org.apache.zookeeper.server.auth.SASLAuthenticationProvider`. Custom classes are refused.
    */
   readonly [authProvider: `authProvider.${number}`]: string;
+  /** Records writes and failed authentications in an audit log. Default: false. */
+  readonly 'audit.enable'?: boolean;
+  /** File for the audit log, as JSON lines. If unset, audit records go to the server log. */
+  readonly 'quoll.auditLogFile'?: string;
   /** Path of the JAAS file. It is read at startup. */
   readonly 'java.security.auth.login.config'?: string;
   /** Path of the Kerberos configuration. If unset, `KRB5_CONFIG` or /etc/krb5.conf. */

@@ -2,6 +2,7 @@ import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
+import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
@@ -19,9 +20,11 @@ import {
 } from '../io/node/process-facts.ts';
 import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
+import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
+import type { AuditLog } from '../server/audit/audit-log.ts';
 
 export type { RunningServer };
 
@@ -48,11 +51,13 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const secrets = new NodeSecrets();
   const token = generateToken(secrets);
   const clock = new NodeClock();
-  const security = await openTransportSecurity(config, { clock, logger });
+  const audit = await openAuditLog(config, clock, logger);
+  const security = await openTransportSecurity(config, { clock, logger, audit });
   const starting = startReplica(config, {
     logger,
     clock,
     security,
+    audit,
     disk,
     network: deps.network ?? new NodeNetwork(),
     datagrams: new NodeDatagrams(),
@@ -71,4 +76,14 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const { address, port } = server;
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   return server;
+}
+
+async function openAuditLog(
+  { audit, logLevel }: ServerConfig,
+  clock: NodeClock,
+  logger: Logger,
+): Promise<AuditLog | undefined> {
+  if (audit === null) return undefined;
+  const file = audit.file === null ? null : await AuditFile.open(audit.file, clock, logger);
+  return createAuditLog(file, logLevel, { clock, logger, process: PROCESS });
 }

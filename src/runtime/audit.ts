@@ -1,22 +1,26 @@
-import type { ServerConfig } from '../config/server-config.ts';
+import { printable } from '../base/printable.ts';
+import type { LogLevel } from '../config/server-config.ts';
+import type { LineSink } from '../io/line-sink.ts';
 import { AuditLog, type AuditSink } from '../server/audit/audit-log.ts';
 import type { Io } from './io.ts';
 
-/** Adds the audit log, if it is enabled. */
-export function withAuditLog(config: ServerConfig, io: Io): Io {
-  if (config.audit === null) return io;
+type AuditIo = Pick<Io, 'clock' | 'logger' | 'process'>;
+
+/** Without a file, the records go to the server log. */
+export function createAuditLog(file: LineSink | null, logLevel: LogLevel, io: AuditIo): AuditLog {
   const user = new Map(io.process?.environment()).get('user.name') ?? 'quoll';
-  return { ...io, audit: new AuditLog(sinkOf(config, io), user) };
+  return new AuditLog(file === null ? loggerSink(logLevel, io) : fileSink(file, io), user);
 }
 
-function sinkOf({ logLevel }: ServerConfig, { auditFile, clock, logger }: Io): AuditSink {
-  if (auditFile === undefined) {
-    // A quiet log level must not disable the audit log.
-    const level = logLevel === 'debug' ? 'info' : logLevel;
-    return { write: (record) => logger[level](record, 'audit'), flush: () => Promise.resolve() };
-  }
+/** Logs at the configured level, so that a quiet level does not disable the audit log. */
+function loggerSink(logLevel: LogLevel, { logger }: AuditIo): AuditSink {
+  const level = logLevel === 'debug' ? 'info' : logLevel;
+  return { write: (record) => logger[level](record, 'audit'), flush: () => Promise.resolve() };
+}
+
+function fileSink(file: LineSink, { clock }: AuditIo): AuditSink {
   return {
-    write: (record) => auditFile.write(JSON.stringify({ time: clock.wallMs(), ...record })),
-    flush: () => auditFile.flush(),
+    write: (record) => file.write(printable(JSON.stringify({ time: clock.wallMs(), ...record }))),
+    flush: () => file.flush(),
   };
 }

@@ -1,4 +1,3 @@
-import type { AuditLog } from '../server/audit/audit-log.ts';
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
 import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
 import type { ServerConfig } from '../config/server-config.ts';
@@ -6,6 +5,7 @@ import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
+import type { AuditLog } from '../server/audit/audit-log.ts';
 import { Authenticator } from '../server/auth.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';

@@ -1,4 +1,3 @@
-import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
@@ -15,6 +14,7 @@ import type { Secrets } from '../io/secrets.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { SaslService } from '../security/sasl/service.ts';
+import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
@@ -36,7 +36,7 @@ export interface Io {
   readonly sasl?: SaslService;
   /** Required if the configuration asks for TLS or quorum authentication. */
   readonly security?: TransportSecurity;
-  readonly audit?: AuditLog;
+  readonly audit?: AuditLog | undefined;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

@@ -78,6 +78,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
       listener,
     );
     await server.start();
+    io.audit?.start();
     return server;
   } catch (error) {
     status.stop();

@@ -68,7 +68,8 @@ export function mapPrincipal(
 function translate(rule: Translation, fields: readonly string[]): string | null {
   if (rule.parts !== fields.length - 1) return null;
   const base = rule.format.replace(/\$(\d+)/g, (_, index) => fields[Number(index)] ?? '');
-  if (rule.filter !== null && !compile(`^(?:${rule.filter})$`, '').test(base)) return null;
+  const filter = rule.filter === null ? null : compile(rule.filter, '').source;
+  if (filter !== null && !new RegExp(`^(?:${filter})$`).test(base)) return null;
   if (rule.from === null) return base;
   // Java writes the whole match as $0, and quotes with a backslash.
   const to = rule.to.replace(/\\(.)|\$0/g, (_, quoted) =>

@@ -56,8 +56,5 @@ export function reportAuthFailure(
   counters.authFailed++;
   const { attachment: session, remoteAddress: ip } = caller;
   audit?.authenticationFailed({ session, user: name, ip, scheme, reason });
-  refusals.log('client authentication failed', ip, {    scheme,
-    user: name,
-    reason,
-  });
+  refusals.log('client authentication failed', ip, { scheme, user: name, reason });
 }

@@ -1,5 +1,5 @@
-import { reportAuthFailure } from './auth-requests.ts';
 import { Err } from '../protocol/constants.ts';
+import { reportAuthFailure } from './auth-requests.ts';
 import type { Caller } from './caller.ts';
 import type { Operation } from './opcodes.ts';
 
@@ -8,7 +8,7 @@ import type { Operation } from './opcodes.ts';
  * with which the connection is closed. ACLs are checked later, against the state the request sees.
  */
 export function authorize(caller: Caller, operation: Operation): number {
-  if (operation.kind === 'auth' || isAuthenticated(caller)) return Err.ok;
+  if (operation.access === 'open' || isAuthenticated(caller)) return Err.ok;
   reportAuthFailure(caller, 'none', 'the server requires authentication');
   return Err.sessionClosedRequireSaslAuth;
 }

@@ -1,4 +1,5 @@
 import { Op } from '../protocol/constants.ts';
+import { type Access, accessOf, type RequestName } from '../security/access.ts';
 import { authenticate, whoAmI } from './auth-requests.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
@@ -6,18 +7,17 @@ import { receiveSaslToken } from './sasl-exchange.ts';
 import { addWatch, checkWatches, removeWatches } from './watch-requests.ts';
 import { submitWrite } from './writes.ts';
 
-/** Decides how a request is authorized and when it runs. `README.md` compares the kinds. */
+/** Decides when a request runs. `README.md` compares the kinds. */
 export type OperationKind = 'auth' | 'write' | 'read' | 'sync' | 'local' | 'internal';
 
 export interface Operation {
   readonly kind: OperationKind;
+  readonly access: Access;
   readonly handler: Handler;
 }
 
-type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
-
 /** Every request opcode. An opcode that is added to `Op` does not compile without a row here. */
-const OPERATIONS: Readonly<Record<RequestName, Operation>> = {
+const OPERATIONS: Readonly<Record<RequestName, Omit<Operation, 'access'>>> = {
   auth: { kind: 'auth', handler: authenticate },
   sasl: { kind: 'auth', handler: receiveSaslToken },
   create: { kind: 'write', handler: submitWrite },
@@ -51,7 +51,7 @@ const OPERATIONS: Readonly<Record<RequestName, Operation>> = {
   createSession: { kind: 'internal', handler: unimplemented },
 };
 
-const UNKNOWN: Operation = { kind: 'local', handler: unimplemented };
+const UNKNOWN: Operation = { kind: 'local', access: 'denied', handler: unimplemented };
 
 const OPCODE_MIN = Math.min(...Object.values(Op));
 const OPCODE_MAX = Math.max(...Object.values(Op));
@@ -59,7 +59,9 @@ const OPCODE_MAX = Math.max(...Object.values(Op));
 /** A dense array, because every request looks its opcode up. */
 const BY_OPCODE: Operation[] = Array.from({ length: OPCODE_MAX - OPCODE_MIN + 1 }, () => UNKNOWN);
 for (const [name, operation] of Object.entries(OPERATIONS)) {
-  BY_OPCODE[Op[name as RequestName] - OPCODE_MIN] = operation;
+  const access = accessOf('opcode', name);
+  const handler = access === 'denied' ? unimplemented : operation.handler;
+  BY_OPCODE[Op[name as RequestName] - OPCODE_MIN] = { kind: operation.kind, access, handler };
 }
 
 export function operationOf(opcode: number): Operation {

@@ -1,9 +1,9 @@
 import type { MemoryBudget } from '../base/memory-budget.ts';
-import type { AuditLog } from './audit/audit-log.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { State } from '../state/state.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { OutputPool } from './output.ts';

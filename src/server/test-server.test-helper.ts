@@ -10,6 +10,7 @@ import { Replica, type ReplicaOptions } from '../replica/replica.ts';
 import { SessionIds } from '../replica/sessions/session-ids.ts';
 import { CommandFlag } from '../state/command.ts';
 import { State } from '../state/state.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
 import { connectRequest, type Frame, replies } from './server.test-helper.ts';
@@ -51,6 +52,7 @@ export class ManualLog {
 }
 
 interface Extra {
+  readonly audit?: AuditLog;
   readonly throttle?: ConnectionThrottle;
   readonly slowAppends?: ReplicaOptions['slowAppends'];
 }
@@ -93,12 +95,14 @@ export class TestServer {
       tickTimeMs: 1_000,
       flags: CommandFlag.extendedTypes,
       ...(slowAppends === undefined ? {} : { slowAppends }),
+      audit: extra.audit,
       onFatal: (error) => this.fatal.push(error),
       onApplied: () => {},
     });
     this.context = {
       ...createServerContext(this.replica, new NodeSecrets(), limits),
       ...(throttle === undefined ? {} : { throttle }),
+      audit: extra.audit ?? null,
       writable: () => this.writable,
       attachable: () => this.attachable,
       readOnly: () => this.readOnly,

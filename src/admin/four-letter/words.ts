@@ -1,3 +1,4 @@
+import { ACCESS } from '../../security/access.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerStatus } from '../status.ts';
 import {
@@ -54,7 +55,14 @@ const TRACE_MASK_DEFAULT = 306n;
 
 /** The answers of one server. */
 export function createFourLetterWords(status: ServerStatus): FourLetterWords {
-  const enabled = new Set(['srvr', ...status.whitelist]);
+  const enabled = new Set(
+    Object.entries(ACCESS.word)
+      .filter(
+        ([word, access]) =>
+          access === 'open' || (access === 'whitelist' && status.whitelist.includes(word)),
+      )
+      .map(([word]) => word),
+  );
   const always = { ...PROCESS_ANSWERS, ...traceAnswers() };
   const answer = (word: string, connection: Connection | null, traceMask = 0n): string => {
     if (!enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;

@@ -1,7 +1,7 @@
-import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
-import { loadConnection } from '../connection/load.ts';
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
+import { loadConnection } from '../connection/load.ts';
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { type MembersArguments, showMembers } from '../members.ts';
 import { processMembersHost } from '../members-host.ts';
 
@@ -25,11 +25,11 @@ export function registerMembers(program: Command, { terminal, setExitCode }: Com
     .description('list the gossip members known to a server')
     .option('--server <host:port>', 'client address of any server', '127.0.0.1:2181')
     .option('--watch', 'refresh every second', false)
-    .option('--json', 'print all fields as JSON', false)
-;
-addConnectionOptions(command).addHelpText('after', HELP)
+    .option('--json', 'print all fields as JSON', false);
+  addConnectionOptions(command)
+    .addHelpText('after', HELP)
     .action(async (options: MembersArguments & ConnectionArguments) => {
-const { network } = await loadConnection(options);
+      const { network } = await loadConnection(options);
       setExitCode(await showMembers(options, processMembersHost(terminal, network)));
     });
 }

@@ -1,8 +1,8 @@
-import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
-import { loadConnection } from '../connection/load.ts';
 import type { Command } from 'commander';
 import { readFile } from '../../io/node/machine.ts';
 import type { CommandContext } from '../command.ts';
+import { loadConnection } from '../connection/load.ts';
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { type ReplaceArguments, replaceMember } from '../replace.ts';
 
 const HELP = `
@@ -26,11 +26,13 @@ export function registerReplace(program: Command, { terminal, setExitCode }: Com
     .description('readmit a member that lost its data directory')
     .argument('<N>', 'server id, as in server.N')
     .option('--data-dir <dir>', 'the dataDir of a member that runs on this machine')
-    .option('--server <host:port>', 'client address of any server of the ensemble')
-;
-addConnectionOptions(command).addHelpText('after', HELP)
-    .action(async (member: string, options: Omit<ReplaceArguments, 'member'> & ConnectionArguments) => {
-      const host = { ...(await loadConnection(options)), readFile };
-      setExitCode(await replaceMember({ ...options, member }, host, terminal));
-    });
+    .option('--server <host:port>', 'client address of any server of the ensemble');
+  addConnectionOptions(command)
+    .addHelpText('after', HELP)
+    .action(
+      async (member: string, options: Omit<ReplaceArguments, 'member'> & ConnectionArguments) => {
+        const host = { ...(await loadConnection(options)), readFile };
+        setExitCode(await replaceMember({ ...options, member }, host, terminal));
+      },
+    );
 }

@@ -5,7 +5,11 @@ const ANSWER_TIMEOUT_MS = 5_000;
 const ANSWER_BYTES_MAX = 16_777_216;
 
 /** The whole answer to a four-letter word. It needs no authentication other than TLS. */
-export function askWord(network: Pick<Network, 'connect'>, server: Peer, word: string): Promise<string> {
+export function askWord(
+  network: Pick<Network, 'connect'>,
+  server: Peer,
+  word: string,
+): Promise<string> {
   return new Promise((resolve, reject) => {
     const parts: Buffer[] = [];
     let length = 0;
@@ -15,7 +19,10 @@ export function askWord(network: Pick<Network, 'connect'>, server: Peer, word: s
       reject(error);
       close();
     };
-    const timer = setTimeout(() => fail(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)), ANSWER_TIMEOUT_MS);
+    const timer = setTimeout(
+      () => fail(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)),
+      ANSWER_TIMEOUT_MS,
+    );
     const onData = (bytes: Uint8Array): void => {
       timer.refresh();
       parts.push(Buffer.from(bytes));

@@ -11,7 +11,11 @@ export type Authentication = Pick<ClientOptions, 'auth' | 'sasl'>;
 type ReadFile = (path: string) => string;
 
 /** Errors name the option or line, and never quote it. */
-export function loadAuthentication(args: AuthArguments, env: Environment, readFile: ReadFile): Authentication {
+export function loadAuthentication(
+  args: AuthArguments,
+  env: Environment,
+  readFile: ReadFile,
+): Authentication {
   const read: ReadFile = (path) => {
     try {
       return readFile(path);
@@ -38,7 +42,9 @@ function parseAuthFile(path: string, text: string): Credential[] {
 function parseCredential(text: string, source: string): Credential {
   const colon = text.indexOf(':');
   if (colon > 0) return { scheme: text.slice(0, colon), auth: text.slice(colon + 1) };
-  throw new InvocationError(`${source} must be scheme:credentials, such as digest:super:<password>`);
+  throw new InvocationError(
+    `${source} must be scheme:credentials, such as digest:super:<password>`,
+  );
 }
 
 function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): DigestLogin | null {
@@ -49,7 +55,9 @@ function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): Diges
     return jaas ? jaasLogin(jaas, read(jaas)) : null;
   }
   const { QUOLL_SASL_PASSWORD } = env;
-  const password = saslPasswordFile ? read(saslPasswordFile).replace(/\n+$/, '') : QUOLL_SASL_PASSWORD;
+  const password = saslPasswordFile
+    ? read(saslPasswordFile).replace(/\n+$/, '')
+    : QUOLL_SASL_PASSWORD;
   if (password !== undefined) return { username: saslUser, password };
   throw new InvocationError('--sasl-user needs --sasl-password-file or QUOLL_SASL_PASSWORD');
 }

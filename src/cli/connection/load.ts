@@ -11,7 +11,10 @@ export interface Connection {
 }
 
 /** Reads the files and variables that the connection options name. */
-export async function loadConnection(args: ConnectionArguments, env: Environment = process.env): Promise<Connection> {
+export async function loadConnection(
+  args: ConnectionArguments,
+  env: Environment = process.env,
+): Promise<Connection> {
   const authentication = loadAuthentication(args, env, readFile);
   return { network: new Dialer(await loadTls(args, env)), authentication };
 }

@@ -1,6 +1,12 @@
 import { decodeTextFile } from '../../base/text-file.ts';
 import type { DialerTls } from '../../io/node/dialer.ts';
-import { decodeKeyStore, decodeTrustStore, pemOf, readStoreFile, type StoreFile } from '../../security/tls/key-store.ts';
+import {
+  decodeKeyStore,
+  decodeTrustStore,
+  pemOf,
+  readStoreFile,
+  type StoreFile,
+} from '../../security/tls/key-store.ts';
 import { InvocationError } from '../exit-code.ts';
 import type { Environment, TlsArguments } from './options.ts';
 
@@ -11,7 +17,8 @@ export async function loadTls(args: TlsArguments, env: Environment): Promise<Dia
   if (!tlsCert && (tlsKey || tlsPasswordFile)) {
     throw new InvocationError('--tls-key and --tls-password-file need --tls-cert');
   }
-  if (!tlsCa && tlsCaPasswordFile) throw new InvocationError('--tls-ca-password-file needs --tls-ca');
+  if (!tlsCa && tlsCaPasswordFile)
+    throw new InvocationError('--tls-ca-password-file needs --tls-ca');
   const isRequested = args.tls || !/^(|false|no|0)$/i.test(QUOLL_TLS);
   if (!(isRequested || tlsCa || tlsCert || tlsServerName)) return null;
   let tls: DialerTls = tlsServerName ? { serverName: tlsServerName } : {};

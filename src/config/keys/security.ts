@@ -95,8 +95,19 @@ export const security: KeySection = {
       'the ensemble scheme is not supported, so clients that use it are rejected',
       loud,
     ),
-honoured('audit.enable', boolean, 'false', 'Records writes and failed authentications in an audit log.'),
-honoured('quoll.auditLogFile', text, null, 'File for the audit log, as JSON lines. If unset, audit records go to the server log.', { property: 'quoll.auditLogFile' }),
+    honoured(
+      'audit.enable',
+      boolean,
+      'false',
+      'Records writes and failed authentications in an audit log.',
+    ),
+    honoured(
+      'quoll.auditLogFile',
+      text,
+      null,
+      'File for the audit log, as JSON lines. If unset, audit records go to the server log.',
+      { property: 'quoll.auditLogFile' },
+    ),
     accepted(
       'audit.impl.class',
       text,

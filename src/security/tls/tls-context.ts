@@ -23,6 +23,10 @@ const WARN_BEFORE_MS = 30 * DAY_MS;
 export interface TlsIo {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Records failed handshakes of clients. */
+  readonly audit?:
+    | { authenticationFailed(failure: Record<'ip' | 'scheme' | 'reason', string>): void }
+    | undefined;
 }
 
 export interface TlsMaterial {

@@ -52,6 +52,7 @@ export class TlsService {
       verifyCaller: async (certificate, address) =>
         !verifiesCaller || namesMember?.(certificate) || namesAddress(certificate, address),
       onFailure: (peer, reason) => {
+        if (port === 'client') io.audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
         const suppressed = this.warnings.ask();
         if (suppressed === null) return;
         io.logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');

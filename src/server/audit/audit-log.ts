@@ -63,7 +63,8 @@ export class AuditLog {
 
   stop(): Promise<void> {
     this.abandonWrites();
-    if (this.isRunning) this.write({ user: this.serverUser, operation: 'serverStop', result: 'invoked' });
+    if (this.isRunning)
+      this.write({ user: this.serverUser, operation: 'serverStop', result: 'invoked' });
     this.isRunning = false;
     return this.sink.flush();
   }

@@ -53,7 +53,10 @@ export function describeRequest(opcode: number, body: Uint8Array): AuditedReques
 }
 
 /** What a request with this reply body did, or the error code of a multi that failed. */
-export function describeReply(request: AuditedRequest, body: Uint8Array): AuditedOperation[] | number {
+export function describeReply(
+  request: AuditedRequest,
+  body: Uint8Array,
+): AuditedOperation[] | number {
   const { whole, parts } = request;
   const reader = new Reader(body);
   if (whole.operation === 'create') return [{ ...whole, znode: reader.ustring() ?? '' }];

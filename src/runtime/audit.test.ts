@@ -1,0 +1,109 @@
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { connect } from '../entry/client.ts';
+import { Err, Op } from '../protocol/constants.ts';
+import { encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
+import { AuditLog, type AuditRecord } from '../server/audit/audit-log.ts';
+import { createBody, request, setBody } from '../server/server.test-helper.ts';
+import { TestServer } from '../server/test-server.test-helper.ts';
+import { newDirectory, TestRun } from './running-server.test-helper.ts';
+
+async function start(name = 'audit.log') {
+  const directory = newDirectory();
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = `${directory}/${name}`;
+  const run = await TestRun.start(['audit.enable=true', `quoll.auditLogFile=${path}`], {
+    directory,
+  });
+  const records = () =>
+    readFileSync(path, 'utf8')
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+  await vi.waitFor(records, 30_000);
+  return { run, path, records };
+}
+
+it("records writes and failed authentications with ZooKeeper's fields", async () => {
+  const { run, path, records } = await start();
+  const client = await run.client();
+  const multi = (...ops: MultiOp[]) => client.call(Op.multi, (out) => encodeMultiRequest(out, ops));
+  const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+  const target = { path: '/a', version: -1 };
+  await client.auth('digest', 'bob\n":pw');
+  await client.create('/a');
+  await client.create('/a');
+  await client.call(Op.setData, setBody('/a', 'data'));
+  await multi(
+    { type: Op.check, request: target },
+    { type: Op.create, request: { path: '/a/e', data: null, acl, flags: 3 } },
+  );
+  await multi({ type: Op.check, request: target }, { type: Op.delete, request: target });
+  await client.call(Op.closeSession);
+  const zk = await connect(`127.0.0.1:${run.server.port}`);
+  await zk.exists('/a');
+  await zk.setACL('/a', [{ perms: 3, scheme: 'digest', id: 'bob:hash' }]);
+  await zk.delete('/a');
+  await zk.close();
+  await (await run.client()).auth('local', 'wrong');
+  await run.end(true);
+  const bob = {
+    session: expect.stringMatching(/^0x\w+$/),
+    user: '127.0.0.1,bob\n"',
+    ip: '127.0.0.1',
+  };
+  expect(records()).toMatchObject([
+    { time: expect.any(Number), operation: 'serverStart', result: 'success' },
+    { ...bob, operation: 'create', znode: '/a', znode_type: 'persistent', result: 'success' },
+    { operation: 'create', znode: '/a', result: 'failure', error: Err.nodeExists },
+    { operation: 'setData', znode: '/a', result: 'success' },
+    { operation: 'create', znode: '/a/e0000000000', znode_type: 'ephemeral_sequential' },
+    { operation: 'multiOperation', result: 'failure', error: Err.notEmpty },
+    { operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire', znode: '/a/e0000000000' },
+    { operation: 'setAcl', acl: 'digest:bob:x:rw', result: 'success' },
+    { operation: 'delete', znode: '/a', result: 'success' },
+    { operation: 'authenticate', scheme: 'local', ip: '127.0.0.1', result: 'failure' },
+    { operation: 'serverStop', result: 'invoked' },
+  ]);
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+it('keeps serving while the file cannot be written, and follows rotation', async () => {
+  const { run, path, records } = await start();
+  renameSync(path, `${path}.1`);
+  mkdirSync(path);
+  expect(await (await run.client()).create('/a')).toBe(Err.ok);
+  await run.said.times(1, 'cannot write the audit log; records are lost');
+  rmSync(path, { recursive: true });
+  await run.end(true);
+  expect(records()).toMatchObject([{ operation: 'serverStop' }]);
+});
+
+it('does not start if the file cannot be opened', async () => {
+  await expect(start('missing/audit.log')).rejects.toThrow('correct quoll.auditLogFile');
+});
+
+it('uses the server log without a file', async () => {
+  const run = await TestRun.start(['audit.enable=true']);
+  await run.end();
+  expect(run.said.count('audit')).toBe(2);
+});
+
+it.each(['success', 'unknown', 'failure'])('records a write whose client is gone: %s', (result) => {
+  const records: AuditRecord[] = [];
+  const audit = new AuditLog(
+    { write: (record) => records.push(record), flush: async () => {} },
+    '',
+  );
+  const server = new TestServer({}, { audit });
+  const peer = server.client();
+  server.log.automatic = false;
+  server.writable = result !== 'failure';
+  server.exchange(peer, request(1, Op.create, createBody('/a', '')));
+  peer.hangUp();
+  server.clock.settle();
+  if (result === 'unknown') audit.abandonWrites();
+  server.log.finish();
+  server.clock.settle();
+  expect(records).toMatchObject([{ operation: 'create', znode: '/a', result }]);
+});

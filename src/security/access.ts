@@ -1,0 +1,84 @@
+import type { Op } from '../protocol/constants.ts';
+
+/** Who may use an entry point of the server. */
+export type Access =
+  /** Anyone who can connect. */
+  | 'open'
+  /** Anyone who can connect, if `4lw.commands.whitelist` lists it. */
+  | 'whitelist'
+  /** A session that has authenticated, if the server requires that. */
+  | 'session'
+  /** Like `session`, and the ACL of each znode must allow the operation. */
+  | 'acl'
+  | 'denied';
+
+export type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
+
+interface AccessTable {
+  readonly opcode: Readonly<Record<RequestName, Access>>;
+  readonly word: Readonly<Record<string, Access>>;
+}
+
+/** Every entry point. One without a row is denied, even if it has a handler. */
+export const ACCESS: AccessTable = {
+  opcode: {
+    auth: 'open',
+    sasl: 'open',
+    create: 'acl',
+    create2: 'acl',
+    createContainer: 'acl',
+    createTTL: 'acl',
+    delete: 'acl',
+    setData: 'acl',
+    setACL: 'acl',
+    multi: 'acl',
+    reconfig: 'acl',
+    exists: 'acl',
+    getData: 'acl',
+    getChildren: 'acl',
+    getChildren2: 'acl',
+    getACL: 'acl',
+    getAllChildrenNumber: 'acl',
+    multiRead: 'acl',
+    closeSession: 'session',
+    getEphemerals: 'session',
+    sync: 'session',
+    ping: 'session',
+    whoAmI: 'session',
+    // The ACL is checked when an event is delivered.
+    addWatch: 'session',
+    checkWatches: 'session',
+    removeWatches: 'session',
+    setWatches: 'session',
+    setWatches2: 'session',
+    check: 'denied',
+    deleteContainer: 'denied',
+    createSession: 'denied',
+  },
+  word: {
+    srvr: 'open',
+    conf: 'whitelist',
+    cons: 'whitelist',
+    crst: 'whitelist',
+    dirs: 'whitelist',
+    dump: 'whitelist',
+    envi: 'whitelist',
+    gtmk: 'whitelist',
+    hash: 'whitelist',
+    isro: 'whitelist',
+    mbrs: 'whitelist',
+    mntr: 'whitelist',
+    ruok: 'whitelist',
+    srst: 'whitelist',
+    stat: 'whitelist',
+    stmk: 'whitelist',
+    wchc: 'whitelist',
+    wchp: 'whitelist',
+    wchs: 'whitelist',
+  },
+};
+
+export function accessOf(surface: keyof AccessTable, name: string): Access {
+  const rows: Readonly<Record<string, Access>> = ACCESS[surface];
+  return Object.hasOwn(rows, name) ? (rows[name] as Access) : 'denied';
+}
