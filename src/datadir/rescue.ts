@@ -1,27 +1,19 @@
-import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../cluster/voters.ts';
-import type { Checksums } from '../io/checksums.ts';
-import type { Clock } from '../io/clock.ts';
-import type { Disk } from '../io/disk.ts';
-import { silentLogger } from '../io/logger.ts';
-import type { Secrets } from '../io/secrets.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../paxos/ballot.ts';
 import type { HardState } from '../paxos/hard-state.ts';
-import { replay } from '../replica/replay.ts';
-import type { State } from '../state/state.ts';
-import { StorageError } from '../storage/errors.ts';
-import { openStorage, type Storage } from '../storage/storage.ts';
-import { isFormatted } from '../storage/superblock.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { Anchor } from '../storage/types.ts';
-import { markFinished, markUnfinished } from '../storage/unfinished.ts';
-import { recover } from './recover.ts';
+import {
+  type Directories,
+  type OfflineIo,
+  replayAll,
+  requireData,
+  withStorage,
+} from './offline.ts';
+import { seedDirectory } from './seed.ts';
 
-export interface RescueOptions {
-  readonly disk: Disk;
-  readonly checksums: Checksums;
-  readonly clock: Clock;
-  readonly secrets: Secrets;
+export interface RescueOptions extends OfflineIo {
   /** Of a member that does not run, or of a copy of its directories. */
-  readonly from: { readonly dataDir: string; readonly dataLogDir?: string };
+  readonly from: Directories;
   /** Where the server alone is to have its data. */
   readonly into: string;
 }
@@ -47,82 +39,17 @@ export interface Rescued {
  */
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
-  if (!(await isFormatted(disk, `${from.dataDir}/quoll`))) {
-    throw unusable(
-      from.dataDir,
-      'directory contains no Quoll data',
-      'Specify the dataDir of a server',
-    );
-  }
-  if ((await isFormatted(disk, `${into}/quoll`)) && !(await isEmptyTarget(options))) {
-    throw unusable(
-      into,
-      'target directory already contains data',
-      'Specify a directory that is empty or does not exist',
-    );
-  }
-  // Before the source is read: that takes longest, and can fail or be interrupted too.
-  await markUnfinished(disk, into);
-  const source = await open(options, options.from, false);
-  try {
-    const { state, end, hardState } = await replayAll(source, options);
-    const configurationId = hardState.configuration.id;
-    const ballot = await ballotOf(source, end, hardState);
-    const { isDamaged } = source;
-    state.disband();
-    await writeStandalone(options, state, end);
-    return { configurationId, ballot, slot: end.slot, isDamaged, znodes: state.tree.count };
-  } finally {
-    await source.close();
-  }
-}
-
-/** An attempt that ended midway, on a full disk for example, has left nothing but the form. */
-async function isEmptyTarget(options: RescueOptions): Promise<boolean> {
-  try {
-    const storage = await open(options, { dataDir: options.into }, false);
-    try {
-      await readLog(storage);
-      const { snapshots, log, state } = storage;
-      return snapshots.newestSlot === 0 && log.tail.slot === 0 && state.length === 0;
-    } finally {
-      await storage.close();
-    }
-  } catch (error) {
-    // Something is wrong with what it holds, so it holds something.
-    if (error instanceof StorageError) return false;
-    throw error;
-  }
-}
-
-async function readLog(storage: Storage): Promise<void> {
-  await storage.loadSnapshot(() => Promise.resolve());
-  for await (const entries of storage.entries()) void entries;
-}
-
-function unusable(directory: string, what: string, advice: string): StorageError {
-  return new StorageError('foreign', directory, -1, -1, what, advice);
-}
-
-/**
- * Nobody is left who could say whether the last entries were chosen. What was acknowledged was, so
- * all of them count; of the others their clients never heard what became of them.
- */
-async function replayAll(
-  storage: Storage,
-  { clock, secrets }: RescueOptions,
-): Promise<{ state: State; end: Anchor; hardState: HardState }> {
-  const { state, applied, undecided, hardState } = await recover({
-    storage,
-    clock,
-    secrets,
-    serverId: LONE_SERVER_ID,
-    // Nothing is refused here: whoever serves the data has a limit.
-    maxTreeBytes: Number.MAX_SAFE_INTEGER,
-    firstConfiguration: LONE_CONFIGURATION,
-  });
-  replay(state, undecided);
-  return { state, end: undecided.at(-1) ?? applied, hardState };
+  await requireData(disk, from.dataDir);
+  const { state, ...position } = await seedDirectory(options, { dataDir: into }, 'rescue', () =>
+    withStorage(options, from, null, async (source) => {
+      const { state, end, hardState } = await replayAll(source, options);
+      const configurationId = hardState.configuration.id;
+      const ballot = await ballotOf(source, end, hardState);
+      state.disband();
+      return { state, configurationId, ballot, slot: end.slot, isDamaged: source.isDamaged };
+    }),
+  );
+  return { ...position, znodes: state.tree.count };
 }
 
 /**
@@ -138,32 +65,4 @@ async function ballotOf(
   const [last] = (await source.readLog(slot, 1)) ?? [];
   const proposed = last === undefined ? NO_BALLOT : { round: last.round, replica: last.replica };
   return source.isDamaged || compareBallots(proposed, accepted) > 0 ? proposed : accepted;
-}
-
-async function writeStandalone(options: RescueOptions, state: State, end: Anchor): Promise<void> {
-  const storage = await open(options, { dataDir: options.into }, true);
-  try {
-    await readLog(storage);
-    const image = state.beginImage();
-    await storage.beginWith({ ...end, zxid: state.zxid }, image).finally(() => image.end());
-  } finally {
-    await storage.close();
-  }
-  await markFinished(options.disk, options.into);
-}
-
-function open(
-  { disk, checksums, clock, secrets }: RescueOptions,
-  directories: RescueOptions['from'],
-  isNew: boolean,
-): Promise<Storage> {
-  const id = (): Uint8Array => secrets.randomBytes(16);
-  const identityIfBlank = isNew ? { clusterId: id(), replicaId: id() } : null;
-  return openStorage(disk, {
-    ...directories,
-    checksums,
-    clock,
-    logger: silentLogger,
-    identityIfBlank,
-  });
 }

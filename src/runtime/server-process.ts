@@ -86,16 +86,24 @@ export class ServerProcess implements RunningServer {
     if (!hasData) status.enter('bootstrapping');
     const clusterId = hasData ? null : await role.discoverClusterId();
     status.enter('recovering');
-    const storage = await directory.open(clusterId);
+    let storage = await directory.open(clusterId);
     this.storage = storage;
     try {
       const recovered = await directory.recover(storage);
       status.enter('bootstrapping');
-      const bootstrapped = await role.bootstrap(storage, recovered);
+      let bootstrapped = await role.bootstrap(storage, recovered);
+      // Bootstrap has installed the snapshot of a peer.
+      if (storage.snapshots.newestSlot > bootstrapped.applied.slot) {
+        this.storage = null;
+        await storage.close();
+        storage = await directory.open(null);
+        this.storage = storage;
+        bootstrapped = await directory.recover(storage);
+      }
       await this.listener.ensureOpen();
       await this.startInstance(storage, bootstrapped);
     } catch (error) {
-      await storage.close();
+      await this.storage?.close();
       throw error;
     }
   }

@@ -13,6 +13,7 @@ import { ObserverRole } from './roles/observer.ts';
 import type { ServerRole } from './roles/role.ts';
 import { StandaloneRole } from './roles/standalone.ts';
 import { VoterDataError } from './roles/startup-checks.ts';
+import { bootstrapFromOffer, storedOffer } from './seed/bootstrap.ts';
 import { type RunningServer, ServerProcess } from './server-process.ts';
 
 export type { RunningServer };
@@ -64,10 +65,12 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     // fails on the directory lock.
     listener.holdsClients = config.ensemble === null;
     await listener.listen();
+    const offer = await storedOffer(config, io);
     role = await openRole(config, io);
     listener.holdsClients = !role.isReplicated;
     // A member has waited for its own name to resolve, which may be the client address too.
     if (role.isReplicated) await listener.listen();
+    if (offer !== null) await bootstrapFromOffer(config, io, role, offer);
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
     if ((gossips || role.isReplicated) && config.keyFile === null) io.logger.warn({}, UNENCRYPTED);
     const server = new ServerProcess(

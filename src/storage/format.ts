@@ -13,6 +13,7 @@ import {
   type SuperblockCopies,
 } from './superblock.ts';
 import type { StorageOptions } from './types.ts';
+import { findZooKeeperFile, readFence } from './zookeeper-fence.ts';
 
 /**
  * Makes a blank directory ours. The superblock comes last: once it is there, a directory without
@@ -68,8 +69,6 @@ async function refuseOrphans(
   throw new StorageError('damage', paths.own, -1, -1, what, advice);
 }
 
-const ZOOKEEPER_FILE = /^(log|snapshot)\.[0-9a-f]+/;
-
 /** ZooKeeper's data is taken over by an import, never ignored and never overwritten. */
 export async function refuseForeignFiles(
   disk: Disk,
@@ -77,16 +76,16 @@ export async function refuseForeignFiles(
   dataLogDir: string | undefined,
 ): Promise<void> {
   if (await isFormatted(disk, `${dataDir}/quoll`)) return;
-  for (const directory of new Set([dataDir, dataLogDir ?? dataDir])) {
-    const names = await listIfThere(disk, `${directory}/version-2`);
-    const file = names.find((name) => ZOOKEEPER_FILE.test(name));
-    if (file === undefined) continue;
-    const what = 'found a ZooKeeper data file and no Quoll data';
-    const advice =
-      `"quoll import ${dataDir}" will convert the data in a later release; ` +
-      'until then give Quoll an empty dataDir, and copy the znodes as ' +
-      'docs/migrating/from-zookeeper.md shows. ' +
-      'Quoll does not start with an empty tree in a ZooKeeper data directory.';
-    throw new StorageError('foreign', `${directory}/version-2/${file}`, -1, -1, what, advice);
-  }
+  const file = await findZooKeeperFile(disk, dataDir, dataLogDir);
+  if (file === null || (await readFence(disk, dataLogDir ?? dataDir)) !== null) return;
+  throw zooKeeperDataError(file, dataDir);
+}
+
+export function zooKeeperDataError(file: string, dataDir: string): StorageError {
+  const what = 'found a ZooKeeper data file and no Quoll data';
+  const advice =
+    'Stop ZooKeeper and run "quoll serve" with --take-over (quoll.takeOver=true), or convert the data with ' +
+    `"quoll import ${dataDir} --into DIR"; see docs/migrating/from-zookeeper.md. ` +
+    'Quoll does not start with an empty tree in a ZooKeeper data directory.';
+  return new StorageError('foreign', file, -1, -1, what, advice);
 }

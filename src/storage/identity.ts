@@ -2,8 +2,8 @@ import { equalBytes } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, withFile, writeAll } from './files.ts';
-import { readSuperblocks } from './superblock.ts';
+import { createWhole, removeIfThere, withFile, writeAll } from './files.ts';
+import { createSuperblocks, readSuperblocks, SUPERBLOCK_COPIES } from './superblock.ts';
 
 const NAME = 'identity';
 const ID_BYTES = 16;
@@ -41,11 +41,54 @@ export async function loadOrCreateIdentity(
     await disk.syncDirectory(directory);
     return noted ?? fresh;
   }
+  await writeIdentity(disk, checksums, directory, fresh);
+  return fresh;
+}
+
+/**
+ * Gives a seeded directory that has never been served an identity of its own, once. The operator
+ * may have copied it to every machine.
+ */
+export async function claimDirectory(
+  disk: Disk,
+  checksums: Checksums,
+  dataDir: string,
+  replicaId: Uint8Array,
+): Promise<void> {
+  const directory = `${dataDir}/quoll`;
+  const lock = await disk.lock(directory);
+  try {
+    const { newest } = await readSuperblocks(disk, checksums, directory);
+    if (newest === null || (await readIdentity(disk, checksums, `${directory}/${NAME}`)) !== null)
+      return;
+    const copies = Array.from({ length: SUPERBLOCK_COPIES }, (_, copy) => copy);
+    await createSuperblocks(
+      disk,
+      checksums,
+      directory,
+      { ...newest, replicaId, sequence: newest.sequence + 1 },
+      copies,
+    );
+    await writeIdentity(disk, checksums, directory, replicaId);
+  } finally {
+    await lock.release();
+  }
+}
+
+export function removeIdentity(disk: Disk, dataDir: string): Promise<void> {
+  return removeIfThere(disk, `${dataDir}/quoll/${NAME}`);
+}
+
+async function writeIdentity(
+  disk: Disk,
+  checksums: Checksums,
+  directory: string,
+  fresh: Uint8Array,
+): Promise<void> {
   const bytes = new Uint8Array(FILE_BYTES);
   bytes.set(fresh);
   bytes.set(checksums.sha256(fresh, 0, ID_BYTES).subarray(0, ID_BYTES), ID_BYTES);
   await createWhole(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
-  return fresh;
 }
 
 function agreed(formattedFor: Uint8Array, noted: Uint8Array | null, path: string): Uint8Array {

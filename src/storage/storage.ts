@@ -350,15 +350,16 @@ export class Storage {
     this.retention?.watch(watcher);
   }
 
-  /**
-   * Gives a blank directory an image to begin with, and no log before it. A crash meanwhile leaves
-   * one that is to be thrown away.
-   */
+  /** Starts the history at this snapshot. Earlier snapshots and the log are removed. */
   async beginWith(header: SnapshotHeader, source: SliceSource): Promise<void> {
-    assert(this.snapshots.newestSlot === 0, 'the initial snapshot already exists');
+    assert(header.slot > this.log.tail.slot, 'the initial snapshot must follow the log');
     await this.superblock.update({ installSlot: header.slot });
     await this.snapshots.write(header, source);
     await resetLog(this.superblock, this.log, header);
+    for (const earlier of this.snapshots.list().slice(0, -1)) {
+      await removeIfThere(this.disk, earlier.file);
+      this.snapshots.forget(earlier);
+    }
   }
 
   /**

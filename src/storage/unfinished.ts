@@ -1,15 +1,16 @@
 import type { Disk } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, listIfThere, pathsOf, removeIfThere } from './files.ts';
+import { listIfThere, pathsOf, removeIfThere } from './files.ts';
+import { readMarker, writeMarker } from './marker.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 
 const NAME = 'unfinished';
 
 /** Says of a directory that is still to get its data that it is not merely empty. */
-export async function markUnfinished(disk: Disk, dataDir: string): Promise<void> {
+export async function markUnfinished(disk: Disk, dataDir: string, command: string): Promise<void> {
   const { own } = pathsOf(dataDir);
   await disk.makeDirectory(own);
-  await createWhole(disk, own, NAME, async () => {});
+  await writeMarker(disk, own, NAME, command);
 }
 
 export async function markFinished(disk: Disk, dataDir: string): Promise<void> {
@@ -18,14 +19,24 @@ export async function markFinished(disk: Disk, dataDir: string): Promise<void> {
   await disk.syncDirectory(own);
 }
 
-/** A server would begin there with nothing. Once the snapshot is there, so is everything. */
-export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<void> {
+/** The command that has not finished writing the directory, if any. */
+export async function unfinishedCommand(disk: Disk, dataDir: string): Promise<string | null> {
   const { own, snapshots } = pathsOf(dataDir);
   // The marker's temporary file counts too.
-  if (!(await listIfThere(disk, own)).some((name) => name.startsWith(NAME))) return;
+  if (!(await listIfThere(disk, own)).some((name) => name.startsWith(NAME))) return null;
+  const command = await readMarker(disk, own, NAME);
+  if (command !== null && command !== '') return command;
+  // Earlier versions wrote an empty marker, and served the directory once it had a snapshot.
   const names = await listIfThere(disk, snapshots);
-  if (names.some((name) => name.endsWith(SNAPSHOT_EXTENSION))) return;
-  const what = '"quoll rescue" did not finish writing this directory';
+  if (names.some((name) => name.endsWith(SNAPSHOT_EXTENSION))) return null;
+  return command === null ? 'import|restore|rescue' : 'rescue';
+}
+
+/** A server would start there with an empty tree. */
+export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<void> {
+  const command = await unfinishedCommand(disk, dataDir);
+  if (command === null) return;
+  const what = `"quoll ${command}" did not finish writing this directory`;
   const advice = 'Run it again, into this directory or another one';
   throw new StorageError('foreign', dataDir, -1, -1, what, advice);
 }

@@ -8,6 +8,7 @@ import { NodeNetwork } from '../../io/node/network.ts';
 import { Turn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import { LONE_CONFIGURATION } from '../voters.ts';
 import {
   type Ensemble,
   EnsembleBootstrap,
@@ -72,6 +73,7 @@ class Blank {
     observers: readonly Blank[] = [],
   ): EnsembleBootstrap {
     const bootstrap = new EnsembleBootstrap({
+      voterSpec: LONE_CONFIGURATION.quorums,
       io: this.io,
       clock: this.clock,
       listener: this.listener,
@@ -176,6 +178,7 @@ describe('blank replicas', () => {
     const logger = silentLogger;
     const io = { network, checksums: NO_CHECKSUMS, turn: new Turn(clock), logger, nowMs };
     const bootstrap = new EnsembleBootstrap({
+      voterSpec: LONE_CONFIGURATION.quorums,
       ...{ io, clock, listener: new PeerListener(io, 1), serverId: 1, identity: identityOf(1) },
       ...{ line: '', text: '', voters: [1, 2] },
       others: [{ serverId: 2, addresses: [{ host: 'zk2', port: 2888 }], identity: null }],

@@ -7,6 +7,7 @@ import {
   decodeConfiguration,
   encodeConfiguration,
 } from '../../paxos/configuration.ts';
+import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import { isBound } from '../../state/membership.ts';
@@ -16,6 +17,7 @@ import { type Hello, ID_BYTES, Purpose, sameId, takeId } from '../transport/hell
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { CONTACT_MS_MAX, type CreationPolicy, mayCreate } from './creation.ts';
+import { chooseSeed, decodeSeed, encodeSeed, type Seed } from './seeds.ts';
 import { sameBootstrapText } from './wildcards.ts';
 
 const ASK_EVERY_MS = 200;
@@ -42,6 +44,7 @@ export interface BootstrapNote {
   readonly text: string;
   /** Null while there is no ensemble. */
   readonly ensemble: Ensemble | null;
+  readonly seed?: Seed | undefined;
 }
 
 export interface Ensemble {
@@ -64,6 +67,7 @@ export type BootstrapResult =
       readonly kind: 'create';
       readonly identities: ReadonlyMap<number, Uint8Array>;
       readonly texts: readonly string[];
+      readonly seeds: readonly Seed[];
     }
   | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
 
@@ -93,6 +97,9 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
   readonly others: readonly PeerAddress[];
   /** If another replica has this id, wait for the leader to replace it instead of failing. */
   readonly awaitsReplacement?: boolean;
+  readonly seed?: Seed | undefined;
+  /** The voters with their weights and groups, for choosing among seeds. */
+  readonly voterSpec: QuorumSpec;
 }
 
 /**
@@ -112,6 +119,7 @@ export class EnsembleBootstrap {
   private conflict: IdentityConflict | null = null;
   /** What was last said of why there is no ensemble yet. */
   private loggedReasons = '';
+  private loggedSeedProblem = '';
   private rounds = 0;
   private readonly startedMs: number;
   /** Members of an existing ensemble that have dialled this server, and are not in its files. */
@@ -133,8 +141,8 @@ export class EnsembleBootstrap {
 
   /** Asks everyone, again and again, until it is clear. */
   async enter(): Promise<BootstrapResult> {
-    const { listener, clock, identity, text } = this.options;
-    const note = { identity, text, ensemble: null };
+    const { listener, clock, identity, text, seed } = this.options;
+    const note = { identity, text, ensemble: null, seed };
     // Who asks has just been started, and who wants to talk belongs to an ensemble by now: both are
     // asked at once, for the next round may be a while away.
     serveBootstrap(
@@ -271,6 +279,13 @@ export class EnsembleBootstrap {
     const { id: configurationId } = ensemble.configuration;
     if (configurationId > (this.conflict?.configurationId ?? 0)) {
       const known = ensemble.members.find((member) => member.serverId === serverId);
+      const { seed, voters } = this.options;
+      const hasData = seed !== undefined && seed.kind !== 'spent' && voters.includes(serverId);
+      // Entering discards the seed, which is safe only if the ensemble's creator has compared it.
+      if (hasData && (known === undefined || !sameId(known.identity, identity))) {
+        this.settle(unusedSeedError(seed, from));
+        return;
+      }
       if (known?.isVoter !== true || sameId(known.identity, identity)) {
         this.settle({ kind: 'enter', ensemble, from });
         return;
@@ -319,7 +334,28 @@ export class EnsembleBootstrap {
     }
     const empty = new Set(identities.keys());
     const view = { serverId, voters, empty, unreachable, waitedMs: nowMs - this.startedMs };
-    if (mayCreate(view, this.options)) this.settle({ kind: 'create', identities, texts });
+    const seeds = this.seeds();
+    const creates =
+      seeds.size === 0 ? mayCreate(view, this.options) : this.hasNewestSeed(seeds, empty);
+    if (creates) this.settle({ kind: 'create', identities, texts, seeds: [...seeds.values()] });
+  }
+
+  private seeds(): Map<number, Seed> {
+    const { serverId, seed } = this.options;
+    const seeds = new Map(seed === undefined ? [] : [[serverId, seed]]);
+    for (const [id, { note }] of this.notes) if (note.seed !== undefined) seeds.set(id, note.seed);
+    return seeds;
+  }
+
+  private hasNewestSeed(seeds: ReadonlyMap<number, Seed>, present: ReadonlySet<number>): boolean {
+    const { io, voters, voterSpec, serverId } = this.options;
+    if (!voters.every((id) => present.has(id))) return false;
+    const choice = chooseSeed(seeds, voterSpec);
+    if (typeof choice === 'string' && choice !== this.loggedSeedProblem) {
+      this.loggedSeedProblem = choice;
+      io.logger.error({ reason: choice }, 'bootstrap blocked: cannot choose the initial data');
+    }
+    return choice === serverId;
   }
 }
 
@@ -332,6 +368,13 @@ function logAwaitingAdmission({ logger }: PeerIo, server: number): void {
   logger.warn(
     { server, advice },
     'empty data directory: waiting for the leader to admit this server',
+  );
+}
+
+function unusedSeedError({ kind }: Seed, peer: number): ReplacedError {
+  return new ReplacedError(
+    `cannot complete the ${kind}: server ${peer} already belongs to an ensemble. To join that ensemble, ` +
+      "start with directories that contain only myid. To use this server's data, stop all servers and move their Quoll data away",
   );
 }
 
@@ -363,14 +406,17 @@ export function serveBootstrap(
  * ```
  * note := identity:16 text:ustring isThere:bool
  *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
- *          configuration]
+ *          configuration] [seed, only without an ensemble]
  * ```
  */
 function encodeNote(writer: Writer, note: BootstrapNote): void {
   writer.raw(note.identity);
   writer.ustring(note.text);
   writer.bool(note.ensemble !== null);
-  if (note.ensemble === null) return;
+  if (note.ensemble === null) {
+    if (note.seed !== undefined) encodeSeed(writer, note.seed);
+    return;
+  }
   const { clusterId, founder, members, genesis, configuration } = note.ensemble;
   writer.raw(clusterId);
   writer.i32(founder);
@@ -387,7 +433,10 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
 function decodeNote(reader: Reader): BootstrapNote {
   const identity = takeId(reader);
   const text = reader.ustring() ?? '';
-  if (!reader.bool()) return { identity, text, ensemble: null };
+  if (!reader.bool()) {
+    const seed = reader.remaining > 0 ? decodeSeed(reader) : undefined;
+    return { identity, text, ensemble: null, seed };
+  }
   const clusterId = takeId(reader);
   const founder = reader.i32();
   const count = reader.i32();

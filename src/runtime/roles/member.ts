@@ -1,6 +1,7 @@
 import {
   EnsembleBootstrap,
   type KnownMember,
+  type BootstrapResult as Negotiation,
   serveBootstrap,
 } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import {
@@ -10,6 +11,7 @@ import {
   membershipIn,
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
+import type { Seed } from '../../cluster/bootstrap/seeds.ts';
 import { resolveWildcards } from '../../cluster/bootstrap/wildcards.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
@@ -36,6 +38,7 @@ import type { Io } from '../io.ts';
 import { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
+import { fetchFirstSnapshot } from './first-snapshot.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
@@ -58,6 +61,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly nonMembers: NonMembers = new NonMembers();
   /** Null if the files do not control the membership. */
   serverLines: ServerLines | null = null;
+  /** Set if the ensemble starts, or has started, from existing data. */
+  seed: Seed | undefined;
   private readonly text: string;
   private bootstrapper: EnsembleBootstrap | null = null;
 
@@ -98,6 +103,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       this.serverLines = await loadServerLines(io.disk, dataDir, config, recovered);
     const isNew = isEmpty(recovered) && !hasUnlistedVoters(this, recovered);
     const result = isNew ? await this.bootstrapFromPeers(storage, recovered) : recovered;
+    if (isNew) await fetchFirstSnapshot(this, io, storage, result);
     logVoterMismatch(this.io.logger, this, result);
     return result;
   }
@@ -110,30 +116,45 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return conversionCommandOf(this, clusterId);
   }
 
-  protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
+  /** Waits until this server is to create the ensemble, or has found it. */
+  negotiate(): Promise<Negotiation> {
     const { config, identity, listener, peerIo, line, text, io } = this;
     const { servers, serverId } = config;
-    io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
     const voters = servers.filter(({ role }) => role === 'participant').map(({ id }) => id);
     const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
     const quorums = config.majorityBootstrap ? configurationOf(config).quorums : undefined;
     const policy = { quorums, mayHaveGrown: config.mayHaveGrown === true };
-    serveProbes(this, clusterId);
     const awaitsReplacement = config.autoReplace && this.reconciles;
     this.bootstrapper = new EnsembleBootstrap({
       ...options,
       ...policy,
       awaitsReplacement,
+      seed: this.seed,
+      voterSpec: configurationOf(config).quorums,
       voters,
       others,
     });
-    const result = await this.bootstrapper.enter();
+    return this.bootstrapper.enter();
+  }
+
+  genesisBody(
+    clusterId: Uint8Array,
+    { texts, identities }: Negotiation & { kind: 'create' },
+  ): Uint8Array {
+    const servers = resolveWildcards(this.servers, texts);
+    return genesisBody({ ...this.config, servers }, clusterId, identities);
+  }
+
+  protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
+    const { config, io, serverId } = this;
+    io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
+    serveProbes(this, clusterId);
+    const result = await this.negotiate();
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {
       const id = clusterId ?? io.secrets.randomBytes(16);
-      const reachable = { ...config, servers: resolveWildcards(servers, result.texts) };
-      const body = genesisBody(reachable, id, result.identities);
+      const body = this.genesisBody(id, result);
       const configuration = configurationOf(config);
       return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
     }

@@ -1,0 +1,83 @@
+import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../cluster/voters.ts';
+import type { Checksums } from '../io/checksums.ts';
+import type { Clock } from '../io/clock.ts';
+import type { Disk } from '../io/disk.ts';
+import { silentLogger } from '../io/logger.ts';
+import type { Secrets } from '../io/secrets.ts';
+import type { HardState } from '../paxos/hard-state.ts';
+import { replay } from '../replica/replay.ts';
+import type { State } from '../state/state.ts';
+import { StorageError } from '../storage/errors.ts';
+import { openStorage, type Storage } from '../storage/storage.ts';
+import { isFormatted } from '../storage/superblock.ts';
+import type { Anchor, Identity, StorageOptions } from '../storage/types.ts';
+import { recover } from './recover.ts';
+
+/** What operations on the directory of a stopped server need. */
+export interface OfflineIo {
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+  readonly clock: Clock;
+  readonly secrets: Secrets;
+  readonly storageSizes?: Pick<
+    StorageOptions,
+    'segmentBytesFirst' | 'segmentBytesMax' | 'reserveBytes'
+  >;
+}
+
+export interface Directories {
+  readonly dataDir: string;
+  readonly dataLogDir?: string;
+}
+
+export function unusable(path: string, what: string, advice: string): StorageError {
+  return new StorageError('foreign', path, -1, -1, what, advice);
+}
+
+export async function requireData(disk: Disk, dataDir: string): Promise<void> {
+  if (await isFormatted(disk, `${dataDir}/quoll`)) return;
+  throw unusable(dataDir, 'directory contains no Quoll data', 'Specify the dataDir of a server');
+}
+
+/** Holds the directory lock while `use` runs. Formats an empty directory if given an identity. */
+export async function withStorage<T>(
+  { disk, checksums, clock, storageSizes }: OfflineIo,
+  { dataDir, dataLogDir = dataDir }: Directories,
+  identityIfBlank: Identity | null,
+  use: (storage: Storage) => Promise<T>,
+): Promise<T> {
+  const options = { ...storageSizes, dataDir, dataLogDir, checksums, clock, identityIfBlank };
+  const storage = await openStorage(disk, { ...options, logger: silentLogger });
+  try {
+    return await use(storage);
+  } finally {
+    await storage.close();
+  }
+}
+
+/** Verifies and opens the log without building the state. */
+export async function openLog(storage: Storage): Promise<void> {
+  await storage.loadSnapshot(() => Promise.resolve());
+  for await (const entries of storage.entries()) void entries;
+}
+
+/**
+ * Applies the whole log, including entries not known to be decided: some of those may have been
+ * acknowledged, and for the others either outcome is allowed.
+ */
+export async function replayAll(
+  storage: Storage,
+  { clock, secrets }: OfflineIo,
+): Promise<{ state: State; end: Anchor; hardState: HardState }> {
+  const { state, applied, undecided, hardState } = await recover({
+    storage,
+    clock,
+    secrets,
+    serverId: LONE_SERVER_ID,
+    // The limit is enforced by the server that later loads the data.
+    maxTreeBytes: Number.MAX_SAFE_INTEGER,
+    firstConfiguration: LONE_CONFIGURATION,
+  });
+  replay(state, undecided);
+  return { state, end: undecided.at(-1) ?? applied, hardState };
+}

@@ -1,0 +1,181 @@
+import { type Seed, SPENT, seedOf } from '../cluster/bootstrap/seeds.ts';
+import type { Disk } from '../io/disk.ts';
+import type { State } from '../state/state.ts';
+import { StorageError } from '../storage/errors.ts';
+import { listIfThere, pathsOf } from '../storage/files.ts';
+import { refuseForeignFiles } from '../storage/format.ts';
+import { removeIdentity } from '../storage/identity.ts';
+import { readMarker, writeMarker } from '../storage/marker.ts';
+import { findUsedSegment } from '../storage/segments.ts';
+import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshot-file.ts';
+import type { Storage } from '../storage/storage.ts';
+import { isFormatted } from '../storage/superblock.ts';
+import type { Identity } from '../storage/types.ts';
+import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
+import { type Directories, type OfflineIo, openLog, unusable, withStorage } from './offline.ts';
+
+const MARKER = 'seed';
+/** The marker's text while the directory is being filled or emptied by a starting server. */
+const DISCARD = 'discard';
+const SEED_SLOT = 1;
+
+export interface SeedContent {
+  /** Without a membership. */
+  readonly state: State;
+  /** Absent: a member that starts on the directory is the sole voter, and waits for no peer. */
+  readonly seed?: Seed;
+}
+
+/**
+ * Makes a new data directory whose history starts with a snapshot. It can be served standalone or
+ * offered to a new ensemble. After a failure no server starts on it, and a second call replaces it.
+ */
+export async function seedDirectory<T extends SeedContent>(
+  io: OfflineIo,
+  target: Directories,
+  command: 'import' | 'restore' | 'rescue',
+  load: () => Promise<T>,
+): Promise<T> {
+  const { disk, secrets } = io;
+  const { dataDir, dataLogDir } = target;
+  await refuseForeignFiles(disk, dataDir, dataLogDir);
+  if (await holdsData(io, target)) {
+    throw unusable(
+      dataDir,
+      'target directory already contains data',
+      'Specify a directory that is empty or does not exist',
+    );
+  }
+  // Before the source is read: that takes longest, and can fail or be interrupted too.
+  await markUnfinished(disk, dataDir, command);
+  const content = await load();
+  await removeSeedFiles(disk, dataDir);
+  await removeIdentity(disk, dataDir);
+  const identity = { clusterId: secrets.randomBytes(16), replicaId: secrets.randomBytes(16) };
+  await formatWith(io, target, identity, content.state);
+  await writeSeed(disk, dataDir, content.seed ?? SPENT);
+  await markFinished(disk, dataDir);
+  return content;
+}
+
+/** The same for a starting server, which discards a partial result at its next start. */
+export async function seedOwnDirectory(
+  io: OfflineIo,
+  target: Directories,
+  identity: Identity,
+  state: State,
+): Promise<void> {
+  await mark(io.disk, target.dataDir, DISCARD);
+  await formatWith(io, target, identity, state);
+  await writeSeed(io.disk, target.dataDir, SPENT);
+}
+
+function formatWith(
+  io: OfflineIo,
+  target: Directories,
+  identity: Identity,
+  state: State,
+): Promise<void> {
+  return withStorage(io, target, identity, async (storage) => {
+    await openLog(storage);
+    await beginHistory(io, storage, state);
+  });
+}
+
+/** Atomically replaces the history by a snapshot of `state`, in the next slot. */
+export async function beginHistory(
+  { secrets }: OfflineIo,
+  storage: Storage,
+  state: State,
+): Promise<void> {
+  const slot = storage.log.tail.slot + 1;
+  state.applied(slot);
+  const image = state.beginImage();
+  const header = { slot, hash: secrets.randomBytes(32), zxid: state.zxid };
+  await storage.beginWith(header, image).finally(() => image.end());
+}
+
+export function writeSeed(
+  disk: Disk,
+  dataDir: string,
+  { kind, epoch, acceptedEpoch, zxid }: Seed,
+): Promise<void> {
+  return mark(disk, dataDir, `${kind} ${epoch} ${acceptedEpoch} ${zxid}`);
+}
+
+/** Empties a seeded directory, because the ensemble was created from the seed of a peer. */
+export async function discardSeed(disk: Disk, dataDir: string): Promise<void> {
+  await mark(disk, dataDir, `${DISCARD} ${SPENT.kind}`);
+  await recoverSeed(disk, dataDir);
+}
+
+/** Finishes an interrupted step and returns the directory's seed; null if it never had one. */
+export async function recoverSeed(disk: Disk, dataDir: string): Promise<Seed | null> {
+  const { own } = pathsOf(dataDir);
+  const text = await readMarker(disk, own, MARKER);
+  if (text === null) return null;
+  // The process that wrote the marker may have failed before this fsync.
+  await disk.syncDirectory(own);
+  const [kind, ...fields] = text.trim().split(' ');
+  if (kind === DISCARD) {
+    await removeSeedFiles(disk, dataDir);
+    if (fields.length === 0) {
+      await disk.remove(`${own}/${MARKER}`);
+      await disk.syncDirectory(own);
+      return null;
+    }
+  } else {
+    const seed = seedOf(kind, fields.map(Number));
+    if (seed === null || seed.kind === 'spent') return SPENT;
+    if ((await snapshotsIn(disk, dataDir)).at(-1) === snapshotName(SEED_SLOT)) return seed;
+  }
+  await writeSeed(disk, dataDir, SPENT);
+  return SPENT;
+}
+
+async function mark(disk: Disk, dataDir: string, text: string): Promise<void> {
+  const { own } = pathsOf(dataDir);
+  await disk.makeDirectory(own);
+  await writeMarker(disk, own, MARKER, `${text}\n`);
+}
+
+async function snapshotsIn(disk: Disk, dataDir: string): Promise<string[]> {
+  const names = await listIfThere(disk, pathsOf(dataDir).snapshots);
+  return names.filter((name) => name.endsWith(SNAPSHOT_EXTENSION));
+}
+
+/** Leaves the log: formatting replaces empty segments, and refuses any that have entries. */
+async function removeSeedFiles(disk: Disk, dataDir: string): Promise<void> {
+  const { own, snapshots } = pathsOf(dataDir);
+  const lock = await disk.lock(own);
+  try {
+    await disk.makeDirectory(snapshots);
+    for (const name of await snapshotsIn(disk, dataDir)) await disk.remove(`${snapshots}/${name}`);
+    await disk.syncDirectory(snapshots);
+    const superblocks = (await disk.list(own)).filter((name) => name.startsWith('superblock.'));
+    for (const name of superblocks) await disk.remove(`${own}/${name}`);
+    await disk.syncDirectory(own);
+  } finally {
+    await lock.release();
+  }
+}
+
+/** False for an empty directory, and for what an interrupted `seedDirectory` has left. */
+export async function holdsData(io: OfflineIo, target: Directories): Promise<boolean> {
+  const { disk, checksums } = io;
+  const { own, log, dataDir } = pathsOf(target.dataDir, target.dataLogDir);
+  if ((await findUsedSegment(disk, checksums, log)) !== null) return true;
+  if ((await unfinishedCommand(disk, dataDir)) !== null) return false;
+  if ((await snapshotsIn(disk, dataDir)).length > 0) return true;
+  if (!(await isFormatted(disk, own))) return false;
+  try {
+    return await withStorage(io, target, null, async (storage) => {
+      await openLog(storage);
+      return storage.log.tail.slot > 0 || storage.state.length > 0;
+    });
+  } catch (error) {
+    // Corrupt data is data too.
+    if (error instanceof StorageError) return true;
+    throw error;
+  }
+}

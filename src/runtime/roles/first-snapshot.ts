@@ -1,0 +1,93 @@
+import { Fetcher, type FetchTarget } from '../../cluster/catch-up/fetcher.ts';
+import { lineOf, peerAddresses } from '../../cluster/voters.ts';
+import type { Recovered } from '../../datadir/recover.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import { abortable } from './bootstrap.ts';
+import type { ReplicatedRole } from './replicated.ts';
+import { isEmpty } from './startup-checks.ts';
+
+const RETRY_MS = 20;
+const LOG_EVERY_MS = 10_000;
+
+/**
+ * Installs a peer's snapshot on an initial voter that got no slot 1. An empty voter does not vote,
+ * so an ensemble created from a snapshot would otherwise never have a leader to send it.
+ */
+export async function fetchFirstSnapshot(
+  role: ReplicatedRole,
+  io: Io,
+  storage: Storage,
+  recovered: Recovered,
+): Promise<void> {
+  const { serverId, identity, servers, peerIo } = role;
+  const { configuration } = recovered.hardState;
+  if (!isEmpty(recovered) || storage.isDamaged) return;
+  if (configuration.id !== 1 || !isVoter(configuration, serverId)) return;
+  const { clock, logger } = io;
+  const peers = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
+  const hello = {
+    clusterId: storage.identity.clusterId,
+    serverId,
+    identity,
+    line: lineOf(servers, serverId),
+  };
+  const stops = [
+    clock.every(LOG_EVERY_MS, () => logger.warn({}, 'waiting for the first snapshot from a peer')),
+  ];
+  const installed = new Promise<unknown>((resolve) => {
+    const target = installTarget(storage, recovered, resolve);
+    const fetcher = new Fetcher({ io: peerIo, clock, hello, peers: () => peers, target });
+    const start = (): void => fetcher.start(serverId);
+    stops.push(clock.every(RETRY_MS, start), () => fetcher.stop());
+    start();
+  });
+  try {
+    await abortable(io.stopped, installed);
+  } finally {
+    for (const stop of stops) stop();
+  }
+}
+
+function installTarget(
+  storage: Storage,
+  { applied }: Recovered,
+  done: (result: unknown) => void,
+): FetchTarget {
+  let isInstalling = false;
+  return {
+    learnFrom: applied,
+    get hasDiskBacklog() {
+      return isInstalling;
+    },
+    // This peer has the log from slot 1, so the ensemble did not start from a snapshot.
+    learn: () => {
+      done(null);
+      return false;
+    },
+    beginInstall: async (announced) => {
+      isInstalling = true;
+      const opening = storage.beginInstall(announced);
+      opening.catch(() => done(opening));
+      const install = await opening;
+      const abort = async (): Promise<void> => {
+        await install.abort();
+        isInstalling = false;
+      };
+      return {
+        write: (bytes) => install.write(bytes),
+        finish: async () => {
+          try {
+            await install.verify();
+          } catch (error) {
+            await abort();
+            throw error;
+          }
+          done(install.finish());
+        },
+        abort,
+      };
+    },
+  };
+}

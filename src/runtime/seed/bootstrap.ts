@@ -1,0 +1,133 @@
+import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
+import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { replayAll, unusable, withStorage } from '../../datadir/offline.ts';
+import {
+  beginHistory,
+  discardSeed,
+  recoverSeed,
+  seedOwnDirectory,
+  writeSeed,
+} from '../../datadir/seed.ts';
+import { replay } from '../../replica/replay.ts';
+import type { State } from '../../state/state.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { claimDirectory } from '../../storage/identity.ts';
+import { chainHash } from '../../storage/record.ts';
+import { isFormatted } from '../../storage/superblock.ts';
+import type { Io } from '../io.ts';
+import { abortable } from '../roles/bootstrap.ts';
+import { MemberRole } from '../roles/member.ts';
+import type { ServerRole } from '../roles/role.ts';
+
+const EPOCH = 2 ** 32;
+
+/** The existing data with which a server starts. */
+export interface Offer {
+  readonly seed: Seed;
+  /** Null if the state is in the data directory, or the seed is spent. */
+  state: State | null;
+}
+
+/** What import or restore has left in the directory. Call it before the role reads its identity. */
+export async function storedOffer(
+  { dataDir, ensemble }: ServerConfig,
+  io: Io,
+): Promise<Offer | null> {
+  const { disk, checksums, secrets } = io;
+  const seed = await recoverSeed(disk, dataDir);
+  if (seed === null) return null;
+  if (seed.kind !== 'spent' && ensemble !== null)
+    await claimDirectory(disk, checksums, dataDir, secrets.randomBytes(16));
+  return { seed, state: null };
+}
+
+/**
+ * Turns an offer into the start of a history. In an ensemble the voter with the newest seed writes
+ * a snapshot that includes the membership; the others end up empty and fetch that snapshot.
+ */
+export async function bootstrapFromOffer(
+  config: ServerConfig,
+  io: Io,
+  role: ServerRole,
+  offer: Offer,
+): Promise<void> {
+  if (role instanceof MemberRole) {
+    if (offer.seed.kind !== 'spent') await bootstrapMember(config, io, role, offer);
+    role.seed = SPENT;
+  } else if (!role.isReplicated) {
+    await bootstrapStandalone(config, io, role, offer);
+  }
+  // The server loads the snapshot next, and must not hold the tree twice.
+  offer.state = null;
+}
+
+async function bootstrapStandalone(
+  config: ServerConfig,
+  io: Io,
+  role: ServerRole,
+  { seed, state }: Offer,
+): Promise<void> {
+  const { dataDir } = config;
+  if (state !== null) {
+    const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.replicaId() };
+    openEpochAfter(state, [seed]);
+    await seedOwnDirectory(io, config, identity, state);
+  } else if (seed.kind !== 'spent') {
+    await writeSeed(io.disk, dataDir, SPENT);
+  } else if (!(await isFormatted(io.disk, pathsOf(dataDir).own))) {
+    throw unusable(
+      dataDir,
+      'the directory had Quoll data, which is now missing',
+      'Restore a backup, or use an empty directory',
+    );
+  }
+}
+
+async function bootstrapMember(
+  config: ServerConfig,
+  io: Io,
+  role: MemberRole,
+  { seed, state }: Offer,
+): Promise<void> {
+  const { disk, logger } = io;
+  const zxid = `0x${seed.zxid.toString(16)}`;
+  logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
+  role.seed = seed;
+  const result = await abortable(io.stopped, role.negotiate());
+  if (result.kind === 'enter') {
+    logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
+    await (state === null
+      ? discardSeed(disk, config.dataDir)
+      : writeSeed(disk, config.dataDir, SPENT));
+    return;
+  }
+  logger.info({ zxid }, 'creating the ensemble from the data of this server');
+  const addMembers = (first: State, clusterId: Uint8Array): State => {
+    openEpochAfter(first, result.seeds);
+    replay(first, [
+      genesisEntry(chainHash(io.checksums), role.serverId, role.genesisBody(clusterId, result)),
+    ]);
+    return first;
+  };
+  if (state !== null) {
+    const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.identity };
+    await seedOwnDirectory(io, config, identity, addMembers(state, identity.clusterId));
+    return;
+  }
+  await withStorage(io, config, null, async (storage) => {
+    const stored = await replayAll(storage, io);
+    await beginHistory(io, storage, addMembers(stored.state, storage.identity.clusterId));
+  });
+  await writeSeed(disk, config.dataDir, SPENT);
+}
+
+/** After an election without writes, clients have seen an epoch that no log contains. */
+function openEpochAfter(state: State, seeds: readonly Seed[]): void {
+  const epochs = seeds.flatMap((seed) => [
+    seed.epoch,
+    seed.acceptedEpoch,
+    Math.floor(seed.zxid / EPOCH),
+  ]);
+  state.zxid = Math.max(state.zxid, (Math.max(...epochs) + 1) * EPOCH);
+}

@@ -1,0 +1,55 @@
+import type { Disk } from '../io/disk.ts';
+import { listIfThere } from './files.ts';
+import { readMarker, writeMarker } from './marker.ts';
+
+/**
+ * ZooKeeper takes this file for its newest log, finds no magic number and exits. One new file is
+ * atomic; after renaming `version-2`, a crash would let ZooKeeper start with an empty tree.
+ */
+export const FENCE_NAME = 'log.7fffffffffffffff';
+
+/** `pending`: ZooKeeper's files are still current. `complete`: they must not be loaded again. */
+export type Fence = 'pending' | 'complete';
+
+const TEXTS: Readonly<Record<Fence, string>> = {
+  pending: 'Quoll is taking over this directory. This file keeps ZooKeeper from starting.\n',
+  complete:
+    'Quoll has taken over this directory. This file keeps ZooKeeper from starting on outdated data.\n' +
+    'To return to ZooKeeper, use "quoll export".\n',
+};
+const ZOOKEEPER_FILE = /^(log|snapshot)\.[0-9a-f]+/;
+
+export function fencePath(dataLogDir: string): string {
+  return `${dataLogDir}/version-2/${FENCE_NAME}`;
+}
+
+export async function readFence(disk: Disk, dataLogDir: string): Promise<Fence | null> {
+  const text = await readMarker(disk, `${dataLogDir}/version-2`, FENCE_NAME);
+  if (text === null) return null;
+  return text === TEXTS.pending ? 'pending' : 'complete';
+}
+
+export async function writeFence(disk: Disk, dataLogDir: string, fence: Fence): Promise<void> {
+  const directory = `${dataLogDir}/version-2`;
+  // makeDirectory would change the permissions of an existing directory.
+  if (!(await listIfThere(disk, dataLogDir)).includes('version-2'))
+    await disk.makeDirectory(directory);
+  // Under a temporary name that begins with "log", ZooKeeper would read the file too.
+  await writeMarker(disk, directory, 'quoll-fence', TEXTS[fence]);
+  await disk.rename(`${directory}/quoll-fence`, fencePath(dataLogDir));
+  await disk.syncDirectory(directory);
+}
+
+/** The path of any ZooKeeper snapshot or log in these directories. */
+export async function findZooKeeperFile(
+  disk: Disk,
+  dataDir: string,
+  dataLogDir: string = dataDir,
+): Promise<string | null> {
+  for (const directory of new Set([dataDir, dataLogDir])) {
+    const names = await listIfThere(disk, `${directory}/version-2`);
+    const name = names.find((one) => ZOOKEEPER_FILE.test(one) && one !== FENCE_NAME);
+    if (name !== undefined) return `${directory}/version-2/${name}`;
+  }
+  return null;
+}
