@@ -65,7 +65,8 @@ it('checks the ACL for every opcode whose row says so', async () => {
     if (access !== 'acl' || shape === 'multi') continue;
     const fields = fieldsOf(opcode) as never;
     const code = await client.call(opcode, (out) => encodeRecord(out, shape as RecordName, fields));
-    expect.soft(code, name).toBe(Err.noAuth);
+    // A standalone server rejects reconfig before it looks at the ACL.
+    expect(code, name).toBe(opcode === Op.reconfig ? Err.unimplemented : Err.noAuth);
   }
 });
 

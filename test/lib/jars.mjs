@@ -40,3 +40,13 @@ function fetchZookeeper(directory, version) {
     'io.dropwizard.metrics:metrics-core:4.1.12.1',
   ]);
 }
+
+export const kafkaJars = join(projectRoot, '.tmp/interop-kafka');
+
+/** Kafka 3.9 is the last that runs with ZooKeeper. */
+export function fetchKafka() {
+  return jarsFromMaven(kafkaJars, [
+    'org.apache.kafka:kafka_2.13:3.9.1',
+    'org.slf4j:slf4j-reload4j:1.7.36',
+  ]);
+}

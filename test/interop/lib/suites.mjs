@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { fetchKafka, kafkaJars } from '../../lib/jars.mjs';
 import { jarsFromMaven } from '../../lib/maven.mjs';
 import { classPath, projectRoot } from '../../lib/servers.mjs';
 
@@ -10,10 +11,6 @@ const run = promisify(execFile);
 const here = join(projectRoot, 'test/interop');
 const cShell = '/usr/lib/zookeeper/bin/cli_mt';
 const nodeClient = 'node-zookeeper-client@1.1.3';
-
-/** Kafka 3.9 is the last that runs with ZooKeeper. */
-const kafkaLibraries = ['org.apache.kafka:kafka_2.13:3.9.1', 'org.slf4j:slf4j-reload4j:1.7.36'];
-const kafkaJars = join(projectRoot, '.tmp/interop-kafka');
 
 const dubboLibraries = [
   'org.apache.dubbo:dubbo:3.3.4',
@@ -220,7 +217,7 @@ export const suites = [
   {
     name: 'kafka',
     needs: [needProgram('javac', 'openjdk-17-jdk-headless'), needProgram('mvn', 'maven')],
-    fetch: () => jarsFromMaven(kafkaJars, kafkaLibraries),
+    fetch: fetchKafka,
     fetchedBy: `mvn -f ${kafkaJars}/pom.xml dependency:copy-dependencies`,
     prepare: compileKafkaSuite,
     command: (workDirectory) => [
