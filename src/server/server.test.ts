@@ -153,6 +153,8 @@ describe('sessions', () => {
     const [moved, other] = [server.client(), server.client()];
     const [connection] = server.context.connections;
     connection?.attachment?.moved(connection.attachment.lease);
+    // Both sessions stay active, as if through other servers.
+    for (const lease of server.context.replica.expiry.values()) lease.heardMs += 10_000;
     server.clock.advance(10_000);
     expect(moved.closed).toBe(false);
     server.clock.advance(1_000);
