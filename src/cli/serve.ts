@@ -70,7 +70,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     host.exit(code);
   });
   const stop = new Stopper(logger, host);
-  const hasReloadableFiles = (config.keyFile ?? config.clientTls) !== null;
+  const hasReloadableFiles = (config.keyFile ?? config.clientTls ?? config.quorumTls) !== null;
   // Otherwise a terminal that is closed ends the server, as it ends everything.
   if (hasReloadableFiles || host.isDetached) host.onReload(() => stop.reload());
   void logger.open(LOG_DURING_START_MS);

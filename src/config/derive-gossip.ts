@@ -1,6 +1,7 @@
 import { parseKeyLines } from '../base/key-lines.ts';
 import { isLoopbackHost } from '../protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
+import { authenticatesPeers } from './derive-quorum-security.ts';
 import type { EnsembleConfig, GossipConfig } from './server-config.ts';
 
 const KEY_FILE = 'gossip.keyFile';
@@ -56,8 +57,8 @@ export function refuseOpenGossip(d: Derivation, key: string, hosts: readonly str
   report(d, 'error', key, message);
 }
 
-function allowsRemotePeers({ settings }: Derivation): boolean {
-  return settings.text(KEY_FILE) !== undefined || settings.boolean('gossip.insecure');
+function allowsRemotePeers(d: Derivation): boolean {
+  return authenticatesPeers(d) || d.settings.boolean('gossip.insecure');
 }
 
 /** Members with server lines listen without a key, as ZooKeeper does. */

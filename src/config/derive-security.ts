@@ -1,4 +1,5 @@
 import { type Derivation, report } from './derivation.ts';
+import { deriveQuorumAuth } from './derive-quorum-security.ts';
 import { deriveJaas, deriveKrb5Config, deriveSasl, JAAS_FILE } from './derive-sasl.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -11,6 +12,7 @@ type Security = Pick<
   | 'enforceAuthSchemes'
   | 'audit'
   | 'jaas'
+  | 'quorumAuth'
   | 'krb5Config'
   | 'sasl'
   | 'saslEnabled'
@@ -51,6 +53,7 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
     enforceAuthSchemes,
     audit: auditOf(d),
     jaas,
+    quorumAuth: deriveQuorumAuth(d, jaas),
     krb5Config: deriveKrb5Config(d, jaas),
     sasl,
     saslEnabled,

@@ -4,6 +4,7 @@ import { deriveEnsemble, deriveManners } from './derive-ensemble.ts';
 import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
 import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
+import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts';
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
 import { deriveClientTls } from './derive-tls.ts';
@@ -41,6 +42,8 @@ export function deriveConfig(
     ensemble,
     gossip: deriveGossip(d, ensemble),
     keyFile: deriveKeyFile(d),
+    quorumTls: deriveQuorumTls(d, ensemble),
+    authenticatesPeers: authenticatesPeers(d),
     peersOnLoopback: derivePeersOnLoopback(d, ensemble),
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),

@@ -233,20 +233,22 @@ describe('what cannot be had', () => {
     'secureClientPort=2281',
     'secureClientPortAddress=0.0.0.0',
     'client.portUnification=true',
+    'sslQuorum=true',
+    'quorum.auth.enableSasl=true',
+    'quorum.auth.learnerRequireSasl=true',
+    'quorum.auth.serverRequireSasl=true',
   ])('is an error without the keys that it needs: %s', (line) => {
     expect(errorsOf(line)).toHaveLength(1);
     expect(errorsOf(line)[0]).toMatch(/^zoo.cfg:2: .*: requires /);
   });
 
-  it.each([
-    'sessionRequireClientSASLAuth=true',
-    'authProvider.own=com.example.Provider',
-    'sslQuorum=true',
-    'quorum.auth.enableSasl=true',
-  ])('is refused: %s', (line) => {
-    expect(errorsOf(line)).toHaveLength(1);
-    expect(errorsOf(line)[0]).toMatch(/^zoo.cfg:2: .*: refused: /);
-  });
+  it.each(['sessionRequireClientSASLAuth=true', 'authProvider.own=com.example.Provider'])(
+    'is refused: %s',
+    (line) => {
+      expect(errorsOf(line)).toHaveLength(1);
+      expect(errorsOf(line)[0]).toMatch(/^zoo.cfg:2: .*: refused: /);
+    },
+  );
 
   it.each([
     'sessionRequireClientSASLAuth=false',

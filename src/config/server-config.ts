@@ -2,6 +2,7 @@ import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { JoinAddress } from '../protocol/join-address.ts';
 import type { JaasFile } from '../security/jaas.ts';
+import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
 
@@ -16,6 +17,10 @@ export interface ServerConfig {
   readonly gossip: GossipConfig | null;
   /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
   readonly keyFile: string | null;
+  readonly quorumTls: QuorumTlsConfig | null;
+  readonly quorumAuth: QuorumAuthConfig | null;
+  /** Peers need a cluster key, a certificate or SASL credentials. */
+  readonly authenticatesPeers: boolean;
   /** The quorum and gossip ports may be bound to loopback addresses only. */
   readonly peersOnLoopback: boolean;
   /** How it observes an ensemble that does not name it, if it is told to. */

@@ -288,6 +288,24 @@ export interface ServerKeys {
    */
   readonly 'quoll.linearizableReads'?: boolean;
   /**
+   * Accepts authenticated and encrypted connections from peers, with the JAAS credentials. Default:
+   * false.
+   */
+  readonly 'quorum.auth.enableSasl'?: boolean;
+  /** Authenticates when connecting to peers. Default: false. */
+  readonly 'quorum.auth.learnerRequireSasl'?: boolean;
+  /** Rejects peers that do not authenticate. Default: false. */
+  readonly 'quorum.auth.serverRequireSasl'?: boolean;
+  /** JAAS section for connecting to peers. Default: QuorumLearner. */
+  readonly 'quorum.auth.learner.saslLoginContext'?: string;
+  /** JAAS section for accepting peers. Default: QuorumServer. */
+  readonly 'quorum.auth.server.saslLoginContext'?: string;
+  /**
+   * Kerberos principal of the servers; `_HOST` stands for the host of the server line. Default:
+   * zkquorum/localhost.
+   */
+  readonly 'quorum.auth.kerberos.servicePrincipal'?: string;
+  /**
    * Runs this server as a dynamic observer, which needs no server line. Lists `host[:port]` quorum
    * addresses of members (default port 2888). The first start requires an empty data directory; the
    * server then stores the addresses. Flag: `--join`.
@@ -350,8 +368,41 @@ export interface ServerKeys {
   readonly 'ssl.clientHostnameVerification'?: boolean;
   /** Client port: Whether a client certificate is required. Default: need. */
   readonly 'ssl.clientAuth'?: 'none' | 'want' | 'need';
+  /**
+   * `false` always verifies host names between servers. The key selects no certified cryptography.
+   * Default: true.
+   */
+  readonly 'fips-mode'?: boolean;
   /** Maximum concurrent TLS handshakes of clients; 0 or -1 means 4096. Default: -1. */
   readonly 'netty.server.outstandingHandshake.limit'?: number;
   /** Certificate subject that bypasses ACL checks. */
   readonly 'X509AuthenticationProvider.superUser'?: string;
+  /** Between servers: Key store file. */
+  readonly 'ssl.quorum.keyStore.location'?: string;
+  /** Between servers: Password of the key store. */
+  readonly 'ssl.quorum.keyStore.password'?: string;
+  /** Between servers: File with the password of the key store. */
+  readonly 'ssl.quorum.keyStore.passwordPath'?: string;
+  /** Between servers: Trust store file. */
+  readonly 'ssl.quorum.trustStore.location'?: string;
+  /** Between servers: Password of the trust store. */
+  readonly 'ssl.quorum.trustStore.password'?: string;
+  /** Between servers: File with the password of the trust store. */
+  readonly 'ssl.quorum.trustStore.passwordPath'?: string;
+  /** Between servers: `TLSv1.3` disables TLS 1.2, unless enabledProtocols is set. */
+  readonly 'ssl.quorum.protocol'?: string;
+  /** Between servers: TLS versions allowed: TLSv1.2, TLSv1.3. */
+  readonly 'ssl.quorum.enabledProtocols'?: string | readonly string[];
+  /** Between servers: Cipher suites allowed, by IANA name. */
+  readonly 'ssl.quorum.ciphersuites'?: string | readonly string[];
+  /** Between servers: Verifies the host name in certificates. Default: true. */
+  readonly 'ssl.quorum.hostnameVerification'?: boolean;
+  /** Between servers: Verifies the host name in client certificates. */
+  readonly 'ssl.quorum.clientHostnameVerification'?: boolean;
+  /** Between servers: Whether a client certificate is required. Default: need. */
+  readonly 'ssl.quorum.clientAuth'?: 'none' | 'want' | 'need';
+  /** Uses TLS between servers, and encrypts gossip. Default: false. */
+  readonly sslQuorum?: boolean;
+  /** Accepts TLS and plaintext on the quorum port. Default: false. */
+  readonly portUnification?: boolean;
 }

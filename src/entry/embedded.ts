@@ -56,6 +56,7 @@ function withAbsolutePaths(config: ServerConfig): ServerConfig {
     dataDir: absolutePath(config.dataDir),
     dataLogDir: absolutePath(config.dataLogDir),
     clientTls: config.clientTls && mapStorePaths(config.clientTls, absolutePath),
+    quorumTls: config.quorumTls && mapStorePaths(config.quorumTls, absolutePath),
     keyFile: config.keyFile && absolutePath(config.keyFile),
   };
 }

@@ -52,7 +52,8 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const token = generateToken(secrets);
   const clock = new NodeClock();
   const audit = await openAuditLog(config, clock, logger);
-  const security = await openTransportSecurity(config, { clock, logger, audit });
+  const gssapi = new NodeGssapi(config.krb5Config);
+  const security = await openTransportSecurity(config, { clock, logger, audit, gssapi });
   const starting = startReplica(config, {
     logger,
     clock,
@@ -63,7 +64,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     datagrams: new NodeDatagrams(),
     ciphers: new NodeCiphers(),
     secrets,
-    gssapi: new NodeGssapi(config.krb5Config),
+    gssapi,
     checksums: new NodeChecksums(),
     rewriteFile,
     process: PROCESS,

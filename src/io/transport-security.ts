@@ -10,10 +10,32 @@ export interface TlsStatus {
   readonly handshakesExceeded: number;
 }
 
+export interface QuorumTls {
+  readonly network: Network;
+  /** A caller's certificate must name the host of the member that it claims to be. */
+  readonly verifiesCallers: boolean;
+}
+
+export interface HandshakeChannel {
+  send(message: Uint8Array): void;
+  /** Rejects if the connection closes. */
+  receive(): Promise<Uint8Array>;
+}
+
+/** Authenticates both ends of a connection, and resolves with a key that only they know. */
+export interface PeerHandshake {
+  initiate(channel: HandshakeChannel, host: string): Promise<Uint8Array>;
+  accept(channel: HandshakeChannel): Promise<Uint8Array>;
+}
+
 /** The networks that TLS and quorum authentication provide. `src/security` implements them. */
 export interface TransportSecurity {
   /** `unified` accepts TLS and plaintext. */
   readonly clients: { readonly secure: Network; readonly unified: Network } | null;
+  readonly quorumTls: QuorumTls | null;
+  readonly quorumAuth: PeerHandshake | null;
+  /** The runtime sets this to the hosts of all server lines. */
+  memberHosts: () => readonly string[];
   status(service: 'client' | 'quorum'): TlsStatus | null;
   reload(): Promise<void>;
   stop(): void;

@@ -176,7 +176,7 @@ describe('a server alone', () => {
     await expect.poll(() => known(run)).toEqual(['alive 1/1']);
     expect(
       run.said.count(
-        'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile',
+        'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth',
       ),
     ).toBe(1);
   });

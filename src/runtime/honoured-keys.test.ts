@@ -44,6 +44,11 @@ const CLIENT_TLS_KEYS = [
   ...['secureClientPort', 'secureClientPortAddress', 'client.portUnification'],
   ...['netty.server.outstandingHandshake.limit', 'X509AuthenticationProvider.superUser'],
 ];
+const QUORUM_KEYS = [
+  ...TLS_SUFFIXES.map((key) => `ssl.quorum.${key}`),
+  ...['sslQuorum', 'portUnification', 'fips-mode'],
+  ...CONFIG_KEYS.map(({ name }) => name).filter((name) => name.startsWith('quorum.auth.')),
+];
 const SNAPSHOT_WRITTEN = 'snapshot written';
 
 function withAcl(path: string, perms: number, scheme: string, id: string): (w: Writer) => void {
@@ -543,6 +548,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
   'audit.enable': 'src/runtime/audit.test.ts',
   'quoll.auditLogFile': 'src/runtime/audit.test.ts',
+  ...Object.fromEntries(QUORUM_KEYS.map((key) => [key, 'src/runtime/quorum-security.test.ts'])),
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
   'quoll.logLevel': 'src/cli/logging.test.ts',

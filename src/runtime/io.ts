@@ -1,6 +1,7 @@
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
+import type { PeerSecurity } from '../cluster/security/peer-security.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
@@ -37,6 +38,10 @@ export interface Io {
   /** Required if the configuration asks for TLS or quorum authentication. */
   readonly security?: TransportSecurity;
   readonly audit?: AuditLog | undefined;
+  /** Set during startup if `sslQuorum` or `quorum.auth.*` is configured. */
+  readonly peerSecurity?: PeerSecurity;
+  /** Restricts where a network that replaces `network` may listen for peers. */
+  readonly guardListeners?: (network: Network) => Network;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

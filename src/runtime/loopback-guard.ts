@@ -1,3 +1,4 @@
+import type { Network } from '../io/network.ts';
 import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { Io } from './io.ts';
 
@@ -12,13 +13,7 @@ interface BoundSocket {
  */
 export function loopbackOnly(io: Io): Io {
   const { network, datagrams } = io;
-  const guarded: Io = {
-    ...io,
-    network: {
-      connect: (...args) => network.connect(...args),
-      listen: (...args) => network.listen(...args).then(checked),
-    },
-  };
+  const guarded: Io = { ...io, network: guardListeners(network), guardListeners };
   if (datagrams === undefined) return guarded;
   return {
     ...guarded,
@@ -26,6 +21,13 @@ export function loopbackOnly(io: Io): Io {
       addressTowards: (peer) => datagrams.addressTowards(peer),
       open: (...args) => datagrams.open(...args).then(checked),
     },
+  };
+}
+
+function guardListeners(network: Network): Network {
+  return {
+    connect: (...args) => network.connect(...args),
+    listen: (...args) => network.listen(...args).then(checked),
   };
 }
 

@@ -64,6 +64,7 @@ export class ServerProcess implements RunningServer {
       this.settle = (error) => {
         status.stop();
         void Promise.all([listener.close(), io.audit?.stop()]).then(() => resolve(error));
+        io.peerSecurity?.stop();
       };
     });
   }
@@ -167,6 +168,7 @@ export class ServerProcess implements RunningServer {
     const { state } = recovered;
     const genesis = await genesisOf(storage);
     const { clusterId } = storage.identity;
+    io.peerSecurity?.setMembership(() => state.membership);
     role.serveBootstrap(clusterId, genesis, () => state.membership);
     await instance.open();
     status.enter('running');

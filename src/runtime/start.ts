@@ -1,4 +1,5 @@
 import { ProcessStatus } from '../admin/process-status.ts';
+import { PeerSecurity } from '../cluster/security/peer-security.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import { SaslService } from '../security/sasl/service.ts';
@@ -21,7 +22,7 @@ export type { RunningServer };
 const SHRINKING =
   'standalone configuration with the data of an ensemble: starting as a member that asks to be the only voter';
 const UNENCRYPTED =
-  'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile';
+  'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
 
 /** Recovers the data directory and serves clients, in the role that the configuration selects. */
 export async function startReplica(config: ServerConfig, io: Io): Promise<RunningServer> {
@@ -60,7 +61,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     if (config.sasl !== null) {
       io = { ...io, sasl: await SaslService.open(config.sasl, io.secrets, io.gssapi) };
     }
-    io = await withKeys(config, io);
+    io = withPeerSecurity(config, await withKeys(config, io));
     // A failure is reported after recovery, so that a second server on the same directory and port
     // fails on the directory lock.
     listener.holdsClients = config.ensemble === null;
@@ -72,7 +73,8 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     if (role.isReplicated) await listener.listen();
     if (offer !== null) await bootstrapFromOffer(config, io, role, offer);
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
-    if ((gossips || role.isReplicated) && config.keyFile === null) io.logger.warn({}, UNENCRYPTED);
+    if ((gossips || role.isReplicated) && !config.authenticatesPeers)
+      io.logger.warn({}, UNENCRYPTED);
     const server = new ServerProcess(
       { ...config, ensemble: role.config },
       io,
@@ -87,6 +89,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     status.stop();
     await Promise.all([listener.close(), role?.close()]);
     io.keyFile?.stop();
+    io.peerSecurity?.stop();
     throw error;
   }
 }
@@ -97,6 +100,15 @@ async function withKeys(config: ServerConfig, io: Io): Promise<Io> {
   const keyFile = new KeyFile({ ...io, path });
   await keyFile.begin();
   return { ...io, keyFile };
+}
+
+function withPeerSecurity(config: ServerConfig, io: Io): Io {
+  if (config.quorumTls === null && config.quorumAuth === null) return io;
+  const { security, ciphers } = io;
+  if (security === undefined || ciphers === undefined) {
+    throw new Error('quorum TLS and SASL are not available in this process');
+  }
+  return { ...io, peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }) };
 }
 
 async function openRole({ ensemble, join, dataDir }: ServerConfig, io: Io): Promise<ServerRole> {

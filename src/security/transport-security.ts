@@ -1,22 +1,88 @@
-import type { TransportSecurity } from '../io/transport-security.ts';
+import type { Gssapi } from '../io/gssapi.ts';
+import type { Network } from '../io/network.ts';
+import type {
+  PeerHandshake,
+  QuorumTls,
+  TlsStatus,
+  TransportSecurity,
+} from '../io/transport-security.ts';
+import type { QuorumAuthConfig, QuorumTlsConfig } from './peers/config.ts';
+import { peerHandshake } from './peers/handshake.ts';
+import { kerberosMechanism, passwordMechanism } from './peers/mechanisms.ts';
+import { quorumTls } from './peers/quorum-tls.ts';
 import type { ClientTlsConfig } from './tls/config.ts';
+import { namesAddress } from './tls/host-check.ts';
 import { TlsContext, type TlsIo } from './tls/tls-context.ts';
 import { TlsService } from './tls/tls-service.ts';
 
-/** Loads the configured credentials before any port opens. Throws CredentialsError. */
+/** The quorum port's own limit on unidentified connections is lower. */
+const QUORUM_HANDSHAKES_MAX = 256;
+
+interface Config {
+  readonly clientTls: ClientTlsConfig | null;
+  readonly quorumTls: QuorumTlsConfig | null;
+  readonly quorumAuth: QuorumAuthConfig | null;
+}
+
+type SecurityIo = TlsIo & { readonly gssapi: Gssapi };
+
+/** Loads the configured credentials before any port opens. Throws CredentialsError or GssError. */
 export async function openTransportSecurity(
-  { clientTls }: { readonly clientTls: ClientTlsConfig | null },
-  io: TlsIo,
+  config: Config,
+  io: SecurityIo,
 ): Promise<TransportSecurity> {
-  const client =
-    clientTls && new TlsService(await TlsContext.open(clientTls, io), io, clientTls.handshakesMax);
-  return {
-    clients: client && {
-      secure: client.network({ acceptsPlaintext: false }),
-      unified: client.network({ acceptsPlaintext: true }),
-    },
-    status: (service) => (service === 'client' ? (client?.status ?? null) : null),
-    reload: async () => client?.context.reload(),
-    stop: () => client?.context.stop(),
+  const security = new NodeTransportSecurity();
+  try {
+    if (config.clientTls !== null) await security.loadClientTls(config.clientTls, io);
+    await security.loadQuorum(config, io);
+    return security;
+  } catch (error) {
+    security.stop();
+    throw error;
+  }
+}
+
+class NodeTransportSecurity implements TransportSecurity {
+  clients: TransportSecurity['clients'] = null;
+  quorumTls: QuorumTls | null = null;
+  quorumAuth: PeerHandshake | null = null;
+  memberHosts: () => readonly string[] = () => [];
+  private readonly services = new Map<'client' | 'quorum', TlsService>();
+
+  async loadClientTls(config: ClientTlsConfig, io: TlsIo): Promise<void> {
+    const service = new TlsService(await TlsContext.open(config, io), io, config.handshakesMax);
+    this.services.set('client', service);
+    const verifyCaller = config.verifiesCallerHost ? namesAddress : async () => true;
+    const network = (acceptsPlaintext: boolean): Network =>
+      service.network({ acceptsPlaintext, verifyCaller, verifiesServerHost: true });
+    this.clients = { secure: network(false), unified: network(true) };
+  }
+
+  async loadQuorum({ quorumTls: tls, quorumAuth }: Config, io: SecurityIo): Promise<void> {
+    const memberHosts = (): readonly string[] => this.memberHosts();
+    if (tls !== null) {
+      const service = new TlsService(await TlsContext.open(tls, io), io, QUORUM_HANDSHAKES_MAX);
+      this.services.set('quorum', service);
+      this.quorumTls = quorumTls(tls, service, io.logger, memberHosts);
+    }
+    if (quorumAuth === null) return;
+    const { credentials } = quorumAuth;
+    this.quorumAuth = peerHandshake(
+      'users' in credentials
+        ? passwordMechanism(credentials)
+        : await kerberosMechanism(credentials, io.gssapi, memberHosts),
+    );
+  }
+
+  status(service: 'client' | 'quorum'): TlsStatus | null {
+    return this.services.get(service)?.status ?? null;
+  }
+
+  async reload(): Promise<void> {
+    for (const { context } of this.services.values()) await context.reload();
+  }
+
+  readonly stop = (): void => {
+    for (const { context } of this.services.values()) context.stop();
   };
 }

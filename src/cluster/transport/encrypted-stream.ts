@@ -88,6 +88,10 @@ export class EncryptedStream implements Stream, StreamHandler {
     return this.stream.remotePort;
   }
 
+  get credentials(): Stream['credentials'] {
+    return this.stream.credentials;
+  }
+
   write(bytes: Uint8Array): boolean {
     if (this.isPlain) return this.stream.write(bytes);
     const { sending } = this;

@@ -48,6 +48,7 @@ export const FrameType = {
   pull: 31,
   voterDigests: 32,
   probeReply: 33,
+  gossipKeys: 47,
   /** Those of gossip's port; what stands between belongs to others. */
   gossipChallenge: 48,
   gossip: 49,

@@ -22,6 +22,8 @@ export const Purpose = {
   observing: 5,
   /** Asks which replica runs at this address. */
   probe: 6,
+  /** Subscribes to the temporary gossip keys of a secured ensemble. */
+  gossipKeys: 16,
 } as const;
 
 /** Whom somebody asks that knows an address and no server: `toServerId` of one who joins. */

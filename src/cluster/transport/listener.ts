@@ -44,6 +44,8 @@ const GREETING_MS_MAX = 5_000;
 
 /** The port for other replicas. What a connection is for decides who gets it. */
 export class PeerListener {
+  /** Returns the reason if the caller's credentials do not permit this hello. */
+  authorize: (hello: Greeting, stream: Stream) => string | null = () => null;
   private readonly io: PeerIo;
   private readonly serverId: number;
   private readonly acceptances = new Map<number, Acceptance>();
@@ -162,6 +164,8 @@ export class PeerListener {
     if (hello.toServerId !== this.serverId && !isAnybody) {
       return `this is server ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
     }
+    const denial = this.authorize(hello, frames.stream);
+    if (denial !== null) return denial;
     const acceptance = this.acceptances.get(hello.purpose);
     return acceptance === undefined ? NOT_READY : acceptance(hello, frames);
   }

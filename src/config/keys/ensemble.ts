@@ -8,7 +8,6 @@ import {
   long,
   loud,
   port,
-  refused,
   text,
   word,
   yesNo,
@@ -16,9 +15,6 @@ import {
 
 const OWN_ELECTION = 'Quoll uses its own leader election protocol';
 const OWN_TIMING = 'failover time is set by quoll.electionTimeoutMs and quoll.heartbeatIntervalMs';
-const NO_SASL =
-  'quorum SASL is not supported yet, and ignoring this key would admit unauthenticated peers; remove it and restrict the quorum ports to a trusted network';
-const NO_SERVER_SASL = 'quorum SASL is not supported yet';
 const ALL_ADDRESSES = 'Quoll tries all addresses of a server line in order';
 const NO_DELAY = 'TCP_NODELAY is always set between servers';
 const OWN_CATCH_UP =
@@ -182,52 +178,46 @@ export const ensemble: KeySection = {
       'observers fetch from the quorum port of any server',
       fileKey,
     ),
-    refused(
+    honoured(
       'quorum.auth.enableSasl',
       boolean,
       'false',
-      'Enables SASL authentication between servers.',
-      NO_SASL,
+      'Accepts authenticated and encrypted connections from peers, with the JAAS credentials.',
       fileKey,
     ),
-    refused(
+    honoured(
       'quorum.auth.learnerRequireSasl',
       boolean,
       'false',
-      'Followers require SASL.',
-      NO_SASL,
+      'Authenticates when connecting to peers.',
       fileKey,
     ),
-    refused(
+    honoured(
       'quorum.auth.serverRequireSasl',
       boolean,
       'false',
-      'Leaders require SASL.',
-      NO_SASL,
+      'Rejects peers that do not authenticate.',
       fileKey,
     ),
-    accepted(
+    honoured(
       'quorum.auth.learner.saslLoginContext',
       text,
       'QuorumLearner',
-      'JAAS section of followers.',
-      NO_SERVER_SASL,
+      'JAAS section for connecting to peers.',
       fileKey,
     ),
-    accepted(
+    honoured(
       'quorum.auth.server.saslLoginContext',
       text,
       'QuorumServer',
-      'JAAS section of leaders.',
-      NO_SERVER_SASL,
+      'JAAS section for accepting peers.',
       fileKey,
     ),
-    accepted(
+    honoured(
       'quorum.auth.kerberos.servicePrincipal',
       text,
       'zkquorum/localhost',
-      'Kerberos principal of the servers.',
-      NO_SERVER_SASL,
+      'Kerberos principal of the servers; `_HOST` stands for the host of the server line.',
       fileKey,
     ),
     accepted(
@@ -235,7 +225,7 @@ export const ensemble: KeySection = {
       int(1),
       '20',
       'Threads that authenticate peers.',
-      NO_SERVER_SASL,
+      'peers authenticate without a thread pool',
       fileKey,
     ),
     accepted(

@@ -7,7 +7,6 @@ import {
   int,
   type KeySection,
   list,
-  refused,
   secret,
   text,
   type ValueType,
@@ -145,13 +144,8 @@ const TLS_KEYS: readonly TlsKey[] = [
   },
 ];
 
-const NO_QUORUM =
-  'quorum TLS is not supported, and sslQuorum is refused; gossip.keyFile encrypts traffic between servers';
-const NO_QUORUM_TLS =
-  'quorum TLS is not supported, and ignoring this key would send plaintext; remove it and set gossip.keyFile, which encrypts all traffic between servers';
-
-function tlsKeys(prefix: string, side: string, unused?: string): ConfigKey[] {
-  return TLS_KEYS.map(({ reason = unused, ...key }) => {
+function tlsKeys(prefix: string, side: string): ConfigKey[] {
+  return TLS_KEYS.map(({ reason, ...key }) => {
     const row = [`${prefix}.${key.name}`, key.type, key.default, `${side}: ${key.help}`] as const;
     return reason === undefined ? honoured(...row) : accepted(...row, reason);
   });
@@ -175,12 +169,11 @@ export const tls: KeySection = {
       "Reloads the client port's key stores when they change.",
       ALWAYS_RELOADS,
     ),
-    accepted(
+    honoured(
       'fips-mode',
       boolean,
       'true',
-      'Java FIPS mode.',
-      'Quoll uses the cryptography of Node.js',
+      '`false` always verifies host names between servers. The key selects no certified cryptography.',
     ),
     honoured(
       'netty.server.outstandingHandshake.limit',
@@ -194,14 +187,19 @@ export const tls: KeySection = {
       null,
       'Certificate subject that bypasses ACL checks.',
     ),
-    ...tlsKeys('ssl.quorum', 'Between servers', NO_QUORUM),
-    refused('sslQuorum', boolean, 'false', 'TLS between servers.', NO_QUORUM_TLS, fileKey),
-    accepted(
+    ...tlsKeys('ssl.quorum', 'Between servers'),
+    honoured(
+      'sslQuorum',
+      boolean,
+      'false',
+      'Uses TLS between servers, and encrypts gossip.',
+      fileKey,
+    ),
+    honoured(
       'portUnification',
       boolean,
       'false',
       'Accepts TLS and plaintext on the quorum port.',
-      NO_QUORUM,
       fileKey,
     ),
     accepted(
@@ -209,7 +207,7 @@ export const tls: KeySection = {
       boolean,
       'false',
       'Reloads the quorum key stores when they change.',
-      NO_QUORUM,
+      ALWAYS_RELOADS,
       fileKey,
     ),
   ],

@@ -113,10 +113,11 @@ export class GossipAgent {
 
   /** Begins in the background. */
   start(): void {
-    const { clock, keyFile } = this.options.io;
+    const { clock, keyFile, peerSecurity } = this.options.io;
     this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => this.refresh());
     this.unsubscribeKeys =
-      keyFile?.onKeys((keys) => this.driver?.setKeys(keys)) ?? this.unsubscribeKeys;
+      (peerSecurity ?? keyFile)?.onKeys((keys) => this.driver?.setKeys(keys)) ??
+      this.unsubscribeKeys;
     void this.startDriver();
   }
 
@@ -235,14 +236,15 @@ export class GossipAgent {
   private newDriver(endpoint: GossipEndpoint): GossipDriver {
     const { io, storage, applied } = this.options;
     const { network, checksums, clock, logger, secrets } = io;
-    const { datagrams, ciphers = null, keyFile } = io;
+    const { datagrams, ciphers = null } = io;
+    const keys = (io.peerSecurity ?? io.keyFile)?.keys ?? [];
     const { replicaId, clusterId } = storage.identity;
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const driver = new GossipDriver({
       // Gossip seals by itself, packets and streams alike.
       io: { network, checksums, turn: this.turn, logger, nowMs },
-      ...{ clock, datagrams, secrets, ciphers, keys: keyFile?.keys ?? [], clusterId },
+      ...{ clock, datagrams, secrets, ciphers, keys, clusterId },
       chain: chainHash(checksums),
       incarnations: this.incarnations,
       id: hexOf(replicaId),

@@ -68,6 +68,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
     super(io, config, identity, dataDir);
+    this.startSecurity(false);
     this.local = new LocalConfiguration(io, config, this.listener);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);

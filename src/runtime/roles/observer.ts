@@ -56,6 +56,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
       writeQuorumSize: 0,
     };
     super(io, ensemble, identity, dataDir);
+    this.startSecurity(true);
     this.addresses = addresses;
   }
 

@@ -5,10 +5,11 @@ import { Turn } from '../../replica/turn.ts';
 import type { Io } from '../io.ts';
 
 /** What connections to other replicas are made of: sealed, where servers share a key. */
-export function createPeerIo(io: Io): PeerIo {
+export function createPeerIo(io: Io, alwaysSecure = false): PeerIo {
   const { checksums, logger, clock, levelSupported } = io;
   const nowMs = (): number => clock.monotonicMs();
-  const network = peerNetwork(io, nowMs);
+  const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
+  const network = peerNetwork({ ...io, network: io.guardListeners?.(secured) ?? secured }, nowMs);
   return { network, checksums, turn: new Turn(clock), logger, nowMs, level: levelSupported };
 }
 

@@ -72,6 +72,15 @@ export abstract class ReplicatedRole {
     return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader, isSplit });
   }
 
+  /** Call before the listener opens. */
+  protected startSecurity(isDynamic: boolean): void {
+    const { io, listener, serverId } = this;
+    io.peerSecurity?.start(
+      { io: createPeerIo(io, true), listener, serverId, isDynamic },
+      () => this.servers,
+    );
+  }
+
   /** Creates or finds the ensemble. `clusterId` is set if the directory is already formatted. */
   protected abstract discover(clusterId: Uint8Array | null): Promise<BootstrapResult>;
 

@@ -82,6 +82,6 @@ export function dnsNames(certificate: X509Certificate): string[] {
     .filter((name) => matchesHost(certificate, name));
 }
 
-function hasAlternativeHosts(certificate: X509Certificate): boolean {
+export function hasAlternativeHosts(certificate: X509Certificate): boolean {
   return /(^|, )(DNS|IP Address):/.test(certificate.subjectAltName ?? '');
 }

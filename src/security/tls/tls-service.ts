@@ -1,21 +1,13 @@
-import type { X509Certificate } from 'node:crypto';
 import type { Network } from '../../io/network.ts';
 import { Seldom } from '../../io/seldom.ts';
 import type { TlsStatus } from '../../io/transport-security.ts';
 import { Handshakes } from './handshakes.ts';
-import { namesAddress } from './host-check.ts';
 import type { TlsContext, TlsIo } from './tls-context.ts';
-import { TlsNetwork } from './tls-network.ts';
+import { TlsNetwork, type TlsNetworkOptions } from './tls-network.ts';
 
 const LOG_EVERY_MS = 10_000;
 
-interface NetworkOptions {
-  readonly acceptsPlaintext: boolean;
-  /** False disables both host name checks. */
-  readonly verifiesHosts?: boolean;
-  /** Such a certificate is accepted from any address. */
-  readonly namesMember?: (certificate: X509Certificate) => boolean;
-}
+type Policy = Pick<TlsNetworkOptions, 'acceptsPlaintext' | 'verifiesServerHost' | 'verifyCaller'>;
 
 /** What the ports that share a key store have in common: limits, counters and logging. */
 export class TlsService {
@@ -42,15 +34,12 @@ export class TlsService {
     };
   }
 
-  network({ acceptsPlaintext, verifiesHosts = true, namesMember }: NetworkOptions): Network {
+  network(policy: Policy): Network {
     const { context, handshakes, io } = this;
-    const verifiesCaller = verifiesHosts && context.config.verifiesCallerHost;
     const port = context.config.prefix === 'ssl' ? 'client' : 'quorum';
     return new TlsNetwork({
-      ...{ context, handshakes, clock: io.clock, acceptsPlaintext },
-      verifiesServerHost: verifiesHosts,
-      verifyCaller: async (certificate, address) =>
-        !verifiesCaller || namesMember?.(certificate) || namesAddress(certificate, address),
+      ...{ context, handshakes, clock: io.clock },
+      ...policy,
       onFailure: (peer, reason) => {
         if (port === 'client') io.audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
         const suppressed = this.warnings.ask();

@@ -1,0 +1,152 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Ciphers } from '../../io/ciphers.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Network, Stream } from '../../io/network.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import { Seldom } from '../../io/seldom.ts';
+import type { TransportSecurity } from '../../io/transport-security.ts';
+import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { isWildcardHost } from '../../protocol/server-line.ts';
+import type { Membership } from '../../state/membership.ts';
+import { type Hello, Purpose } from '../transport/hello.ts';
+import type { KeyFile } from '../transport/key-file.ts';
+import { authenticatedNetwork } from './authenticated-network.ts';
+import { KeyExchange, type KeyExchangeOptions, type MemberAddress } from './key-exchange.ts';
+import { KeyRing } from './key-ring.ts';
+
+const LOG_EVERY_MS = 10_000;
+/** The key that stands for plaintext. */
+const PLAIN = new Uint8Array(0);
+/** Dynamic observers use these too, and their ids mean nothing. */
+const OBSERVER_PURPOSES: readonly number[] = [
+  Purpose.joining,
+  Purpose.observing,
+  Purpose.fetch,
+  Purpose.gossipKeys,
+];
+
+export interface PeerSecurityIo {
+  readonly security: TransportSecurity;
+  readonly clock: Clock;
+  readonly ciphers: Ciphers;
+  readonly secrets: Secrets;
+  readonly logger: Logger;
+  readonly keyFile?: KeyFile;
+}
+
+type Config = Pick<ServerConfig, 'quorumTls' | 'quorumAuth'>;
+type KeyListener = (keys: readonly Uint8Array[]) => void;
+
+/** Applies `sslQuorum` and `quorum.auth.*` to the quorum port and to gossip. */
+export class PeerSecurity {
+  private readonly config: Config;
+  private readonly io: PeerSecurityIo;
+  private readonly isDialled: boolean;
+  private readonly ring: KeyRing;
+  private readonly warnings: Seldom;
+  private readonly listeners = new Set<KeyListener>();
+  private servers: () => readonly NamedServer[] = () => [];
+  private membership: () => Membership | null = () => null;
+  private exchange: KeyExchange | null = null;
+
+  constructor(config: Config, io: PeerSecurityIo) {
+    this.config = config;
+    this.io = io;
+    this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
+    this.ring = new KeyRing(io.clock, io.secrets);
+    this.warnings = new Seldom(io.clock, LOG_EVERY_MS);
+    io.security.memberHosts = () => this.members().map(({ host }) => host);
+    io.keyFile?.onKeys(() => this.notify());
+  }
+
+  /** Gossip's keys. The first encrypts. Plaintext passes only if every protection allows it. */
+  get keys(): Uint8Array[] {
+    const { quorumTls, quorumAuth } = this.config;
+    const fromFile = this.io.keyFile?.keys ?? [PLAIN];
+    const useRing = this.isDialled && fromFile[0]?.length === 0;
+    const keys = useRing ? [...this.ring.keys, ...fromFile] : [...fromFile, ...this.ring.keys];
+    const isRequired = quorumTls?.isRequired || quorumAuth?.isRequired;
+    return isRequired ? keys.filter(({ length }) => length > 0) : keys;
+  }
+
+  onKeys(listener: KeyListener): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
+  /** With `alwaysSecure` it dials securely even in the first stage of a rollout. */
+  network(plain: Network, alwaysSecure: boolean): Network {
+    const { quorumTls, quorumAuth } = this.config;
+    const { security, ciphers, secrets } = this.io;
+    const isForced = alwaysSecure && !this.isDialled;
+    const tls = security.quorumTls?.network ?? plain;
+    const dialler = isForced || quorumTls?.isDialled ? tls : plain;
+    const network: Network = {
+      listen: (...args) => tls.listen(...args),
+      connect: (...args) => dialler.connect(...args),
+    };
+    if (quorumAuth === null || security.quorumAuth === null) return network;
+    return authenticatedNetwork(network, {
+      ...{ ciphers, secrets, handshake: security.quorumAuth },
+      isDialled: isForced || quorumAuth.isDialled,
+      isRequired: quorumAuth.isRequired,
+      onFailure: (peer, reason) => {
+        const suppressed = this.warnings.ask();
+        if (suppressed === null) return;
+        this.io.logger.warn({ peer, reason, suppressed }, 'quorum authentication failed');
+      },
+    });
+  }
+
+  /** Call before the listener opens. */
+  start(
+    role: Pick<KeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
+    servers: () => readonly NamedServer[],
+  ): void {
+    this.servers = servers;
+    role.listener.authorize = (hello, stream) => this.authorize(hello, stream);
+    this.exchange = new KeyExchange({
+      ...role,
+      clock: this.io.clock,
+      ring: this.ring,
+      members: () => this.members(),
+      onChange: () => this.notify(),
+    });
+  }
+
+  setMembership(membership: () => Membership | null): void {
+    this.membership = membership;
+    this.exchange?.subscribe();
+  }
+
+  stop(): void {
+    this.exchange?.stop();
+    this.exchange = null;
+  }
+
+  /** A trusted certificate is not a role: to act as a member, it must name that member's host. */
+  private authorize({ serverId, purpose }: Hello, stream: Stream): string | null {
+    const matchesHost = stream.credentials?.matchesHost;
+    const isChecked =
+      this.io.security.quorumTls?.verifiesCallers && !OBSERVER_PURPOSES.includes(purpose);
+    if (!isChecked || matchesHost === undefined) return null;
+    const hosts = this.members().flatMap((one) => (one.serverId === serverId ? [one.host] : []));
+    const isMatch = hosts.some((host) => matchesHost(host) || host === stream.remoteAddress);
+    if (isMatch || hosts.length === 0) return null;
+    return `the certificate does not name ${hosts[0]}, the host of server ${serverId}; correct the certificate or the server line`;
+  }
+
+  /** From both the files and the log, which differ while a server moves. */
+  private members(): MemberAddress[] {
+    return [...this.servers(), ...(this.membership()?.members ?? [])].flatMap(({ id, addresses }) =>
+      addresses
+        .filter(({ host }) => !isWildcardHost(host))
+        .map(({ host, quorumPort }) => ({ serverId: id, host, port: quorumPort })),
+    );
+  }
+
+  private notify(): void {
+    for (const listener of this.listeners) listener(this.keys);
+  }
+}

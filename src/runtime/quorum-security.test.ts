@@ -1,0 +1,141 @@
+import { randomBytes } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { expect, it, onTestFinished } from 'vitest';
+import { Writer } from '../base/writer.ts';
+import { FrameType } from '../cluster/transport/frames.ts';
+import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
+import { NodeChecksums } from '../io/node/checksums.ts';
+import { Op } from '../protocol/constants.ts';
+import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
+import { pathBody } from '../server/server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
+import { freePorts, type TestRun } from './running-server.test-helper.ts';
+
+const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
+Learner { a.DigestLoginModule required username="peer" password="secret"; };`;
+const SASL = ['enableSasl', 'learnerRequireSasl', 'serverRequireSasl'].map(
+  (key) => `quorum.auth.${key}=true`,
+);
+const STAGES = {
+  TLS: [['portUnification=true'], ['portUnification=true', 'sslQuorum=true'], ['sslQuorum=true']],
+  SASL: [SASL.slice(0, 1), SASL.slice(0, 2), SASL],
+};
+
+async function credentials(hosts = ['127.0.0.1']) {
+  const ca = await TestCa.create();
+  const own = await ca.issue('member', { hosts });
+  writeFileSync(`${ca.directory}/jaas.conf`, JAAS);
+  const lines = [
+    `ssl.quorum.keyStore.location=${own.path}`,
+    `ssl.quorum.trustStore.location=${ca.path}`,
+    `java.security.auth.login.config=${ca.directory}/jaas.conf`,
+    'quorum.auth.learner.saslLoginContext=Learner',
+  ];
+  return { ca, own, lines };
+}
+
+/** The type of the frame with which server 1 answers a hello; null if it only disconnects. */
+function greet(ensemble: TestEnsemble, purpose: number, tls?: ConnectionOptions) {
+  const writer = new Writer();
+  writer.at = 8;
+  writer.u8(FrameType.hello);
+  const identity = new Uint8Array(16);
+  encodeHello(writer, { purpose, clusterId: null, serverId: 7, identity, toServerId: 1, line: '' });
+  writer.patchI32(0, writer.at - 8);
+  writer.patchI32(4, new NodeChecksums().crc32(writer.bytes, 8, writer.at, 0) | 0);
+  const to = { host: '127.0.0.1', port: Number(ensemble.joinAddress(1).split(':')[1]) };
+  const socket = tls ? connectTls({ ...to, ...tls, rejectUnauthorized: false }) : connect(to);
+  socket.write(writer.written());
+  return new Promise((resolve) => {
+    socket.on('error', () => {}).on('close', () => resolve(null));
+    socket.on('data', (bytes) => resolve(bytes[8]));
+  }).finally(() => socket.destroy());
+}
+
+async function alive(run: TestRun): Promise<number> {
+  return (await run.word('mbrs')).match(/^alive/gm)?.length ?? 0;
+}
+
+const warns = (run: TestRun, text: string) => run.said.messages.some((one) => one.includes(text));
+
+it.each(['TLS', 'SASL'] as const)('enables %s by three rolling restarts', async (kind) => {
+  let stage: string[] = [];
+  // With two voters, every write needs a server of each stage.
+  const ensemble = await ensembleOf((await credentials()).lines, { size: 2, linesOf: () => stage });
+  for (stage of STAGES[kind]) {
+    expect(await greet(ensemble, Purpose.joining)).toBe(FrameType.joining);
+    expect(await greet(ensemble, Purpose.gossipKeys)).toBe(FrameType.refused);
+    expect(warns(ensemble.run(1), 'any host that reaches')).toBe(true);
+    for (const id of ensemble.ids) {
+      await ensemble.stopServer(id);
+      await ensemble.startServer(id);
+      const run = ensemble.run(id);
+      await run.server.serving();
+      await ensemble.until(async () => (await (await run.client()).create('/n', '', 2)) === 0);
+      await ensemble.until(async () => (await alive(run)) === 2);
+    }
+  }
+  for (const purpose of Object.values(Purpose)) expect(await greet(ensemble, purpose)).toBeNull();
+  expect(warns(ensemble.run(1), 'any host that reaches')).toBe(false);
+});
+
+it.each(['TLS', 'SASL', 'TLS, SASL and a key file'])(
+  '%s: bootstrap, observers, gossip',
+  async (kind) => {
+    const { ca, lines } = await credentials();
+    writeFileSync(`${ca.directory}/keys`, randomBytes(32).toString('base64'));
+    if (kind.includes('TLS')) lines.push('sslQuorum=true');
+    if (kind.includes('SASL')) lines.push(...SASL);
+    if (kind.includes('key')) lines.push(`gossip.keyFile=${ca.directory}/keys`);
+    const ensemble = await ensembleOf(lines);
+    const first = ensemble.run(1);
+    expect(await (await first.client()).create('/large', 'x'.repeat(900_000))).toBe(0);
+    const observer = await ensemble.join(lines);
+    await observer.server.serving();
+    expect(await (await observer.client()).call(Op.getData, pathBody('/large', false))).toBe(0);
+    await ensemble.until(async () => (await alive(observer)) === 4 && (await alive(first)) === 4);
+    const socket = createSocket('udp4').bind(0, '127.0.0.1');
+    onTestFinished(() => void socket.close());
+    const gossipPort = Number(/electionPort=(\d+)/.exec(await first.word('conf'))?.[1]);
+    socket.send(Uint8Array.of(0x10, 0, 0, 0, 0), gossipPort, '127.0.0.1');
+    await ensemble.until(async () => /no_?key\S*\t1\n/i.test(await first.word('mntr')));
+  },
+);
+
+it('admits only trusted server certificates, and a member only with its own', async () => {
+  const { ca, own, lines } = await credentials();
+  const absent = `server.7=127.0.0.7:${(await freePorts(2)).join(':')}:observer`;
+  const ensemble = await ensembleOf([...lines, 'sslQuorum=true', absent], { size: 2 });
+  const rejected = [
+    { tls: {} },
+    await (await TestCa.create()).issue('untrusted'),
+    await ca.issue('expired', EXPIRED),
+    await ca.issue('client', { usage: 'client' }),
+    await ca.issue('elsewhere', { hosts: ['127.0.0.9'] }),
+  ];
+  for (const { tls } of rejected) expect(await greet(ensemble, Purpose.joining, tls)).toBeNull();
+  expect(await greet(ensemble, Purpose.joining, own.tls)).toBe(FrameType.joining);
+  expect(await greet(ensemble, Purpose.bootstrap, own.tls)).toBe(FrameType.refused);
+  const seventh = await ca.issue('seventh', { hosts: ['127.0.0.7'] });
+  expect(await greet(ensemble, Purpose.bootstrap, seventh.tls)).toBe(FrameType.bootstrap);
+});
+
+it('warns about certificates without host names, and rejects them if told to verify', async () => {
+  const { lines } = await credentials(['127.0.0.9']);
+  let strict: string[] = [];
+  const ensemble = await ensembleOf([...lines, 'sslQuorum=true'], {
+    size: 2,
+    linesOf: () => strict,
+  });
+  expect(warns(ensemble.run(1), 'host names are not verified')).toBe(true);
+  await ensemble.stopServer(2);
+  for (const line of ['ssl.quorum.hostnameVerification=true', 'fips-mode=false']) {
+    strict = [line, 'ssl.quorum.clientHostnameVerification=false'];
+    await ensemble.startServer(2);
+    await ensemble.run(2).said.times(1, 'TLS handshake failed');
+    await ensemble.stopServer(2);
+  }
+});
