@@ -1,0 +1,20 @@
+#!/bin/sh
+# Writes the stores of key-store.test.ts with OpenSSL 3 and Java 17. The keys protect nothing.
+set -eu
+cd "$(dirname "$0")"
+rm -f ./*.jks ./*.p12
+request() { openssl req -x509 -nodes -days 36500 -utf8 -multivalue-rdn "$@" 2>/dev/null; }
+request -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=ca -keyout ca.key -out ca.crt
+request -newkey rsa:2048 -CA ca.crt -CAkey ca.key -keyout leaf.key -out leaf.crt \
+  -subj '/DC=test/C=CH/L=Zürich/street=1=2#3/O=Quoll, Ltd./OU=a+UID=b/title=9/CN= "x";<y>\\ /emailAddress=q@x.y'
+pkcs12() { openssl pkcs12 -export -inkey leaf.key -in leaf.crt -certfile ca.crt "$@"; }
+pkcs12 -passout pass:pässword -out openssl.p12
+pkcs12 -passout pass: -out no-password.p12
+pkcs12 -passout pass:changeit -legacy -out legacy.p12
+for type in jks pkcs12; do
+  suffix=$(echo $type | sed s/kcs//)
+  keytool -importkeystore -srckeystore legacy.p12 -srcstorepass changeit \
+    -destkeystore "keytool.$suffix" -deststoretype $type -deststorepass changeit
+  keytool -importcert -noprompt -file ca.crt -keystore "trust.$suffix" -storetype $type -storepass changeit
+done
+rm ca.key ca.crt leaf.key leaf.crt
