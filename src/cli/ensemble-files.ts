@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { serverTlsLines } from './certs.ts';
 import { InvocationError } from './exit-code.ts';
 
 /** An ensemble on this machine: where each of its servers lives and listens. */
@@ -6,6 +7,8 @@ export interface LocalEnsemble {
   readonly servers: readonly LocalServer[];
   /** What a client is given: every server's client address. */
   readonly connectString: string;
+  /** Where its certificates belong; absent without TLS. */
+  readonly certsDir?: string;
 }
 
 export interface LocalServer {
@@ -26,6 +29,7 @@ export interface EnsembleArguments {
   readonly size: number;
   readonly dir: string;
   readonly clientPortBase: number;
+  readonly tls?: boolean;
 }
 
 const SIZE_MAX = 9;
@@ -44,20 +48,24 @@ export function layOut(wanted: EnsembleArguments, files: EnsembleFiles): LocalEn
   checkArguments(wanted);
   const dir = wanted.dir.replace(/(.)\/$/, '$1');
   const ids = Array.from({ length: wanted.size }, (_, i) => i + 1);
-  const lines = ids.map((id) => serverLine(id, wanted.clientPortBase)).join('\n');
+  const lines = ids.map((id) => serverLine(id, wanted)).join('\n');
   refuseRemains(dir, wanted, lines, files);
+  const certsDir = resolve(dir, 'certs');
   const servers = ids.map((id) => {
     const home = `${dir}/server-${id}`;
     const configFile = `${home}/zoo.cfg`;
     // The servers are started again from anywhere, by the file alone.
     const dataDir = resolve(home, 'data');
     if (files.read(configFile) === null) {
-      files.write(configFile, `${HEAD}dataDir=${escaped(dataDir)}\n${lines}\n`);
+      const tlsLines = serverTlsLines(certsDir, id, wanted.clientPortBase + id - 1);
+      const tls = wanted.tls ? `secureClientPortAddress=${HOST}\n${tlsLines}` : '';
+      files.write(configFile, `${HEAD}${tls}dataDir=${escaped(dataDir)}\n${lines}\n`);
     }
     if (files.read(`${dataDir}/myid`) === null) files.write(`${dataDir}/myid`, `${id}\n`);
     return { id, configFile, clientAddress: clientAddress(id, wanted.clientPortBase) };
   });
-  return { servers, connectString: servers.map((server) => server.clientAddress).join(',') };
+  const connectString = servers.map((server) => server.clientAddress).join(',');
+  return { servers, connectString, ...(wanted.tls ? { certsDir } : {}) };
 }
 
 /** As a file of properties wants it. */
@@ -82,7 +90,8 @@ function refuseRemains(
   lines: string,
   files: EnsembleFiles,
 ): void {
-  const cure = 'pass its original --size and --client-port-base, or another --dir';
+  const cure =
+    'pass its original --size and --client-port-base, with or without --tls as before, or another --dir';
   for (let id = 1; id <= SIZE_MAX; id++) {
     const text = files.read(`${dir}/server-${id}/zoo.cfg`);
     if (text === null) continue;
@@ -93,10 +102,12 @@ function refuseRemains(
   }
 }
 
-function serverLine(id: number, base: number): string {
+function serverLine(id: number, { clientPortBase: base, tls }: EnsembleArguments): string {
   const quorumPort = base + QUORUM_PORTS_ABOVE + 2 * (id - 1);
   const ports = `${quorumPort}:${quorumPort + 1}`;
-  return `server.${id}=${HOST}:${ports}:participant;${clientAddress(id, base)}`;
+  // A client address in the line would open a plaintext port.
+  const client = tls ? '' : `;${clientAddress(id, base)}`;
+  return `server.${id}=${HOST}:${ports}:participant${client}`;
 }
 
 function clientAddress(id: number, base: number): string {

@@ -1,3 +1,4 @@
+import { CA_DAYS, createCertificates } from './certs.ts';
 import {
   type EnsembleArguments,
   type EnsembleFiles,
@@ -32,7 +33,13 @@ const PREFIX_COLOURS: readonly Colour[] = ['cyan', 'green', 'yellow'];
 /** Runs servers until somebody stops them or none is left; the result is the exit code. */
 export function runEnsemble(wanted: EnsembleArguments, host: EnsembleHost): Promise<number> {
   const ensemble = layOut(wanted, host.files);
-  return new Promise((resolve) => new Runner(ensemble, host, resolve).start());
+  const run = (): Promise<number> =>
+    new Promise((resolve) => new Runner(ensemble, host, resolve).start());
+  const dir = ensemble.certsDir;
+  if (dir === undefined) return run();
+  const servers = ensemble.servers.map(() => ['localhost', '127.0.0.1']);
+  const request = { dir, servers, clients: ['admin'], days: CA_DAYS, renew: false };
+  return createCertificates(request, () => {}).then(run);
 }
 
 class Runner {
@@ -70,14 +77,16 @@ class Runner {
 
   private served(server: LocalServer): void {
     this.serving.add(server.id);
-    const { servers, connectString } = this.ensemble;
+    const { servers, connectString, certsDir } = this.ensemble;
     if (this.isComplete || this.serving.size < servers.length) return;
     this.isComplete = true;
     const { terminal } = this.host;
     const where = paint(terminal.outColours, 'green', connectString);
     const who = servers.length === 1 ? 'One server serves' : `${servers.length} servers serve`;
     terminal.out(`${who} ${where}. Press Ctrl-C to stop.\n`);
-    terminal.out(`Connect: zkCli.sh -server ${connectString}\n`);
+    const tls = certsDir ? ` -client-configuration ${certsDir}/client-admin.properties` : '';
+    terminal.out(`Connect: zkCli.sh -server ${connectString}${tls}\n`);
+    if (certsDir) terminal.out(`Other clients need ca.pem and client-admin.pem from ${certsDir}\n`);
   }
 
   /**

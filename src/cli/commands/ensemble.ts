@@ -23,6 +23,7 @@ interface EnsembleOptions {
   readonly size: string;
   readonly dir: string;
   readonly clientPortBase: string;
+  readonly tls?: boolean;
 }
 
 export function registerEnsemble(
@@ -35,10 +36,11 @@ export function registerEnsemble(
     .option('--size <n>', 'number of servers', '3')
     .option('--dir <dir>', 'directory for configuration and data', './quoll-ensemble')
     .option('--client-port-base <port>', 'first of the consecutive client ports', '2181')
+    .option('--tls', 'require mutual TLS on all ports, with certificates in DIR/certs')
     .addHelpText('after', HELP)
     .action(async (options: EnsembleOptions) => {
-      const { size, dir, clientPortBase } = options;
-      const wanted = { size: Number(size), dir, clientPortBase: Number(clientPortBase) };
+      const { size, dir, clientPortBase, tls = false } = options;
+      const wanted = { size: Number(size), dir, tls, clientPortBase: Number(clientPortBase) };
       setExitCode(await runEnsemble(wanted, processEnsembleHost(terminal)));
     });
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
+import { registerCerts } from './certs.ts';
 import { registerCheck } from './check.ts';
 import { registerConfig } from './config.ts';
 import { registerEnsemble } from './ensemble.ts';
@@ -17,6 +18,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerMembers,
   registerCheck,
   registerRescue,
+  registerCerts,
   registerConfig,
   registerVersion,
 ];

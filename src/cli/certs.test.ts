@@ -1,0 +1,68 @@
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { connect } from '../entry/client.ts';
+import { newDirectory, TestRun } from '../runtime/running-server.test-helper.ts';
+import { type CertsRequest, createCertificates } from './certs.ts';
+import { layOut } from './ensemble-files.ts';
+
+function workspace() {
+  const root = newDirectory();
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const dir = `${root}/zertifikate ü`;
+  const servers = [['127.0.0.1', '::1', '*.zk.test']];
+  const defaults = { dir, servers, clients: ['kafka'], days: 90, renew: false };
+  const create = (request: Partial<CertsRequest> = {}) =>
+    createCertificates({ ...defaults, ...request }, () => {});
+  return { root, dir, create, read: (name: string) => readFileSync(`${dir}/${name}`, 'utf8') };
+}
+
+it('creates files with which a server starts and a client added later authenticates', async () => {
+  const { dir, create, read } = workspace();
+  await create();
+  await create({ servers: [], clients: ['solr'] });
+  const lines = read('server-1.cfg').replace('=2281', '=0').split('\n');
+  const run = await TestRun.start([...lines, 'secureClientPortAddress=127.0.0.1']);
+  onTestFinished(() => run.end());
+  const tls = { ca: read('ca.pem'), cert: read('client-solr.pem'), key: read('client-solr.pem') };
+  const zk = await connect(`127.0.0.1:${run.server.securePort}`, { tls });
+  expect(JSON.stringify(await zk.whoAmI())).toContain('"CN=solr"');
+  await zk.close();
+  const withKeys = readdirSync(dir).filter((name) => read(name).includes('PRIVATE KEY'));
+  expect(withKeys.map((name) => statSync(`${dir}/${name}`).mode & 0o077)).toEqual([0, 0, 0, 0]);
+});
+
+it('replaces certificates only on request, and never the CA', async () => {
+  const { dir, create, read } = workspace();
+  await create();
+  const [ca, server] = [read('ca-key.pem'), read('server-1.pem')];
+  await create();
+  await expect(create({ servers: [['zk9']] })).rejects.toThrow('does not name zk9');
+  expect(read('server-1.pem')).toBe(server);
+  await create({ renew: true });
+  expect(read('server-1.pem')).not.toBe(server);
+  expect(read('ca-key.pem')).toBe(ca);
+  rmSync(`${dir}/ca-key.pem`);
+  await expect(create()).rejects.toThrow('no ca-key.pem');
+});
+
+it.each([
+  [{ servers: [['zk1:2181']] }, '--host'],
+  [{ clients: ['../x'] }, '--client'],
+  [{ days: Number.NaN }, '--days'],
+])('rejects %j before it writes anything', async (request, flag) => {
+  const { root, create } = workspace();
+  await expect(create(request)).rejects.toThrow(flag);
+  expect(readdirSync(root)).toEqual([]);
+});
+
+it('lays out a TLS ensemble without a plaintext port, and not over a plaintext one', () => {
+  const texts = new Map<string, string>();
+  const files = { read: (path: string) => texts.get(path) ?? null, write: texts.set.bind(texts) };
+  const wanted = { size: 2, dir: '/e', clientPortBase: 2181 };
+  layOut({ ...wanted, tls: true }, files);
+  const text = texts.get('/e/server-2/zoo.cfg');
+  expect(text).toContain('secureClientPort=2182\nssl.keyStore.location=/e/certs/server-2.pem');
+  expect(text).not.toMatch(/;|^clientPort/m);
+  layOut({ ...wanted, dir: '/p' }, files);
+  expect(() => layOut({ ...wanted, dir: '/p', tls: true }, files)).toThrow('different ensemble');
+});

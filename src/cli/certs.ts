@@ -1,0 +1,125 @@
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join, resolve } from 'node:path';
+import { type CertificateRequest, issue } from '../security/tls/certificate-authority.ts';
+import {
+  decodeKeyStore,
+  expiryOf,
+  type KeyEntry,
+  pemOf,
+  readStoreFile,
+} from '../security/tls/key-store.ts';
+import { matchesHost } from '../security/tls/names.ts';
+import { InvocationError } from './exit-code.ts';
+
+export const CA_DAYS = 3_650;
+const HOST = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
+const CLIENT_NAME = /^\w[\w.@-]{0,63}$/;
+
+export interface CertsRequest {
+  readonly dir: string;
+  /** Where the configuration lines expect the files; absent: `dir`. */
+  readonly installDir?: string | undefined;
+  /** The host names and addresses of each server. */
+  readonly servers: readonly (readonly string[])[];
+  readonly clients: readonly string[];
+  readonly days: number;
+  /** Replaces existing server and client certificates. The CA is never replaced. */
+  readonly renew: boolean;
+}
+
+/** Creates the files that are missing, and reports each key store. */
+export async function createCertificates(
+  request: CertsRequest,
+  report: (action: 'created' | 'kept', path: string) => void,
+): Promise<void> {
+  validate(request);
+  const { dir, days, renew, installDir = resolve(dir) } = request;
+  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  const ensure = async (name: string, wanted: CertificateRequest, ca: KeyEntry | null) => {
+    const path = join(dir, `${name}.pem`);
+    const isKept = existsSync(path) && (ca === null || !renew);
+    const entry = isKept ? await readExisting(path, wanted, ca) : await issue(wanted, ca);
+    const { key, cert } = pemOf(entry);
+    if (!isKept) writePrivate(path, key + cert);
+    report(isKept ? 'kept' : 'created', path);
+    return entry;
+  };
+  const writeOnce = (name: string, text: string): void => {
+    if (!existsSync(join(dir, name))) writeFileSync(join(dir, name), text);
+  };
+  const ca = await ensure('ca-key', { usage: 'ca', commonName: 'Quoll CA', days: CA_DAYS }, null);
+  writeOnce('ca.pem', pemOf(ca).cert);
+  for (const [i, hosts] of request.servers.entries()) {
+    const name = `server-${i + 1}`;
+    await ensure(name, { usage: 'server', commonName: name, hosts, days }, ca);
+    writeOnce(`${name}.cfg`, serverTlsLines(installDir, i + 1, 2281));
+  }
+  for (const commonName of request.clients) {
+    const name = `client-${commonName}`;
+    await ensure(name, { usage: 'client', commonName, days }, ca);
+    const java =
+      'zookeeper.client.secure=true\nzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty\n';
+    writeOnce(`${name}.properties`, java + storeLines('zookeeper.ssl', installDir, name));
+  }
+}
+
+/** The zoo.cfg lines that enable TLS for clients and between servers. */
+export function serverTlsLines(dir: string, id: number, port: number): string {
+  const stores = (prefix: string): string => storeLines(prefix, dir, `server-${id}`);
+  return `secureClientPort=${port}\n${stores('ssl')}sslQuorum=true\n${stores('ssl.quorum')}ssl.quorum.hostnameVerification=true\n`;
+}
+
+function storeLines(prefix: string, dir: string, name: string): string {
+  // Java reads a properties file as Latin-1 with backslash escapes.
+  const path = (file: string): string =>
+    join(dir, file)
+      .replaceAll('\\', '\\\\')
+      .replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return `${prefix}.keyStore.location=${path(`${name}.pem`)}\n${prefix}.trustStore.location=${path('ca.pem')}\n`;
+}
+
+function validate({ dir, servers, clients, days }: CertsRequest): void {
+  if (!Number.isInteger(days) || days < 1 || days > CA_DAYS) {
+    throw new InvocationError(`--days must be a whole number from 1 to ${CA_DAYS}`);
+  }
+  const host = servers.flat().find((one) => isIP(one) === 0 && !HOST.test(one));
+  if (host !== undefined) {
+    throw new InvocationError(`--host: ${JSON.stringify(host)} is not a host name or IP address`);
+  }
+  if (!clients.every((name) => CLIENT_NAME.test(name))) {
+    throw new InvocationError('--client: use at most 64 letters, digits and the characters _.@-');
+  }
+  if (existsSync(join(dir, 'ca.pem')) && !existsSync(join(dir, 'ca-key.pem'))) {
+    throw new InvocationError(
+      `${dir} has ca.pem but no ca-key.pem; restore it or use another --dir`,
+    );
+  }
+}
+
+async function readExisting(
+  path: string,
+  { hosts = [] }: CertificateRequest,
+  ca: KeyEntry | null,
+): Promise<KeyEntry> {
+  const config = { path, password: '', passwordPath: null, origin: '--dir' };
+  const entry = await decodeKeyStore(await readStoreFile(config));
+  const [certificate] = entry.chain;
+  const fix = ca === null ? 'use another --dir' : 'replace it with quoll certs --renew';
+  if (expiryOf(certificate) < Date.now()) throw new InvocationError(`${path} has expired; ${fix}`);
+  if (ca !== null && !certificate.checkIssued(ca.chain[0])) {
+    throw new InvocationError(`${path} was issued by another CA; ${fix}`);
+  }
+  const missing = hosts.find((host) => !matchesHost(certificate, host));
+  if (missing === undefined) return entry;
+  throw new InvocationError(
+    `${path} does not name ${missing}; list all servers in their original order, or ${fix}`,
+  );
+}
+
+/** Atomic, because a running server may reload the file at any time. */
+function writePrivate(path: string, text: string): void {
+  const temporary = `${path}.${process.pid}.tmp`;
+  writeFileSync(temporary, text, { mode: 0o600, flag: 'wx' });
+  renameSync(temporary, path);
+}

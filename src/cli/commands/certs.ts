@@ -1,0 +1,60 @@
+import type { Command } from 'commander';
+import { createCertificates } from '../certs.ts';
+import type { CommandContext } from '../command.ts';
+import { InvocationError } from '../exit-code.ts';
+
+const HELP = `
+Existing files are kept, so a later run can add servers and clients under the same CA. Without
+--host and --client, it creates one server for localhost and a client named admin.
+
+Files:
+  ca.pem                    the CA certificate, for every server and client
+  ca-key.pem                the CA key; needed only by this command
+  server-N.pem              key and certificate of the Nth --host
+  server-N.cfg              lines to append to that server's zoo.cfg
+  client-NAME.pem           key and certificate with the identity x509:CN=NAME
+  client-NAME.properties    for zkCli.sh -client-configuration
+
+Examples:
+  quoll certs --host zk1,10.0.0.1 --host zk2 --host zk3 --client kafka --install-dir /etc/quoll
+  quoll certs --client solr                 add a client
+  quoll certs --client solr --renew         replace its key and certificate`;
+
+const NEXT_STEPS = `Copy ca.pem and server-N.pem to each server, and append server-N.cfg to its zoo.cfg.
+Give each client ca.pem and its client-NAME.pem. Keep ca-key.pem off the servers.
+For a running ensemble, enable sslQuorum in stages: see docs/operating/security.md.
+`;
+
+interface CertsOptions {
+  readonly dir: string;
+  readonly installDir?: string;
+  readonly host?: string[];
+  readonly client?: string[];
+  readonly days: string;
+  readonly renew?: boolean;
+}
+
+export function registerCerts(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('certs')
+    .description('create a CA, TLS certificates and their configuration lines')
+    .option('--host <names...>', 'comma-separated names and addresses of one server; repeatable')
+    .option('--client <name...>', 'name of a client; repeatable')
+    .option('--dir <dir>', 'output directory', './quoll-certs')
+    .option('--install-dir <dir>', 'directory named in the configuration lines (default: --dir)')
+    .option('--days <n>', 'lifetime of server and client certificates', '825')
+    .option('--renew', 'replace the certificates of the given servers and clients')
+    .addHelpText('after', HELP)
+    .action(async (options: CertsOptions) => {
+      const { dir, installDir, renew = false } = options;
+      const isBare = options.host === undefined && options.client === undefined;
+      // The defaults would replace a real server's certificate with one for localhost.
+      if (isBare && renew) throw new InvocationError('--renew requires --host or --client');
+      const hosts = isBare ? ['localhost,127.0.0.1,::1'] : (options.host ?? []);
+      const servers = hosts.map((names) => names.split(',').map((name) => name.trim()));
+      const clients = isBare ? ['admin'] : (options.client ?? []);
+      const request = { dir, installDir, renew, servers, clients, days: Number(options.days) };
+      await createCertificates(request, (action, path) => terminal.out(`${action} ${path}\n`));
+      terminal.out(NEXT_STEPS);
+    });
+}
