@@ -4,19 +4,20 @@ import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { cpuSeconds, launch } from './processes.mjs';
 
-const SOURCES = ['zkload.c', 'zkload.h', 'zkload-setup.h'];
+const SOURCES = ['zkload.c', 'zkload.h', 'zkload-setup.h', 'zkload-tls.h'];
 
 function modifiedMs(file) {
   return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
 /** Returns the path of the compiled generator. */
-export function compileGenerator(benchDir, outDir) {
+export function compileGenerator(benchDir, outDir, { tls = false } = {}) {
   mkdirSync(outDir, { recursive: true });
-  const binary = join(outDir, 'zkload');
+  const binary = join(outDir, tls ? 'zkload-tls' : 'zkload');
   const newest = Math.max(...SOURCES.map((name) => modifiedMs(join(benchDir, name))));
   if (modifiedMs(binary) > newest) return binary;
   const args = ['-O2', '-Wall', '-Wextra', '-o', binary, join(benchDir, 'zkload.c')];
+  if (tls) args.push('-DZKLOAD_TLS', '-lssl', '-lcrypto');
   const { error, status } = spawnSync('cc', args, { stdio: 'inherit' });
   if (error?.code === 'ENOENT')
     throw new Error('No C compiler: the load generator needs cc (on Debian: apt install gcc).');

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "zkload-tls.h"
 #include "zkload.h"
 static int connect_to(const char *host_port) {
   char host[128];
@@ -20,18 +21,19 @@ static int connect_to(const char *host_port) {
   int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
   if (fd < 0 || connect(fd, (void *)&address, sizeof address)) fail_errno("connect");
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  socket_start(fd);
   return fd;
 }
 static void write_all(Connection *c) {
   while (c->out.start < c->out.end) {
-    ssize_t n = write(c->fd, c->out.bytes + c->out.start, c->out.end - c->out.start);
+    ssize_t n = socket_write(c->fd, c->out.bytes + c->out.start, c->out.end - c->out.start);
     if (n <= 0) fail_errno("write");
     c->out.start += n;
   }
 }
 static void read_all(int fd, uint8_t *bytes, size_t length) {
   while (length) {
-    ssize_t n = read(fd, bytes, length);
+    ssize_t n = socket_read(fd, bytes, length);
     if (n == 0) fail(3, "server closed a connection during setup");
     if (n < 0) fail_errno("read");
     bytes += n;
@@ -130,7 +132,8 @@ static void close_sessions(void) {
     put_i32(&c->out, XID_CLOSE);
     put_i32(&c->out, OP_CLOSE_SESSION);
     end_frame(&c->out, body);
-    if (!options.echo && write(c->fd, c->out.bytes + c->out.start, c->out.end - c->out.start) < 0)
+    if (!options.echo &&
+        socket_write(c->fd, c->out.bytes + c->out.start, c->out.end - c->out.start) < 0)
       continue;
     shutdown(c->fd, SHUT_WR);
     close(c->fd);

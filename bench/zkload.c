@@ -144,7 +144,7 @@ static void watch_socket(Connection *c, int how) {
 static void flush(Connection *c) {
   Buffer *out = &c->out;
   while (out->start < out->end) {
-    ssize_t n = write(c->fd, out->bytes + out->start, out->end - out->start);
+    ssize_t n = socket_write(c->fd, out->bytes + out->start, out->end - out->start);
     if (n < 0 && errno == EAGAIN) break;
     if (n < 0) fail(3, "write: %s", strerror(errno));
     out->start += n;
@@ -183,7 +183,7 @@ static void take_reply(Connection *c, const uint8_t *body, uint32_t length, uint
 }
 static void receive(Connection *c) {
   reserve(&c->in, READ_BYTES);
-  ssize_t n = read(c->fd, c->in.bytes + c->in.end, READ_BYTES);
+  ssize_t n = socket_read(c->fd, c->in.bytes + c->in.end, READ_BYTES);
   if (n == 0) fail(3, "server closed a connection");
   if (n < 0 && errno != EAGAIN) fail(3, "read: %s", strerror(errno));
   if (n <= 0) return;
