@@ -1,10 +1,6 @@
-import { constants, copyFileSync, existsSync } from 'node:fs';
 import { rescue } from '../datadir/rescue.ts';
-import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeClock } from '../io/node/clock.ts';
-import { NodeDisk } from '../io/node/disk.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
 import { ExitCode } from './exit-code.ts';
+import { copyMyid, offlineIo } from './offline.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface RescueArguments {
@@ -19,14 +15,11 @@ export async function runRescue(
   terminal: Terminal,
 ): Promise<number> {
   const { configurationId, ballot, slot, isDamaged, znodes } = await rescue({
-    disk: new NodeDisk(),
-    checksums: new NodeChecksums(),
-    clock: new NodeClock(),
-    secrets: new NodeSecrets(),
+    ...offlineIo(),
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
   });
-  bringMyid(dataDir, into);
+  copyMyid(dataDir, into);
   const standing = `configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}`;
   terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
   terminal.out(
@@ -42,10 +35,4 @@ export async function runRescue(
       'Then add empty servers with reconfig. Never restart the old members.\n',
   );
   return ExitCode.ok;
-}
-
-/** Its own server line is the only one that is left: it goes on under the same number. */
-function bringMyid(dataDir: string, into: string): void {
-  const [from, to] = [`${dataDir}/myid`, `${into}/myid`];
-  if (existsSync(from) && !existsSync(to)) copyFileSync(from, to, constants.COPYFILE_EXCL);
 }

@@ -63,6 +63,10 @@ export function printProblems(terminal: Terminal, problems: readonly Problem[]):
   }
 }
 
+export function printWarning(terminal: Terminal, message: string): void {
+  terminal.err(`${paint(terminal.errColours, 'yellow', 'warning')}: ${message}\n`);
+}
+
 export function printFailure(terminal: Terminal, message: string): void {
   terminal.err(`${paint(terminal.errColours, 'red', 'error')}: ${message}\n`);
 }

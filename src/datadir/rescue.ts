@@ -1,5 +1,6 @@
 import { type Ballot, compareBallots, NO_BALLOT } from '../paxos/ballot.ts';
 import type { HardState } from '../paxos/hard-state.ts';
+import type { State } from '../state/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Anchor } from '../storage/types.ts';
 import {
@@ -40,16 +41,28 @@ export interface Rescued {
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
   await requireData(disk, from.dataDir);
-  const { state, ...position } = await seedDirectory(options, { dataDir: into }, 'rescue', () =>
-    withStorage(options, from, null, async (source) => {
-      const { state, end, hardState } = await replayAll(source, options);
-      const configurationId = hardState.configuration.id;
-      const ballot = await ballotOf(source, end, hardState);
-      state.disband();
-      return { state, configurationId, ballot, slot: end.slot, isDamaged: source.isDamaged };
-    }),
+  const { state, ...position } = await seedDirectory(
+    options,
+    { dataDir: into },
+    'rescue',
+    async () => {
+      const loaded = await loadStopped(options, from);
+      loaded.state.disband();
+      return loaded;
+    },
   );
-  return { ...position, znodes: state.tree.count };
+  return position;
+}
+
+/** The state after a stopped server's whole log, and its position among the members. */
+export function loadStopped(io: OfflineIo, from: Directories): Promise<Rescued & { state: State }> {
+  return withStorage(io, from, null, async (source) => {
+    const { state, end, hardState } = await replayAll(source, io);
+    const configurationId = hardState.configuration.id;
+    const ballot = await ballotOf(source, end, hardState);
+    const { isDamaged } = source;
+    return { state, configurationId, ballot, slot: end.slot, isDamaged, znodes: state.tree.count };
+  });
 }
 
 /**

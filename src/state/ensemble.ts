@@ -16,6 +16,8 @@ export const Level = {
   reconciler: 2,
   /** Reconfig accepts server ids outside 1 to 254. */
   wideServerIds: 2,
+  /** Sessions may have ZooKeeper's ids, which `openSession` skips. */
+  importedSessions: 2,
 } as const;
 
 /** The ensemble has agreed on behaviour that this version does not have. */

@@ -2,6 +2,7 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Context } from './context.ts';
+import { Level } from './ensemble.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { removeNode } from './nodes.ts';
 import { Verdict } from './outcome.ts';
@@ -49,10 +50,14 @@ export function openSession(c: Context, body: Reader): void {
     outcome.error = Err.sessionExpired;
     return;
   }
-  c.takeZxid();
-  // An epoch has 21 bits.
-  const high = server | Math.floor(c.zxid / TWO_32);
-  const low = (c.zxid % TWO_32) | 0;
+  let high: number;
+  let low: number;
+  do {
+    c.takeZxid();
+    // An epoch has 21 bits.
+    high = server | Math.floor(c.zxid / TWO_32);
+    low = (c.zxid % TWO_32) | 0;
+  } while (c.ensemble.level >= Level.importedSessions && sessions.get(high, low) !== undefined);
   outcome.sessionHigh = high;
   outcome.sessionLow = low;
   attached(c, sessions.open(high, low, opening.timeoutMs, opening.passwordHash, tree.newList()));

@@ -4,6 +4,9 @@ import { registerCerts } from './certs.ts';
 import { registerCheck } from './check.ts';
 import { registerConfig } from './config.ts';
 import { registerEnsemble } from './ensemble.ts';
+import { registerExport } from './export.ts';
+import { registerImport } from './import.ts';
+import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
 import { registerReplace } from './replace.ts';
 import { registerRescue } from './rescue.ts';
@@ -19,6 +22,9 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerCheck,
   registerRescue,
   registerCerts,
+  registerImport,
+  registerExport,
+  registerLog,
   registerConfig,
   registerVersion,
 ];

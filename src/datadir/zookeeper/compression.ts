@@ -2,7 +2,7 @@ import { uncompress } from 'snappyjs';
 import { errorOf } from '../../base/error-of.ts';
 import { DecodeError } from '../../base/reader.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
-import { refusal } from './format.ts';
+import { unusable } from '../offline.ts';
 import { type ByteSource, Input } from './input.ts';
 
 /** 0x82, "SNAPPY", 0: the stream format of snappy-java. */
@@ -22,7 +22,7 @@ export async function withDecompression<T>(
 ): Promise<T> {
   if (path.endsWith('.snappy')) return await withChunks(snappyBlocks(new Input(raw)), use);
   if (!path.endsWith('.gz')) return await use(raw);
-  if (gunzip === null) throw refusal(path, 'gzip is not available here', 'Decompress the file');
+  if (gunzip === null) throw unusable(path, 'gzip is not available here', 'Decompress the file');
   return await withChunks(gunzip(chunksOf(raw)), use);
 }
 

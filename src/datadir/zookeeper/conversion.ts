@@ -1,12 +1,15 @@
+import { printable } from '../../base/printable.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import type { Context } from '../../state/context.ts';
+import { Level } from '../../state/ensemble.ts';
 import { CONTAINER_HIGH, kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import { corruption, longText, refusal } from './format.ts';
+import { unusable } from '../offline.ts';
+import { corruption, longText } from './format.ts';
 import type { Owner, TreeBuilder } from './tree-builder.ts';
 
 const PASSWORD_SECRET = 0xb341_5c00n;
@@ -32,14 +35,14 @@ export function checkAcls({ tree, unknownAcl }: TreeBuilder, file: string): void
   while (tree.acl(row) !== unknownAcl.id) row = nextInPreorder(tree, row, tree.root);
   throw corruption(
     { file, offset: -1 },
-    `the ACL of ${JSON.stringify(tree.pathString(row))} is in neither the snapshot nor the log`,
+    `the ACL of ${printable(JSON.stringify(tree.pathString(row)))} is in neither the snapshot nor the log`,
   );
 }
 
 export function checkSessions({ owners }: TreeBuilder, directory: string): void {
   for (const { high, low, timeoutMs } of owners.values()) {
     if (timeoutMs === null || kindOf(high, low) === NodeKind.ephemeral) continue;
-    throw refusal(
+    throw unusable(
       directory,
       `session id ${longText(high, low)} cannot be distinguished from a TTL`,
       'Close the sessions that were opened on server 255, or use quoll import --drop-sessions',
@@ -77,6 +80,7 @@ export function convert(
   tree.setMzxid(config, 0);
   tree.setMtime(config, 0);
   recountQuotas(context);
+  context.ensemble.raiseLevel(Level.importedSessions);
   context.zxid = zxid;
   return znodes - tree.count;
 }

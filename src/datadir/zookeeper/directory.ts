@@ -1,6 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { listIfThere, withFile } from '../../storage/files.ts';
+import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
 import { corruption } from './format.ts';
 
 export const VERSION_DIRECTORY = 'version-2';
@@ -48,7 +49,7 @@ export async function listFiles(
   const pattern = kind === 'log' ? /^log\.([0-9a-f]+)$/ : /^snapshot\.([0-9a-f]+)(\.gz|\.snappy)?$/;
   const files = (await listIfThere(disk, directory)).flatMap((name) => {
     const hex = pattern.exec(name)?.[1];
-    return hex === undefined || name === 'log.7fffffffffffffff'
+    return hex === undefined || name === FENCE_NAME
       ? []
       : { path: `${directory}/${name}`, zxid: Number.parseInt(hex, 16) };
   });

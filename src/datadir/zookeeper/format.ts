@@ -39,6 +39,15 @@ export function epochOf(zxid: number): number {
   return Math.floor(zxid / ZXIDS_PER_EPOCH);
 }
 
+/** Whether `zxid` is the first transaction of an epoch after that of `previous`. */
+export function opensEpoch(previous: number, zxid: number): boolean {
+  return epochOf(zxid) > epochOf(previous) && zxid % ZXIDS_PER_EPOCH === 1;
+}
+
+export function gapText(previous: number, zxid: number): string {
+  return `gap in the log: zxid ${zxidText(zxid)} follows ${zxidText(previous)}`;
+}
+
 export function zxidText(zxid: number): string {
   return `0x${zxid.toString(16)}`;
 }
@@ -87,9 +96,4 @@ export function corruption(
 
 export function isCorruption(error: unknown): error is StorageError {
   return error instanceof StorageError && error.kind === 'damage';
-}
-
-/** The files are intact, but cannot be used for the request. */
-export function refusal(path: string, what: string, advice: string): StorageError {
-  return new StorageError('foreign', path, -1, -1, what, advice);
 }

@@ -1,3 +1,4 @@
+import { compress } from 'snappyjs';
 import { Writer } from '../../base/writer.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
@@ -77,4 +78,13 @@ export function contents(state: State): {
     znodes.push(`${tree.pathString(row)}=${Buffer.from(data.written())}`);
   }
   return { digestHigh, digestLow, znodes: znodes.sort() };
+}
+
+export function snappy(bytes: Uint8Array): Uint8Array {
+  const parts: Uint8Array[] = [Buffer.from('82534e41505059000000000100000001', 'hex')];
+  for (let at = 0; at < bytes.length; at += 100) {
+    const block = compress(bytes.slice(at, at + 100));
+    parts.push(Buffer.of(0, 0, 0, block.length), block);
+  }
+  return Buffer.concat(parts);
 }

@@ -1,22 +1,23 @@
 import { deflateSync, gzipSync } from 'node:zlib';
-import { compress } from 'snappyjs';
 import { describe, expect, it } from 'vitest';
+import { CommandKind } from '../../state/command.ts';
+import { openingBody } from '../../state/testing/commands.ts';
+import { Harness } from '../../state/testing/harness.ts';
 import { sessionPassword } from './conversion.ts';
 import { adler32 } from './format.ts';
-import { contents, DIRECTORY, read, readerOf, rowOf, sample } from './reader.test-helper.ts';
+import {
+  contents,
+  DIRECTORY,
+  read,
+  readerOf,
+  rowOf,
+  sample,
+  snappy,
+} from './reader.test-helper.ts';
 import { History, writeFiles } from './testing/history.ts';
 
 const hex = (zxid: number) => zxid.toString(16);
 const LOG = 'log.100000001';
-
-function snappy(bytes: Uint8Array) {
-  const parts: Uint8Array[] = [Buffer.from('82534e41505059000000000100000001', 'hex')];
-  for (let at = 0; at < bytes.length; at += 100) {
-    const block = compress(bytes.slice(at, at + 100));
-    parts.push(Buffer.of(0, 0, 0, block.length), block);
-  }
-  return Buffer.concat(parts);
-}
 
 describe('reading a stopped ZooKeeper', () => {
   const history = sample();
@@ -172,6 +173,19 @@ describe('reading a stopped ZooKeeper', () => {
       0xff << 24,
     ]);
     expect(warnings).toEqual(['ephemeral znodes deleted for lack of a session: 1']);
+  });
+
+  it('never gives a new session the id of an imported one', async () => {
+    const source = new History();
+    const imported = source.openSession(5000, 0x0100_0002);
+    const { state } = await read(source.files());
+    state.zxid = 2 * 2 ** 32;
+    const body = openingBody(6000, Uint8Array.of(1));
+    new Harness(state).command({ kind: CommandKind.openSession, ...imported, body });
+    expect([...state.sessions.values()]).toMatchObject([
+      { ...imported, timeoutMs: 5000 },
+      { high: imported.high, low: 2, timeoutMs: 6000 },
+    ]);
   });
 
   it('refuses session ids and epochs that Quoll cannot represent', async () => {

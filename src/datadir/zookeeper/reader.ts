@@ -5,6 +5,7 @@ import type { Secrets } from '../../io/secrets.ts';
 import { State, type StateOptions } from '../../state/state.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { withFile } from '../../storage/files.ts';
+import { unusable } from '../offline.ts';
 import type { OnProgress } from '../progress.ts';
 import { seedOf } from '../recover.ts';
 import { withDecompression } from './compression.ts';
@@ -16,7 +17,7 @@ import {
   type ZooKeeperDirectories,
   type ZooKeeperFile,
 } from './directory.ts';
-import { corruption, EPOCH_MAX, epochOf, isCorruption, refusal } from './format.ts';
+import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
 import { fileSource } from './input.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import { Replay } from './replay.ts';
@@ -279,7 +280,7 @@ export class ZooKeeperReader {
     const path = `${this.directories.snapshots}/${name}`;
     const epoch = Math.max((await readEpoch(this.options.disk, path)) ?? 0, minimum);
     if (epoch <= EPOCH_MAX) return epoch;
-    throw refusal(
+    throw unusable(
       path,
       `epoch ${epoch} exceeds the limit of ${EPOCH_MAX}`,
       'Copy the znodes with a client instead',

@@ -3,9 +3,10 @@ import type { StorageError } from '../../storage/errors.ts';
 import type { ZooKeeperFile } from './directory.ts';
 import {
   corruption,
-  epochOf,
   type FilePosition,
+  gapText,
   longText,
+  opensEpoch,
   ZXIDS_PER_EPOCH,
   type ZxidDigest,
   zxidText,
@@ -84,16 +85,11 @@ export class Replay {
 
   private checkEpochChange(transaction: Transaction): void {
     const { zxid } = transaction;
-    const opensEpoch = epochOf(zxid) > epochOf(this.zxid) && zxid % ZXIDS_PER_EPOCH === 1;
     const skipsCommitted =
       (this.nextSnapshot()?.zxid ?? zxid) < zxid ||
       (this.isFuzzy && (this.snapshot?.highestZxid ?? 0) < zxid - 1);
-    if (opensEpoch && !skipsCommitted) return;
-    throw corruption(
-      transaction,
-      `gap in the log: zxid ${zxidText(zxid)} follows ${zxidText(this.zxid)}`,
-      MISSING_LOG_ADVICE,
-    );
+    if (opensEpoch(this.zxid, zxid) && !skipsCommitted) return;
+    throw corruption(transaction, gapText(this.zxid, zxid), MISSING_LOG_ADVICE);
   }
 
   private compareSnapshotDigest(): void {

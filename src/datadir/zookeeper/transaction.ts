@@ -17,7 +17,7 @@ export class Operation {
   aclTo = 0;
   ownerHigh = 0;
   ownerLow = 0;
-  /** The new version or aversion; for a create the parent's cversion, or -1 before ZooKeeper 3.4. */
+  /** The new version or aversion; for a create the parent's cversion, or -1 in old logs. */
   version = -1;
 }
 

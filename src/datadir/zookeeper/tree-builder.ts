@@ -9,7 +9,7 @@ import { freshContext, type StateOptions } from '../../state/state.ts';
 import { isSystemPath } from '../../state/system-nodes.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import { refusal } from './format.ts';
+import { unusable } from '../offline.ts';
 import { isCreate, isDelete, type Operation, type Transaction } from './transaction.ts';
 
 const OWNER_HEAP_BYTES = 384;
@@ -47,10 +47,10 @@ export class TreeBuilder {
     const { tree, acls } = this.context;
     const heapBytes = acls.bytesUsed + this.owners.size * OWNER_HEAP_BYTES + otherBytes;
     if (tree.bytesUsed + heapBytes <= tree.maxBytes) return;
-    throw refusal(
+    throw unusable(
       file,
       `the data needs more than ${tree.maxBytes} bytes of memory`,
-      'Raise quoll.maxTreeBytes, or use a machine with more memory',
+      'Use a machine with more memory or, on a server, raise quoll.maxTreeBytes',
     );
   }
 

@@ -1,0 +1,68 @@
+import type { Command } from 'commander';
+import { exportZooKeeper } from '../../datadir/zookeeper/export.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import type { CommandContext } from '../command.ts';
+import { sourceDirectories } from '../data-source.ts';
+import { InvocationError } from '../exit-code.ts';
+import { copyMyid, offlineIo } from '../offline.ts';
+import { withProgress } from '../progress.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
+
+const HELP = `
+Writes a data directory that ZooKeeper 3.8 and 3.9 start on. The source keeps its data, but must
+be writable. Its myid is copied. Sessions that came from ZooKeeper can resume there; those opened
+on Quoll expire.
+
+Stop all servers first. In an ensemble, export every voter and copy the version-2 directory with
+the highest reported position (configuration, ballot, slot) to all ZooKeeper servers.
+
+Example:
+  quoll export /var/lib/quoll --into /var/lib/zookeeper-new
+
+Exit codes: 0 success, 2 invalid arguments, 3 source in use or corrupt, or target not empty.`;
+
+interface ExportArguments {
+  readonly into: string;
+  readonly dataLogDir?: string;
+}
+
+export function registerExport(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('export')
+    .description("convert a stopped server's data into a ZooKeeper data directory")
+    .argument('<source>', "Quoll's dataDir or zoo.cfg")
+    .requiredOption('--into <dir>', "ZooKeeper's new dataDir: must be empty or absent")
+    .option('--data-log-dir <dir>', "Quoll's dataLogDir, when the log is kept elsewhere")
+    .addHelpText('after', HELP)
+    .action((source: string, options: ExportArguments) => runExport(source, options, terminal));
+}
+
+async function runExport(
+  source: string,
+  { into, dataLogDir }: ExportArguments,
+  terminal: Terminal,
+): Promise<void> {
+  if (into === '') throw new InvocationError('--into needs a directory');
+  const from = sourceDirectories(source, dataLogDir);
+  const result = await withProgress((onProgress) =>
+    exportZooKeeper({ ...offlineIo(), from, into, onProgress }),
+  );
+  const { znodes, sessions, zxid, configurationId, ballot, slot, requiredFlags } = result;
+  copyMyid(from.dataDir, into);
+  terminal.out(
+    `${into}: exported at zxid ${zxidText(zxid)} (znodes: ${znodes}, sessions: ${sessions})\n`,
+  );
+  terminal.out(
+    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. In an ensemble, give every ZooKeeper the highest export.\n`,
+  );
+  terminal.out(
+    "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
+  );
+  if (requiredFlags.length > 0)
+    printWarning(terminal, `this data needs ZooKeeper to run with ${requiredFlags.join(' ')}`);
+  if (result.isDamaged)
+    printWarning(
+      terminal,
+      'the source log is corrupt: acknowledged writes may be missing; prefer another server',
+    );
+}

@@ -1,0 +1,182 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { sample } from '../../datadir/zookeeper/reader.test-helper.ts';
+import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { connect } from '../../entry/client.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { runCommandLine } from '../program.ts';
+import { withProgress } from '../progress.ts';
+import { ran } from '../terminal.test-helper.ts';
+
+const quoll = (...args: string[]) => ran((terminal) => runCommandLine(args, terminal));
+const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
+
+/** A ZooKeeper with a separate log directory, and the path of Quoll's future dataDir. */
+async function site(history = sample()) {
+  const root = mkdtempSync(`${tmpdir()}/quoll-import-`);
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  await writeFiles(new NodeDisk(), `${root}/zk/version-2`, { 'snapshot.0': history.snapshot(0) });
+  await writeFiles(new NodeDisk(), `${root}/logs/version-2`, { 'log.100000001': history.log() });
+  writeFileSync(`${root}/zk/myid`, '7\n');
+  writeFileSync(
+    `${root}/source.cfg`,
+    `\ufeffdataDir=${root}/zk \r\ndataLogDir=${root}/logs\r\ntickTime=soon\r\n`,
+  );
+  return {
+    root,
+    config: `${root}/source.cfg`,
+    into: `${root}/data`,
+    log: `${root}/logs/version-2/log.100000001`,
+  };
+}
+
+async function records(...args: string[]) {
+  const { code, out } = await quoll('log', '--json', ...args);
+  expect(code).toBe(0);
+  return out
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+}
+
+describe('quoll import and export', () => {
+  it('convert in both directions, and never overwrite', async () => {
+    const { root, config, into } = await site();
+    expect((await quoll('import', config, '--into', into, '--dry-run')).out).toContain(
+      'verified at zxid 0x200000005',
+    );
+    expect(readdirSync(root)).not.toContain('data');
+    for (const args of [
+      ['import', config, '--into', into],
+      ['export', into, '--into', `${root}/back`],
+    ]) {
+      expect(await quoll(...args)).toMatchObject({ code: 0, err: '' });
+      expect(await quoll(...args)).toMatchObject(failure(3, 'already contains data'));
+    }
+    expect(readdirSync(`${root}/back/version-2`).sort()).toEqual([
+      'acceptedEpoch',
+      'currentEpoch',
+      'snapshot.300000000',
+    ]);
+    expect(readFileSync(`${root}/back/myid`, 'utf8')).toBe('7\n');
+  });
+
+  it('name what is wrong with the arguments', async () => {
+    const { root, config, log } = await site();
+    expect(await quoll('import', config)).toMatchObject(failure(2, '--into'));
+    expect(await quoll('import', `${root}/none`, '--dry-run')).toMatchObject(
+      failure(2, 'no such file'),
+    );
+    expect(await quoll('import', log, '--dry-run')).toMatchObject(failure(2, 'zoo.cfg'));
+    expect(await quoll('import', root, '--dry-run')).toMatchObject(
+      failure(3, 'no ZooKeeper snapshot'),
+    );
+    expect(await quoll('import', `${root}/zk`, '--dry-run')).toMatchObject(
+      failure(3, '--data-log-dir'),
+    );
+    for (const target of ['zk', 'logs/version-2']) {
+      expect(await quoll('import', config, '--into', `${root}/${target}`)).toMatchObject(
+        failure(3, "ZooKeeper's files"),
+      );
+    }
+    expect(await quoll('export', config, '--into', `${root}/back`)).toMatchObject(
+      failure(3, 'no Quoll data'),
+    );
+  });
+
+  it('leave nothing that a server starts on when the source is corrupt', async () => {
+    const { root, config, into, log } = await site();
+    writeFileSync(log, readFileSync(log).fill(0xee, 100, 101));
+    expect(await quoll('import', config, '--into', into)).toMatchObject(
+      failure(3, `${log}, byte 77`),
+    );
+    expect(await quoll('log', log)).toMatchObject({
+      ...failure(3, 'byte 77'),
+      out: expect.stringContaining('createSession'),
+    });
+    await expect(TestRun.start([], { directory: root })).rejects.toThrow(
+      '"quoll import" did not finish',
+    );
+  });
+
+  it.each([
+    [true, '\r\x1b[K25% readi\r\x1b[K'],
+    [false, ''],
+  ])('show progress only on a terminal (%s)', async (isTTY, expected) => {
+    const written: string[] = [];
+    await withProgress(async (report) => report({ step: 'reading', done: 1, total: 4 }), {
+      isTTY,
+      columns: 10,
+      write: (text) => written.push(text),
+    });
+    expect(written.join('')).toBe(expected);
+  });
+});
+
+describe('quoll log', () => {
+  it("filters ZooKeeper's log, and escapes what clients wrote", async () => {
+    const history = sample();
+    history.create('/a b\u202e', '\x1b[2J\n');
+    const { config } = await site(history);
+    const zxids = async (...args: string[]) =>
+      (await records(config, ...args)).map(({ zxid }) => zxid);
+    expect(await zxids('--path', '/a/b/')).toEqual(['0x100000003', '0x100000005']);
+    expect(await zxids('--path', '/a', '--session', '0x0100004200000002')).toEqual([
+      '0x200000003',
+      '0x200000005',
+    ]);
+    expect(
+      await zxids('--since', '0x100000002', '--until', '2023-11-14 23:13:22,000+01:00'),
+    ).toEqual(['0x100000002', '0x100000003']);
+    expect(await zxids('--since', '15m')).toEqual([]);
+    expect((await quoll('log', config, '--zxid', '0x200000006', '--data')).out).toBe(
+      '2023-11-14T22:13:35.000Z 0x200000006 0x100004200000002 create "/a b\\u202e" bytes=5 data="\\u001b[2J\\n"\n',
+    );
+  });
+
+  it.each(['--since=2026-02-30', '--until=soon', '--zxid=0x', '--session=me', '--path=a'])(
+    'rejects %s',
+    async (option) => {
+      expect(await quoll('log', '.', option)).toMatchObject(failure(2, 'is invalid'));
+    },
+  );
+
+  it('shows who changed what on a running Quoll', async () => {
+    const { root, config, into } = await site();
+    await quoll('import', config, '--into', into);
+    const run = await TestRun.start([], { directory: root });
+    const zk = await connect(`127.0.0.1:${run.server.port}`);
+    await zk.addAuth('digest', 'alice:secret');
+    await zk
+      .multi()
+      .create('/n', Uint8Array.of(0xff))
+      .check('/n', { version: 0 })
+      .create('/n/e', 'x', { ephemeral: true, sequential: true })
+      .commit();
+    await expect(zk.multi().check('/n', { version: 0 }).delete('/n').commit()).rejects.toThrow();
+    await zk.close();
+    expect(await records(into, '--path', '/n', '--data', '--since', '1h')).toMatchObject([
+      {
+        operation: 'create',
+        path: '/n',
+        dataBase64: '/w==',
+        identities: ['ip:127.0.0.1', 'digest:alice'],
+      },
+      { operation: 'create', path: '/n/e0000000000', data: 'x', cause: 'multi' },
+      { operation: 'delete', path: '/n', error: 'notEmpty' },
+      { operation: 'delete', path: '/n/e0000000000', cause: 'closeSession' },
+    ]);
+    expect(await quoll('export', into, '--into', `${root}/back`)).toMatchObject(
+      failure(3, 'locked'),
+    );
+    await run.server.close();
+    const segment = `${into}/quoll/log/${readdirSync(`${into}/quoll/log`)
+      .sort()
+      .find((name) => readFileSync(`${into}/quoll/log/${name}`).includes('/n/e'))}`;
+    const bytes = readFileSync(segment);
+    writeFileSync(segment, bytes.fill(1, bytes.indexOf('/n/e'), bytes.indexOf('/n/e') + 1));
+    expect(await quoll('log', into)).toMatchObject(failure(3, `${segment}, byte `));
+  });
+});

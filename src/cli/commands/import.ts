@@ -1,0 +1,98 @@
+import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
+import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
+import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { memoryBytes } from '../../io/node/machine.ts';
+import type { CommandContext } from '../command.ts';
+import { sourceDirectories } from '../data-source.ts';
+import { InvocationError } from '../exit-code.ts';
+import { copyMyid, offlineIo } from '../offline.ts';
+import { withProgress } from '../progress.ts';
+import { bytesText, columns, printWarning, type Terminal } from '../terminal.ts';
+
+/** Of the machine's memory; the rest is for the heap and the snapshot that is written. */
+const MEMORY_SHARE = 0.75;
+
+const HELP = `
+Reads the snapshots and logs of ZooKeeper 3.4 to 3.9, and keeps every znode, stat, ACL, quota and
+session. The source is never modified. Its myid is copied.
+
+Stop ZooKeeper first. In an ensemble one server's directory may lack acknowledged writes: import
+every voter's, or use 'quoll serve --take-over'.
+
+Examples:
+  quoll import /etc/zookeeper/conf/zoo.cfg --dry-run
+  quoll import /var/lib/zookeeper --into /var/lib/quoll
+
+Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or incomplete, or target not empty.`;
+
+interface ImportArguments {
+  readonly into?: string;
+  readonly dataLogDir?: string;
+  readonly dryRun?: boolean;
+  readonly ignoreDigest?: boolean;
+  readonly dropSessions?: boolean;
+}
+
+export function registerImport(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('import')
+    .description("convert ZooKeeper's data directory into a new Quoll data directory")
+    .argument('<source>', "ZooKeeper's dataDir or zoo.cfg")
+    .option('--into <dir>', 'the new dataDir: must be empty or absent')
+    .option('--data-log-dir <dir>', "ZooKeeper's dataLogDir, when the log is kept elsewhere")
+    .option('--dry-run', 'read and verify everything, but write nothing')
+    .option('--ignore-digest', 'only warn about a digest mismatch, as ZooKeeper does')
+    .option('--drop-sessions', 'leave out sessions and their ephemeral znodes')
+    .addHelpText('after', HELP)
+    .action((source: string, options: ImportArguments) => runImport(source, options, terminal));
+}
+
+async function runImport(
+  source: string,
+  options: ImportArguments,
+  terminal: Terminal,
+): Promise<void> {
+  const into = options.dryRun ? null : options.into;
+  if (into === undefined || into === '')
+    throw new InvocationError('specify --into <dir> or --dry-run');
+  const from = sourceDirectories(source, options.dataLogDir);
+  const maxTreeBytes = Math.floor(memoryBytes() * MEMORY_SHARE);
+  const data = await withProgress((onProgress) =>
+    importZooKeeper({
+      ...options,
+      ...offlineIo(),
+      gunzip: nodeGunzip,
+      from,
+      into,
+      maxTreeBytes,
+      onProgress,
+    }),
+  );
+  if (into !== null) copyMyid(from.dataDir, into);
+  for (const warning of data.warnings) printWarning(terminal, warning);
+  terminal.out(summary(data));
+  terminal.out(
+    into === null
+      ? 'Dry run: nothing was written.\n'
+      : `Imported. Start Quoll with dataDir=${into}\n`,
+  );
+}
+
+function summary(data: ZooKeeperStatus): string {
+  const { verifiedZxid, shortestSessionTimeoutMs: timeoutMs } = data;
+  return columns([
+    ['Snapshot', data.snapshot ?? 'none'],
+    ['Transactions', `${data.transactions} replayed`],
+    ['Position', `epoch ${data.currentEpoch}, zxid ${zxidText(data.zxid)}`],
+    [
+      'Digest',
+      verifiedZxid === null ? 'not verified' : `verified at zxid ${zxidText(verifiedZxid)}`,
+    ],
+    ['Znodes', `${data.znodes}, ${bytesText(data.bytesUsed)} in memory`],
+    ['Sessions', data.sessions === 0 ? '0' : `${data.sessions}, shortest timeout ${timeoutMs} ms`],
+    ['ACL schemes', printable(data.aclSchemes.join(', '))],
+  ]);
+}

@@ -1,0 +1,111 @@
+import { basename } from 'node:path';
+import { type Command, InvalidArgumentError } from 'commander';
+import { visitQuollLog } from '../../datadir/log/quoll-records.ts';
+import {
+  firstZxidOf,
+  type LogFilter,
+  matches,
+  type RecordVisitor,
+} from '../../datadir/log/record.ts';
+import { visitZooKeeperLog } from '../../datadir/log/zookeeper-records.ts';
+import { unusable } from '../../datadir/offline.ts';
+import { StoredLog } from '../../datadir/stored-log.ts';
+import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
+import { isFormatted } from '../../storage/superblock.ts';
+import type { CommandContext } from '../command.ts';
+import { isDirectory, sourceDirectories } from '../data-source.ts';
+import { parseLogPosition, parseZxid } from '../log-position.ts';
+import { formatRecord, type RecordFormat } from '../log-records.ts';
+import { offlineIo } from '../offline.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
+
+const OUTPUT_CHARS = 16_384;
+
+const HELP = `
+Prints one line per operation: time (UTC), zxid, session, operation and path. Quoll's log also has
+the client's address and identities. Nothing is modified, and the server may be running.
+
+A position is a zxid, an ISO 8601 time (local unless it has a zone), or an age such as 90s, 15m,
+2h or 7d. After a take-over, specify the version-2 directory to see ZooKeeper's log.
+
+Examples:
+  quoll log /var/lib/quoll --path /app/config        who changed or deleted this znode, and when
+  quoll log zoo.cfg --since 15m --json
+  quoll log /var/lib/zookeeper --session 0x100001194de0000
+
+Exit codes: 0 success, 2 invalid arguments, 3 no log or a corrupt log.`;
+
+interface LogArguments extends LogFilter, RecordFormat {
+  readonly dataLogDir?: string;
+}
+
+export function registerLog(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('log')
+    .description("print Quoll's or ZooKeeper's transaction log")
+    .argument('<source>', 'a dataDir, a zoo.cfg, or one log file of ZooKeeper')
+    .option('--data-log-dir <dir>', 'the dataLogDir, when the log is kept elsewhere')
+    .option('--path <path>', 'only this znode and its descendants', parsePath)
+    .option('--session <id>', 'only this session', parseSession)
+    .option('--zxid <zxid>', 'only this transaction', parseZxid)
+    .option('--since <position>', 'start at this zxid or time', parseLogPosition)
+    .option('--until <position>', 'end at this zxid or time, inclusive', parseLogPosition)
+    .option('--data', 'include the data that was written')
+    .option('--json', 'print one JSON object per line')
+    .addHelpText('after', HELP)
+    .action((source: string, options: LogArguments) => runLog(source, options, terminal));
+}
+
+async function runLog(source: string, options: LogArguments, terminal: Terminal): Promise<void> {
+  let output = '';
+  const flush = (): void => {
+    terminal.out(output);
+    output = '';
+  };
+  await visit(source, options.dataLogDir, {
+    fromZxid: firstZxidOf(options),
+    onRecord: (record) => {
+      if (matches(record, options)) output += formatRecord(record, options);
+      if (output.length >= OUTPUT_CHARS) flush();
+    },
+    onWarning: (warning) => {
+      flush();
+      printWarning(terminal, warning);
+    },
+  }).finally(flush);
+}
+
+async function visit(
+  source: string,
+  logDirectory: string | undefined,
+  visitor: RecordVisitor,
+): Promise<void> {
+  const io = offlineIo();
+  const { disk } = io;
+  if (!isDirectory(source) && /^log\.[0-9a-f]+\b/.test(basename(source))) {
+    return visitZooKeeperLog(disk, [{ path: source, zxid: 0 }], visitor);
+  }
+  const { dataDir, dataLogDir } = sourceDirectories(source, logDirectory);
+  if (await isFormatted(disk, `${dataDir}/quoll`))
+    return visitQuollLog(await StoredLog.open(io, dataDir, dataLogDir), visitor);
+  const { logs: directory } = await locateDirectories(disk, dataDir, dataLogDir);
+  const logs = await listFiles(disk, directory, 'log');
+  if (logs.length > 0) return visitZooKeeperLog(disk, logs, visitor);
+  throw unusable(
+    directory,
+    'directory contains no transaction log',
+    'Specify the zoo.cfg, or the dataDir and --data-log-dir',
+  );
+}
+
+function parsePath(text: string): string {
+  if (!text.startsWith('/')) throw new InvalidArgumentError('A path starts with "/".');
+  return text.replace(/\/$/, '') || '/';
+}
+
+/** Java prints session ids with the top bit set as negative decimals. */
+function parseSession(text: string): string {
+  if (!/^(0x[0-9a-f]{1,16}|-?\d{1,20})$/i.test(text))
+    throw new InvalidArgumentError('Expected a session id, such as 0x100001194de0000.');
+  return `0x${BigInt.asUintN(64, BigInt(text)).toString(16)}`;
+}

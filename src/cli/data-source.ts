@@ -1,0 +1,30 @@
+import { statSync } from 'node:fs';
+import type { Directories } from '../datadir/offline.ts';
+import { InvocationError } from './exit-code.ts';
+import { loadProcessConfig } from './load-config.ts';
+
+export function isDirectory(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) throw new InvocationError(`${path}: no such file or directory`);
+  return stats.isDirectory();
+}
+
+/** The directories of a dataDir or zoo.cfg argument. The file's other keys may be invalid. */
+export function sourceDirectories(source: string, dataLogDir: string | undefined): Directories {
+  const found = isDirectory(source) ? { dataDir: source } : configuredDirectories(source);
+  const directories = dataLogDir === undefined ? found : { ...found, dataLogDir };
+  for (const path of Object.values(directories)) {
+    if (!isDirectory(path)) throw new InvocationError(`${path}: not a directory`);
+  }
+  return directories;
+}
+
+function configuredDirectories(file: string): Directories {
+  const { settings } = loadProcessConfig(file, { definitions: [], flags: [] });
+  const dataDir = settings.text('dataDir');
+  if (dataDir === undefined)
+    throw new InvocationError(
+      `${file}: expected a directory, or a readable zoo.cfg that sets dataDir`,
+    );
+  return { dataDir, dataLogDir: settings.text('dataLogDir') ?? dataDir };
+}

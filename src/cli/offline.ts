@@ -1,0 +1,21 @@
+import { constants, copyFileSync, existsSync } from 'node:fs';
+import type { OfflineIo } from '../datadir/offline.ts';
+import { NodeChecksums } from '../io/node/checksums.ts';
+import { NodeClock } from '../io/node/clock.ts';
+import { NodeDisk } from '../io/node/disk.ts';
+import { NodeSecrets } from '../io/node/secrets.ts';
+
+export function offlineIo(): OfflineIo {
+  return {
+    disk: new NodeDisk(),
+    checksums: new NodeChecksums(),
+    clock: new NodeClock(),
+    secrets: new NodeSecrets(),
+  };
+}
+
+/** Keeps the server's id, unless the target already has one. */
+export function copyMyid(dataDir: string, into: string): void {
+  const [from, to] = [`${dataDir}/myid`, `${into}/myid`];
+  if (existsSync(from) && !existsSync(to)) copyFileSync(from, to, constants.COPYFILE_EXCL);
+}

@@ -1,0 +1,122 @@
+import { DecodeError, Reader } from '../../base/reader.ts';
+import { utf8Decode } from '../../base/utf8.ts';
+import { Op } from '../../protocol/constants.ts';
+import { openEntry } from '../../replica/pipeline/applier.ts';
+import { CommandHeader, CommandKind } from '../../state/command.ts';
+import { Identities } from '../../state/identities.ts';
+import { ChangeKind, type Changes, type Outcome } from '../../state/outcome.ts';
+import type { State } from '../../state/state.ts';
+import { WriteRequest } from '../../state/write-request.ts';
+import type { StoredLog } from '../stored-log.ts';
+import { longText, zxidText } from '../zookeeper/format.ts';
+import { dataOf, type LogRecord, operationName, type RecordVisitor } from './record.ts';
+
+const COMMAND_NAMES: Readonly<Record<number, string>> = {
+  [CommandKind.openSession]: 'createSession',
+  [CommandKind.expireSession]: 'expireSession',
+  [CommandKind.reapNode]: 'deleteContainer',
+  [CommandKind.openEpoch]: 'newEpoch',
+  [CommandKind.setMembership]: 'reconfig',
+};
+
+type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause'>;
+
+/** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
+export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Promise<void> {
+  const earlier = log.bases.filter(({ zxid }) => zxid < visitor.fromZxid).reverse();
+  const { base, state } = await log.load([...earlier, ...log.bases.slice(earlier.length)]);
+  for (const warning of log.warnings) visitor.onWarning(warning);
+  if (base.zxid >= Math.max(visitor.fromZxid, 1)) {
+    visitor.onWarning(`the retained log starts after zxid ${zxidText(base.zxid)}`);
+  }
+  const batch = new Reader();
+  for await (const entries of log.entries(base)) {
+    for (const entry of entries) {
+      openEntry(batch, entry);
+      while (batch.remaining > 0) {
+        const from = batch.span();
+        visitCommand(state, new Reader(batch.bytes.subarray(from, batch.at)), visitor);
+      }
+      state.applied(entry.slot);
+    }
+  }
+}
+
+function visitCommand(state: State, command: Reader, visitor: RecordVisitor): void {
+  const before = state.zxid;
+  const outcome = state.apply(command);
+  // Retransmissions, reconnects and bookkeeping take no zxid.
+  if (state.zxid === before || state.zxid < visitor.fromZxid) return;
+  const header = new CommandHeader();
+  command.at = 0;
+  header.decode(command);
+  const identities =
+    header.identitiesLength === 0
+      ? Identities.none
+      : Identities.decode(command.bytes.subarray(header.identitiesAt));
+  const common = {
+    zxid: state.zxid,
+    timeMs: state.timeMs,
+    session: longText(outcome.sessionHigh, outcome.sessionLow),
+    error: errorOf(outcome),
+    identities: identities.list,
+  };
+  for (const part of partsOf(outcome, command)) visitor.onRecord({ ...common, ...part });
+}
+
+function partsOf({ kind, opcode, changes, closedSession }: Outcome, body: Reader): Part[] {
+  const name = COMMAND_NAMES[kind] ?? operationName(opcode);
+  const requests = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
+  if (changes.count === 0) return requests.length > 0 ? requests : [{ operation: name }];
+  const parts: Part[] = closedSession ? [{ operation: name }] : [];
+  for (let i = 0; i < changes.count; i++) {
+    const isEphemeral = closedSession && changes.kind[i] === ChangeKind.deleted;
+    const part = isEphemeral
+      ? { operation: 'delete', cause: name }
+      : (requests[i] ?? { operation: name });
+    parts.push({ ...part, path: pathOf(changes, i) });
+  }
+  return parts;
+}
+
+function pathOf({ bytes, pathFrom, pathTo }: Changes, i: number): string {
+  return utf8Decode(bytes[i] as Uint8Array, pathFrom[i] as number, pathTo[i] as number);
+}
+
+/** The operations that change a znode if they succeed, in order. */
+function decodeRequests(opcode: number, body: Reader): Part[] {
+  if (opcode === Op.closeSession || opcode === Op.reconfig) return [];
+  const request = new WriteRequest();
+  const describe = (): Part => ({
+    operation: operationName(request.opcode),
+    path: utf8Decode(body.bytes, request.pathFrom, request.pathTo),
+    ...(request.opcode === Op.delete ? {} : dataOf(body.bytes, request)),
+  });
+  try {
+    if (opcode !== Op.multi) {
+      request.decode(opcode, body);
+      return [describe()];
+    }
+    const parts: Part[] = [];
+    while (request.decodeOfMulti(body)) {
+      if (request.opcode !== Op.check) parts.push({ ...describe(), cause: 'multi' });
+    }
+    return parts;
+  } catch (error) {
+    // The outcome already says that the request was malformed.
+    if (error instanceof DecodeError) return [];
+    throw error;
+  }
+}
+
+/** A failed multi has its error in the results, not in the reply header. */
+function errorOf({ opcode, error, body }: Outcome): number {
+  if (opcode !== Op.multi || error !== 0) return error;
+  const results = new Reader(body.written());
+  while (results.i32() === Op.error && !results.bool()) {
+    const code = results.i32();
+    if (code !== 0) return code;
+    results.skip(4);
+  }
+  return 0;
+}

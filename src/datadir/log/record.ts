@@ -1,0 +1,74 @@
+import { Op } from '../../protocol/constants.ts';
+import type { Identity } from '../../state/identities.ts';
+
+/** One operation in Quoll's or ZooKeeper's log. Those of one transaction share a zxid. */
+export interface LogRecord {
+  readonly zxid: number;
+  readonly timeMs: number;
+  /** In hexadecimal; 0x0 if a server made the change. */
+  readonly session: string;
+  readonly operation: string;
+  readonly path?: string;
+  /** Valid only during the visit. */
+  readonly data?: Uint8Array;
+  /** The transaction that this operation is a part or a consequence of, such as multi. */
+  readonly cause?: string;
+  /** Nonzero if the request failed and changed nothing. */
+  readonly error?: number;
+  /** Only Quoll logs these. */
+  readonly identities?: readonly Identity[];
+}
+
+export type LogPosition = { readonly zxid: number } | { readonly timeMs: number };
+
+export interface LogFilter {
+  /** A znode and its descendants. */
+  readonly path?: string;
+  readonly session?: string;
+  readonly zxid?: number;
+  /** Both are inclusive. */
+  readonly since?: LogPosition;
+  readonly until?: LogPosition;
+}
+
+export interface RecordVisitor {
+  /** Files that end before this zxid need not be read. */
+  readonly fromZxid: number;
+  onRecord(record: LogRecord): void;
+  onWarning(warning: string): void;
+}
+
+const OPERATION_NAMES = new Map<number, string>(
+  Object.entries(Op).map(([name, code]) => [code, name]),
+);
+
+export function operationName(opcode: number): string {
+  return OPERATION_NAMES.get(opcode === Op.create2 ? Op.create : opcode) ?? `opcode ${opcode}`;
+}
+
+export function dataOf(
+  bytes: Uint8Array,
+  { dataFrom, dataLength }: { readonly dataFrom: number; readonly dataLength: number },
+): Pick<LogRecord, 'data'> {
+  return dataLength < 0 ? {} : { data: bytes.subarray(dataFrom, dataFrom + dataLength) };
+}
+
+export function matches(
+  record: LogRecord,
+  { path, session, zxid, since, until }: LogFilter,
+): boolean {
+  if (session !== undefined && record.session !== session) return false;
+  if (zxid !== undefined && record.zxid !== zxid) return false;
+  if (since !== undefined && compare(record, since) < 0) return false;
+  if (until !== undefined && compare(record, until) > 0) return false;
+  if (path === undefined || record.path === path) return true;
+  return record.path?.startsWith(path === '/' ? path : `${path}/`) === true;
+}
+
+export function firstZxidOf({ zxid, since }: LogFilter): number {
+  return zxid ?? (since !== undefined && 'zxid' in since ? since.zxid : 0);
+}
+
+function compare(record: LogRecord, position: LogPosition): number {
+  return 'zxid' in position ? record.zxid - position.zxid : record.timeMs - position.timeMs;
+}

@@ -1,0 +1,50 @@
+import { utf8Decode } from '../../base/utf8.ts';
+import type { Disk } from '../../io/disk.ts';
+import { Op } from '../../protocol/constants.ts';
+import { withFile } from '../../storage/files.ts';
+import { logsFrom, type ZooKeeperFile } from '../zookeeper/directory.ts';
+import { gapText, longText, opensEpoch } from '../zookeeper/format.ts';
+import { LogCursor } from '../zookeeper/log-cursor.ts';
+import type { Transaction } from '../zookeeper/transaction.ts';
+import { dataOf, operationName, type RecordVisitor } from './record.ts';
+
+/** A gap is only a warning: a follower that was sent a snapshot has one, and the rest is valid. */
+export async function visitZooKeeperLog(
+  disk: Disk,
+  logs: readonly ZooKeeperFile[],
+  visitor: RecordVisitor,
+): Promise<void> {
+  let previous = Number.POSITIVE_INFINITY;
+  const onTransaction = (transaction: Transaction): void => {
+    const { zxid, file, offset } = transaction;
+    if (zxid > previous + 1 && !opensEpoch(previous, zxid)) {
+      visitor.onWarning(`${file}, byte ${offset}: ${gapText(previous, zxid)}`);
+    }
+    previous = zxid;
+    visitTransaction(transaction, visitor);
+  };
+  for (const { path } of logsFrom(logs, visitor.fromZxid)) {
+    await withFile(disk, path, (file) => new LogCursor().readToEnd(file, { onTransaction }));
+  }
+}
+
+function visitTransaction(transaction: Transaction, visitor: RecordVisitor): void {
+  const { bytes, zxid, timeMs, type, error, operations } = transaction;
+  const common = {
+    zxid,
+    timeMs,
+    session: longText(transaction.sessionHigh, transaction.sessionLow),
+  };
+  const name = operationName(type);
+  if (operations.length === 0 || type === Op.closeSession)
+    visitor.onRecord({ ...common, operation: name, error });
+  for (const part of operations) {
+    visitor.onRecord({
+      ...common,
+      operation: operationName(part.type),
+      path: utf8Decode(bytes, part.pathFrom, part.pathTo),
+      ...dataOf(bytes, part),
+      ...(part.type === type ? {} : { cause: name }),
+    });
+  }
+}

@@ -1,0 +1,182 @@
+import type { Checksums } from '../io/checksums.ts';
+import type { Disk, DiskFile } from '../io/disk.ts';
+import type { Secrets } from '../io/secrets.ts';
+import { StateLoader } from '../state/loader.ts';
+import { State } from '../state/state.ts';
+import { firstNeeded } from '../storage/covered.ts';
+import { StorageError } from '../storage/errors.ts';
+import { listIfThere, numberInName, pathsOf, withFile } from '../storage/files.ts';
+import { isMovePending } from '../storage/log-location.ts';
+import type { LogPlace } from '../storage/log-reading.ts';
+import { GENESIS_HASH } from '../storage/record.ts';
+import { SegmentScan } from '../storage/scan.ts';
+import { SEGMENT_HEADER_BYTES } from '../storage/segment.ts';
+import { type FoundSegment, findSegments } from '../storage/segments.ts';
+import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshot-file.ts';
+import { readSlices } from '../storage/snapshot-reader.ts';
+import { readSuperblocks } from '../storage/superblock.ts';
+import type { Anchor, LogEntry } from '../storage/types.ts';
+import { seedOf } from './recover.ts';
+
+export interface StoredLogIo {
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+  readonly secrets: Secrets;
+}
+
+/** A state from which the log can be replayed: a snapshot, or the empty tree before slot 1. */
+export interface ReplayBase extends Anchor {
+  readonly zxid: number;
+  readonly file: string | null;
+}
+
+/** Reads Quoll's snapshots and log without locking or writing, so the server may be running. */
+export class StoredLog {
+  /** Oldest first. */
+  readonly bases: ReplayBase[] = [];
+  readonly warnings: string[] = [];
+  private readonly place: LogPlace & StoredLogIo;
+  private readonly segments: readonly FoundSegment[];
+  /** An unfinished log rewrite has invalidated this slot and all later ones. */
+  private readonly endSlot: number;
+
+  private constructor(
+    place: LogPlace & StoredLogIo,
+    segments: readonly FoundSegment[],
+    endSlot: number,
+  ) {
+    this.place = place;
+    this.segments = segments;
+    this.endSlot = endSlot;
+  }
+
+  static async open(io: StoredLogIo, dataDir: string, dataLogDir?: string): Promise<StoredLog> {
+    const configured = pathsOf(dataDir, dataLogDir);
+    const paths = (await isMovePending(io.disk, configured)) ? pathsOf(dataDir) : configured;
+    const { newest } = await readSuperblocks(io.disk, io.checksums, paths.own);
+    if (newest === null)
+      throw new StorageError('damage', paths.own, -1, -1, 'no superblock can be read');
+    const place = { ...io, directory: paths.log, clusterId: newest.clusterId };
+    const segments = await findSegments(place);
+    if (segments.length === 0) {
+      throw new StorageError(
+        'damage',
+        paths.log,
+        -1,
+        -1,
+        'the directory contains no log segment',
+        'Specify the dataLogDir',
+      );
+    }
+    const log = new StoredLog(
+      place,
+      segments,
+      newest.adoption?.fromSlot ?? Number.POSITIVE_INFINITY,
+    );
+    await log.findBases(paths.snapshots);
+    return log;
+  }
+
+  private async findBases(directory: string): Promise<void> {
+    const { disk, checksums, clusterId } = this.place;
+    const firstSlot = this.segments.find(({ segment }) => segment.firstSlot > 0)?.segment.firstSlot;
+    const names = (await listIfThere(disk, directory)).filter(
+      (name) => numberInName(name, SNAPSHOT_EXTENSION) >= 0,
+    );
+    if (firstSlot === 1 || (firstSlot === undefined && names.length === 0)) {
+      this.bases.push({ slot: 0, hash: GENESIS_HASH, zxid: 0, file: null });
+    }
+    for (const name of firstSlot === undefined ? names.slice(-1) : names) {
+      try {
+        const info = await withFile(disk, `${directory}/${name}`, (file) =>
+          readSnapshotInfo(file, checksums, clusterId),
+        );
+        if (info.slot + 1 >= (firstSlot ?? 0)) this.bases.push(info);
+      } catch (error) {
+        this.skipSnapshot(error);
+      }
+    }
+  }
+
+  /** Loads the first intact one of `candidates`. */
+  async load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }> {
+    for (const base of candidates) {
+      try {
+        return { base, state: await this.stateOf(base) };
+      } catch (error) {
+        this.skipSnapshot(error);
+      }
+    }
+    const what = ['no intact snapshot precedes the log', ...this.warnings].join('; ');
+    throw new StorageError(
+      'stale',
+      this.place.directory,
+      -1,
+      -1,
+      what,
+      'Use the directory of another server',
+    );
+  }
+
+  private async stateOf({ file: path, slot }: ReplayBase): Promise<State> {
+    const { disk, checksums, clusterId, secrets } = this.place;
+    const options = { seed: seedOf(secrets), verifyContent: false, keepsSlices: true };
+    if (path === null) return new State(options);
+    const loader = new StateLoader(options);
+    await withFile(disk, path, async (file) => {
+      const { bytes, footer } = await readSnapshotInfo(file, checksums, clusterId);
+      for await (const slice of readSlices(file, checksums, bytes, footer, true))
+        loader.accept(slice);
+    });
+    const state = loader.finish();
+    state.applied(slot);
+    return state;
+  }
+
+  private skipSnapshot(error: unknown): void {
+    if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
+    this.warnings.push(`skipped snapshot ${error.finding}`);
+  }
+
+  /** The entries after `base`, in batches. The last ones of a member may be undecided. */
+  async *entries(base: Anchor): AsyncGenerator<LogEntry[]> {
+    let previous: Anchor | null = null;
+    const needed = this.segments.slice(firstNeeded(this.segments, base.slot));
+    const lastUsed = needed.findLastIndex(({ segment }) => segment.firstSlot > 0);
+    for (const [index, { segment, bad }] of needed.entries()) {
+      if (bad !== null) throw bad;
+      if (segment.firstSlot === base.slot + 1) previous = base;
+      const file = await this.place.disk.open(segment.path, 'read');
+      try {
+        for await (const entries of this.scan(file, index > lastUsed ? null : previous)) {
+          // A running server has started this segment since the listing.
+          if (index > lastUsed) return;
+          yield entries.filter(({ slot }) => slot > base.slot && slot < this.endSlot);
+          previous = entries.at(-1) as LogEntry;
+          if (previous.slot + 1 >= this.endSlot) return;
+        }
+      } finally {
+        await file.close();
+      }
+    }
+  }
+
+  private async *scan(file: DiskFile, previous: Anchor | null): AsyncGenerator<LogEntry[]> {
+    const options = { ...this.place, file, to: await file.size() };
+    const scan = new SegmentScan({ ...options, from: SEGMENT_HEADER_BYTES, previous });
+    for (let entries = await scan.next(); entries !== null; entries = await scan.next())
+      yield entries;
+    if (scan.end?.kind !== 'damage') return;
+    // An append during the scan looks like corruption, until the record is read again.
+    const retry = new SegmentScan({ ...options, from: scan.offset, previous: scan.tail });
+    if ((await retry.next()) !== null) return;
+    throw new StorageError(
+      'damage',
+      file.path,
+      scan.offset,
+      -1,
+      scan.end.reason,
+      'Use the directory of another server',
+    );
+  }
+}

@@ -1,0 +1,84 @@
+import { expect, it } from 'vitest';
+import type { SimDisk } from '../../io/memory/disk.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { listIfThere } from '../../storage/files.ts';
+import { unfinishedCommand } from '../../storage/unfinished.ts';
+import { loadStopped } from '../rescue.ts';
+import { zooKeeperDirectories } from './directory.ts';
+import { exportZooKeeper } from './export.ts';
+import { importZooKeeper } from './import.ts';
+import { readerOf, sample } from './reader.test-helper.ts';
+import { ZooKeeperReader } from './reader.ts';
+
+const IO = {
+  checksums: new NodeChecksums(),
+  clock: new NodeClock(),
+  secrets: new NodeSecrets(),
+  storageSizes: { segmentBytesFirst: 8192, segmentBytesMax: 8192, reserveBytes: 4096 },
+  gunzip: null,
+  maxTreeBytes: 2 ** 28,
+};
+
+const IMPORT = {
+  name: 'import',
+  run: (disk: SimDisk) => importZooKeeper({ ...IO, disk, from: { dataDir: '/zk' }, into: '/q' }),
+  isUsable: async (disk: SimDisk) =>
+    (await listIfThere(disk, '/q/quoll')).length > 0 &&
+    (await unfinishedCommand(disk, '/q')) === null,
+  load: (disk: SimDisk) => loadStopped({ ...IO, disk }, { dataDir: '/q' }),
+};
+
+const EXPORT = {
+  name: 'export',
+  run: (disk: SimDisk) => exportZooKeeper({ ...IO, disk, from: { dataDir: '/q' }, into: '/back' }),
+  isUsable: async (disk: SimDisk) => {
+    const names = await listIfThere(disk, '/back/version-2');
+    return names.length > 0 && !names.some((name) => name.startsWith('log.'));
+  },
+  load: (disk: SimDisk) =>
+    new ZooKeeperReader({ ...IO, disk, directories: zooKeeperDirectories('/back') }).finish(),
+};
+
+it.each([IMPORT, EXPORT])(
+  '$name is complete or can be repeated after a power loss at any operation',
+  async (command) => {
+    const { disk: source } = await readerOf(sample().files());
+    const imported = source.reboot(() => 1);
+    const { digestHigh, digestLow } = (await IMPORT.run(imported)).state;
+    let choices = 0;
+    let crashAt = 0;
+    for (let crashed = true; crashed; ) {
+      const disk = (command === IMPORT ? source : imported).reboot(() => 1);
+      disk.crashAt = ++crashAt;
+      crashed = await new Promise<boolean>((resolve, reject) => {
+        disk.onCrash = () => resolve(true);
+        command.run(disk).then(() => resolve(false), reject);
+      });
+      for (const choose of [() => 0, (count: number) => choices++ % count]) {
+        const rebooted = disk.reboot(choose);
+        if (crashed && !(await command.isUsable(rebooted))) await command.run(rebooted);
+        expect(await command.isUsable(rebooted)).toBe(true);
+        const { state } = await command.load(rebooted);
+        expect([state.digestHigh, state.digestLow], `operation ${crashAt}`).toEqual([
+          digestHigh,
+          digestLow,
+        ]);
+      }
+    }
+    expect(crashAt).toBeGreaterThan(40);
+  },
+  120_000,
+);
+
+it('only reads the source of an import', async () => {
+  const { disk } = await readerOf(sample().files());
+  const operations = new Set<string>();
+  disk.fault = (operation, path) => {
+    if (path.startsWith('/zk')) operations.add(operation);
+    return null;
+  };
+  await IMPORT.run(disk);
+  expect([...operations].sort()).toEqual(['close', 'list', 'open', 'read', 'size']);
+});

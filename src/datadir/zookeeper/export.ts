@@ -1,0 +1,94 @@
+import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
+import type { Disk } from '../../io/disk.ts';
+import { kindOf, NodeKind } from '../../state/node-kind.ts';
+import type { State } from '../../state/state.ts';
+import { nextInPreorder } from '../../state/tree/preorder.ts';
+import { createWhole, listIfThere, writeAll } from '../../storage/files.ts';
+import { writeMarker } from '../../storage/marker.ts';
+import { refuseUnfinished } from '../../storage/unfinished.ts';
+import { type Directories, type OfflineIo, requireData, unusable } from '../offline.ts';
+import type { OnProgress } from '../progress.ts';
+import { loadStopped, type Rescued } from '../rescue.ts';
+import { VERSION_DIRECTORY } from './directory.ts';
+import { epochOf } from './format.ts';
+import { snapshotBlocks } from './snapshot-writer.ts';
+
+/** ZooKeeper takes this file for a corrupt log and exits, instead of starting empty. */
+const UNFINISHED = 'log.7ffffffffffffffe';
+const UNFINISHED_TEXT = '"quoll export" did not finish writing this directory. Run it again.\n';
+/** Space in a request for the path and the ACL. */
+const REQUEST_OVERHEAD_BYTES = 65_536;
+
+export interface ExportOptions extends OfflineIo {
+  readonly from: Directories;
+  readonly into: string;
+  readonly onProgress?: OnProgress;
+}
+
+export interface Exported extends Rescued {
+  readonly zxid: number;
+  readonly sessions: number;
+  /** JVM flags without which ZooKeeper would misread the data. */
+  readonly requiredFlags: readonly string[];
+}
+
+/** Writes the data of a stopped server as a ZooKeeper data directory. */
+export async function exportZooKeeper(options: ExportOptions): Promise<Exported> {
+  const { disk, from, into, onProgress } = options;
+  const directory = `${into}/${VERSION_DIRECTORY}`;
+  await requireData(disk, from.dataDir);
+  await refuseUnfinished(disk, from.dataDir);
+  await prepare(disk, into, directory);
+  onProgress?.({ step: `reading ${from.dataDir}`, done: 0, total: 0 });
+  const { state, ...position } = await loadStopped(options, from);
+  // The zxid stays exact: ZooKeeper servers with equal zxids assume that their trees are equal.
+  const { zxid } = state;
+  if (state.membership !== null) state.disband();
+  state.zxid = zxid;
+  await createWhole(disk, directory, `snapshot.${zxid.toString(16)}`, async (file) => {
+    let offset = 0;
+    for (const { bytes, znodes } of snapshotBlocks(state)) {
+      await writeAll(file, [bytes], offset);
+      offset += bytes.length;
+      onProgress?.({ step: `writing ${directory}`, done: znodes, total: state.tree.count });
+    }
+  });
+  for (const name of ['acceptedEpoch', 'currentEpoch'])
+    await writeMarker(disk, directory, name, String(epochOf(zxid)));
+  await disk.remove(`${directory}/${UNFINISHED}`);
+  await disk.syncDirectory(directory);
+  return { ...position, zxid, sessions: state.sessions.size, requiredFlags: requiredFlags(state) };
+}
+
+/** Refuses existing data, and clears what an interrupted export has left. */
+async function prepare(disk: Disk, into: string, directory: string): Promise<void> {
+  const names = await listIfThere(disk, directory);
+  const others = names.filter((name) => !name.startsWith(UNFINISHED));
+  const isOwn = (name: string): boolean =>
+    names.includes(UNFINISHED) && /^(snapshot\.|(accepted|current)Epoch)/.test(name);
+  if (!others.every(isOwn) || (await listIfThere(disk, into)).includes('quoll')) {
+    throw unusable(
+      into,
+      'target directory already contains data',
+      'Specify a directory that is empty or does not exist',
+    );
+  }
+  await disk.makeDirectory(directory);
+  for (const name of others) await disk.remove(`${directory}/${name}`);
+  await writeMarker(disk, directory, UNFINISHED, UNFINISHED_TEXT);
+}
+
+function requiredFlags({ tree }: State): string[] {
+  let hasTtl = false;
+  let largest = 0;
+  for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
+    hasTtl ||= kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ttl;
+    largest = Math.max(largest, tree.dataLength(row));
+  }
+  return [
+    ...(hasTtl ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),
+    ...(largest > JUTE_MAXBUFFER_DEFAULT
+      ? [`-Djute.maxbuffer=${largest + REQUEST_OVERHEAD_BYTES}`]
+      : []),
+  ];
+}
