@@ -3,6 +3,8 @@ import { CONFIG_KEYS, isFamily } from './keys.ts';
 import { configOf, errorsOf, load, warningsOf } from './load.test-helper.ts';
 
 it.each([
+  ['peerType=OBSERVER', { ensemble: null }],
+  ['ssl.clientAuth=', { ensemble: null }],
   ['skipACL=true', { skipACL: false }],
   ['skipACL=YES', { skipACL: false }],
   ['forceSync=false', { forceSync: true }],

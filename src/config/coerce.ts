@@ -29,7 +29,11 @@ const BELOW_RANGE: ReadonlyMap<string, number> = new Map([
  */
 export function coerceValue(key: ConfigKey, text: string): Coerced | null {
   const { type } = key;
-  if (type.kind === 'word' && type !== yesNo) return matchWord(type.words, text);
+  if (type.kind === 'word' && type !== yesNo) {
+    // ZooKeeper reads TLS keys only when it uses TLS. Their defaults are the strictest choices.
+    const fallback = key.name.startsWith('ssl.') ? replacedBy(key.default) : null;
+    return matchWord(type.words, text) ?? fallback;
+  }
   if (/^(quoll|gossip)\./.test(key.name)) return null;
   if (type.kind === 'integer') return coerceInteger(key, type, text);
   if (key.property === null) return null;

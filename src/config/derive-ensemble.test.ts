@@ -112,7 +112,9 @@ describe('the server lines of an ensemble', () => {
     ]);
     expect(ensembleOf([...lines, 'standaloneEnabled=false'])?.servers).toHaveLength(2);
     expect(errorsOf('server.3=a:1:2:observer')).toHaveLength(1);
-    expect(errorsOf('server.1=a:1:2', 'peerType=observer')).toEqual([
+    expect(
+      messages(load({ file: 'dataDir=/d\nserver.1=a:1:2\npeerType=observer' }), 'warning'),
+    ).toEqual([
       'zoo.cfg:3: peerType: a standalone server cannot be an observer; remove the key or add server lines',
     ]);
   });

@@ -154,7 +154,7 @@ function alone(d: Derivation, text: EnsembleText, standaloneEnabled: boolean): E
   if (d.settings.text('peerType') === 'observer') {
     report(
       d,
-      'error',
+      'warning',
       'peerType',
       'a standalone server cannot be an observer; remove the key or add server lines',
     );

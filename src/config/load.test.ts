@@ -484,3 +484,10 @@ it('the effective configuration shows what holds, derived values included', () =
   expect(shown.get('server.7')?.value).toBe('a:1:2;2191');
   expect(shown.get('quoll.maxTreeBytes')?.value).toBe(String(2 * GIB));
 });
+
+it('warns about an empty dynamic file', () => {
+  const loaded = load({ file: 'dataDir=/d\ndynamicConfigFile=dyn', files: { dyn: '' } });
+  expect(messages(loaded, 'warning')).toEqual([
+    'zoo.cfg:2: dynamicConfigFile: dyn has no server lines',
+  ]);
+});

@@ -95,7 +95,12 @@ function fileEntries(sources: ConfigSources, path: string, problems: Problem[]):
     const message = `must be in the dynamicConfigFile; move it to ${dynamic.text}`;
     problems.push({ severity: 'error', source: entry.source, key: entry.name, message });
   }
-  const members = readEntries(sources, dynamic.text, dynamic, problems) ?? [];
+  const members = readEntries(sources, dynamic.text, dynamic, problems);
+  if (members === null) return entries;
+  if (members.length === 0) {
+    const message = `${dynamic.text} has no server lines`;
+    problems.push({ severity: 'warning', source: dynamic.source, key: dynamic.name, message });
+  }
   for (const entry of members) {
     if (DYNAMIC_KEYS.test(entry.name)) continue;
     const message =

@@ -195,6 +195,19 @@ describe('replicas that decide together', () => {
     expect([group.has(one, '/a'), reader.told]).toEqual([true, ['attached', 'barrier']]);
   });
 
+  it('count a sync as pending until a quorum confirms the leader', () => {
+    const group = new TestGroup();
+    const leader = group.leader();
+    const reader = group.client(leader);
+    for (const follower of group.followers()) group.cutLink(leader, follower);
+    group.replica(leader).requestBarrier(reader);
+    group.clock.advance(50);
+    expect(group.replica(leader).pendingSyncs).toBe(1);
+    group.heal();
+    group.clock.advance(500);
+    expect(group.replica(leader).pendingSyncs).toBe(0);
+  });
+
   it('give a barrier as soon as that has been applied, however much is decided behind it', () => {
     const group = new TestGroup();
     group.leader();

@@ -308,9 +308,13 @@ const CASES: readonly Case[] = [
       'connection_throttle_weight_enabled=true',
       'connection_throttle_global_session_weight=4',
     ],
-    probe: admitted(3, true),
-    expected: [true, true, false],
-    otherwise: { lines: ['connection_throttle_tokens=9'], expected: [true, true, true] },
+    // A bucket of 2 × 4 tokens, and 2 for each resumed session.
+    probe: admitted(5, true),
+    expected: [true, true, true, true, false],
+    otherwise: {
+      lines: ['connection_throttle_tokens=9'],
+      expected: [true, true, true, true, true],
+    },
   },
   {
     keys: ['connection_throttle_renew_session_weight'],
