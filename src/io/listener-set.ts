@@ -10,7 +10,7 @@ export class ListenerSet {
   private readonly bound = new Map<string, Listener>();
   /** These accept nothing, but may still have connections. */
   private readonly retired: Listener[] = [];
-  private pending: Promise<unknown> = Promise.resolve();
+  private pending: Promise<unknown> | null = null;
   private isClosed = false;
 
   constructor(network: Network, accept: Accept) {
@@ -28,13 +28,15 @@ export class ListenerSet {
    * that case the previous addresses stay bound, so that the service remains reachable.
    */
   listenOn(addresses: readonly ListenOptions[]): Promise<Error[]> {
-    const result = this.pending.then(() => (this.isClosed ? [] : this.rebind(addresses)));
+    const run = async (): Promise<Error[]> => (this.isClosed ? [] : this.rebind(addresses));
+    const result = this.pending?.then(run) ?? run();
     this.pending = result;
     return result;
   }
 
   /** Also closes all connections. */
   close(): Promise<unknown> {
+    this.pending ??= Promise.resolve();
     if (this.isClosed) return this.pending;
     this.isClosed = true;
     this.pending = this.pending.then(() =>
