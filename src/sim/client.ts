@@ -181,6 +181,8 @@ export class SimClient implements StreamHandler {
     const slot = (): number => appliedSlotOf(host);
     const ghost = new Ghost(stream, input, session, this.pingsSentUs.length, history, nowUs, slot);
     this.ghosts.set(stream, ghost);
+    // Half of the moves stay on the server, which must then close the old connection.
+    this.serverIndex -= this.options.prng.pick([0, 1]);
     this.stream = null;
     this.drop();
     await this.ready();
