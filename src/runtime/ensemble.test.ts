@@ -107,6 +107,7 @@ describe('the servers of an ensemble', () => {
     expect(await left.word('ruok')).toBe('imok');
     expect(await waiting.open()).toBeNull();
     await ensemble.startServer(one);
+    await ensemble.until(async () => (await left.word('isro')) === 'rw');
     expect(await (await left.connect()).open()).toBe(10_000);
   });
 
