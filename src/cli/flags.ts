@@ -131,6 +131,18 @@ const GROUPS: readonly FlagGroup[] = [
 /** Flags without a value, and the value that they stand for. */
 const SWITCHES: readonly (Flag & { readonly text: string })[] = [
   {
+    spelling: '--take-over',
+    key: 'quoll.takeOver',
+    text: 'true',
+    help: 'take over the data and sessions of a stopped ZooKeeper',
+  },
+  {
+    spelling: '--preload',
+    key: 'quoll.takeOver',
+    text: 'preload',
+    help: "follow a running ZooKeeper, and take over after 'quoll cutover'",
+  },
+  {
     spelling: '--no-sync',
     key: 'forceSync',
     text: 'no',
@@ -183,6 +195,8 @@ function addFlag(
     if (flag.isNeverEmpty === true && text.trim() === '') {
       command.error(`error: ${name} has an empty value; check for an unset shell variable`);
     }
+    // --preload includes --take-over, in either order.
+    if (name === '--take-over' && typed.flags.some((one) => one.flag === '--preload')) return;
     const known = typed.flags.findIndex(({ key }) => flag.repeats === true && key === flag.key);
     const before = typed.flags[known];
     if (before === undefined) typed.flags.push({ flag: name, key: flag.key, text });

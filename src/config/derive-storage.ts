@@ -6,6 +6,7 @@ type Storage = Pick<
   | 'dataDir'
   | 'dataLogDir'
   | 'dataDirAutocreate'
+  | 'takeOver'
   | 'forceSync'
   | 'fsyncWarningThresholdMs'
   | 'snapSizeLimitBytes'
@@ -39,6 +40,7 @@ export function deriveStorage(d: Derivation): Storage {
     dataDir,
     dataLogDir,
     dataDirAutocreate: settings.boolean('datadir.autocreate'),
+    takeOver: settings.text('quoll.takeOver') as ServerConfig['takeOver'],
     forceSync,
     fsyncWarningThresholdMs: settings.number('fsync.warningthresholdms'),
     snapSizeLimitBytes: snapSizeLimitBytes(d),

@@ -39,6 +39,8 @@ export interface ServerConfig {
   readonly dataLogDir: string;
   /** False: a data directory that does not exist is an error, not a fresh start. */
   readonly dataDirAutocreate: boolean;
+  /** Whether ZooKeeper's files in the data directories are taken over. */
+  readonly takeOver: 'false' | 'true' | 'preload';
 
   readonly tickTimeMs: number;
   readonly minSessionTimeoutMs: number;

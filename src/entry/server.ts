@@ -9,6 +9,7 @@ import { NodeClock } from '../io/node/clock.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { NodeGssapi } from '../io/node/gssapi.ts';
+import { nodeGunzip } from '../io/node/gunzip.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
   DirectorySize,
@@ -66,6 +67,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     secrets,
     gssapi,
     checksums: new NodeChecksums(),
+    gunzip: nodeGunzip,
     rewriteFile,
     process: PROCESS,
     memory: processMemory(),

@@ -33,6 +33,7 @@ export function createContext(options: {
   hasRoom: () => boolean;
   /** True while not even the reserve can hold what is appended. */
   isExhausted: () => boolean;
+  openBackup: ServerContext['openBackup'];
   fourLetterWord: ServerContext['fourLetterWord'];
   availability: Pick<Availability, 'isReadOnly' | 'refusesClients' | 'leaderlessMs'>;
 }): ServerContext {
@@ -80,6 +81,7 @@ export function createContext(options: {
       randomFraction(secrets),
     ),
     refusals: new Refusals(replica.clock, options.logger),
+    openBackup: options.openBackup,
     writable: hasRoom,
     attachable: () => !isExhausted(),
     readOnly: () => options.availability.isReadOnly,

@@ -9,6 +9,7 @@ import type { Clock } from '../io/clock.ts';
 import type { Datagrams } from '../io/datagrams.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Gssapi } from '../io/gssapi.ts';
+import type { Gunzip } from '../io/gunzip.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -42,6 +43,8 @@ export interface Io {
   readonly peerSecurity?: PeerSecurity;
   /** Restricts where a network that replaces `network` may listen for peers. */
   readonly guardListeners?: (network: Network) => Network;
+  /** Absent: ZooKeeper's gzip snapshots cannot be read. */
+  readonly gunzip?: Gunzip;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

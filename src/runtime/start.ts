@@ -14,7 +14,8 @@ import { ObserverRole } from './roles/observer.ts';
 import type { ServerRole } from './roles/role.ts';
 import { StandaloneRole } from './roles/standalone.ts';
 import { VoterDataError } from './roles/startup-checks.ts';
-import { bootstrapFromOffer, storedOffer } from './seed/bootstrap.ts';
+import { bootstrapFromOffer } from './seed/bootstrap.ts';
+import { completeTakeOver, findOffer } from './seed/take-over.ts';
 import { type RunningServer, ServerProcess } from './server-process.ts';
 
 export type { RunningServer };
@@ -62,16 +63,19 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
       io = { ...io, sasl: await SaslService.open(config.sasl, io.secrets, io.gssapi) };
     }
     io = withPeerSecurity(config, await withKeys(config, io));
+    listener.holdsClients = config.ensemble === null;
+    const offer = await findOffer(config, io, listener);
     // A failure is reported after recovery, so that a second server on the same directory and port
     // fails on the directory lock.
-    listener.holdsClients = config.ensemble === null;
     await listener.listen();
-    const offer = await storedOffer(config, io);
     role = await openRole(config, io);
     listener.holdsClients = !role.isReplicated;
     // A member has waited for its own name to resolve, which may be the client address too.
     if (role.isReplicated) await listener.listen();
-    if (offer !== null) await bootstrapFromOffer(config, io, role, offer);
+    if (offer !== null) {
+      await bootstrapFromOffer(config, io, role, offer);
+      await completeTakeOver(config, io);
+    }
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
     if ((gossips || role.isReplicated) && !config.authenticatesPeers)
       io.logger.warn({}, UNENCRYPTED);

@@ -1,6 +1,7 @@
 import type { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
+import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
 import { shouldFailOver } from './leaderless.ts';
 
@@ -94,7 +95,9 @@ export class Handshake {
     const readOnly = caller.context.readOnly();
     // A session that is in the log can't be taken up again without the others.
     const isRefused = readOnly ? !acceptsReadOnly || !isNew : !caller.context.attachable();
-    const isAhead = lastZxidSeen > state.zxid;
+    // A second restore of one backup repeats the epochs of the first. The log then decides: it
+    // either expires the session, or brings this server up to date before it answers.
+    const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));
     // One of several is about to hear of the rest; a server alone never will.
     if (isAhead && replica.paxos.isAlone) {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };

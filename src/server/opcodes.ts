@@ -1,6 +1,8 @@
+import { OP_BACKUP } from '../protocol/backup.ts';
 import { Op } from '../protocol/constants.ts';
 import { type Access, accessOf, type RequestName } from '../security/access.ts';
 import { authenticate, whoAmI } from './auth-requests.ts';
+import { serveBackup } from './backup.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
 import { receiveSaslToken } from './sasl-exchange.ts';
@@ -51,6 +53,7 @@ const OPERATIONS: Readonly<Record<RequestName, Omit<Operation, 'access'>>> = {
   createSession: { kind: 'internal', handler: unimplemented },
 };
 
+const BACKUP: Operation = { kind: 'local', handler: serveBackup };
 const UNKNOWN: Operation = { kind: 'local', access: 'denied', handler: unimplemented };
 
 const OPCODE_MIN = Math.min(...Object.values(Op));
@@ -65,7 +68,7 @@ for (const [name, operation] of Object.entries(OPERATIONS)) {
 }
 
 export function operationOf(opcode: number): Operation {
-  if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return UNKNOWN;
+  if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return opcode === OP_BACKUP ? BACKUP : UNKNOWN;
   return BY_OPCODE[opcode - OPCODE_MIN] as Operation;
 }
 

@@ -36,6 +36,13 @@ export interface ServerLimits {
   readonly linearizableReads: boolean;
 }
 
+/** A snapshot file that is kept until it is closed. */
+export interface BackupFile {
+  readonly bytes: number;
+  read(target: Uint8Array, offset: number): Promise<number>;
+  close(): Promise<void>;
+}
+
 /** What every connection of one server shares. */
 export interface Services {
   readonly replica: Replica;
@@ -64,6 +71,8 @@ export interface Services {
   leaderlessMs(): number;
   /** True while the znodes take more memory than allowed: only what frees some is accepted. */
   memoryFull(): boolean;
+  /** A snapshot of everything applied so far, for the client at this address. */
+  openBackup(client: string): Promise<BackupFile>;
 }
 
 /** `Services`, plus the parts that refer to the connections of a port, which have type `C`. */

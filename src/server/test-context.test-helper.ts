@@ -54,6 +54,7 @@ export function createServerContext(
     authenticator: new Authenticator(auth, secrets),
     secrets,
     sasl: null,
+    openBackup: () => Promise.reject(new Error('no storage')),
     audit: null,
     pool: new OutputPool(),
     traffic: new Traffic(),

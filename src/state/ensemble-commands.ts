@@ -192,6 +192,11 @@ export function disband(c: Context): void {
   showConfig(c, new Uint8Array(0), 0);
 }
 
+/** False if the history has certainly never been through `disband`. */
+export function mayBeRestored(zxid: number): boolean {
+  return zxid >= EPOCHS_MISSED_MAX * 2 ** 32;
+}
+
 /** Writes /zookeeper/config, and tells its watchers. */
 function showMembership(c: Context, membership: Membership): void {
   showConfig(c, utf8Encode(membershipText(membership)), membership.version);

@@ -15,6 +15,7 @@ Examples:
   quoll serve --client-port 0 --data-dir /tmp/quoll --no-sync     for tests: free port, no fsync
   quoll serve zoo.cfg --client-address 10.0.0.7 --4lw ruok,mntr
   quoll serve --join zk1:2888 --data-dir /var/lib/reader          run a dynamic observer
+  quoll serve zoo.cfg --take-over                                 replace a stopped ZooKeeper
   quoll serve zoo.cfg -DmaxCnxns=1000 -Djute.maxbuffer=4194304
 
 SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately.`;

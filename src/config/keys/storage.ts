@@ -210,6 +210,13 @@ export const own: KeySection = {
       },
     ),
     honoured(
+      'quoll.takeOver',
+      word('false', 'true', 'preload'),
+      'false',
+      '`true` takes over the data and sessions of a stopped ZooKeeper in the same directories. `preload` follows a running one until `quoll cutover`. No effect once the take-over is complete.',
+      { property: 'quoll.takeOver' },
+    ),
+    honoured(
       'quoll.purge',
       boolean,
       'true',

@@ -6,7 +6,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { ClientPort } from '../../server/server.ts';
-import type { ScrubbedDamage } from '../../storage/types.ts';
+import type { ScrubbedDamage, SnapshotHandle } from '../../storage/types.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { handleCorruption } from '../disk/corruption.ts';
@@ -14,6 +14,7 @@ import { DiskPolicy } from '../disk/policy.ts';
 import { GossipAgent } from '../gossip/agent.ts';
 import type { Availability } from '../roles/availability.ts';
 import type { Peering } from '../roles/peering.ts';
+import { openBackupSnapshot } from './backup-snapshot.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { startSessionSweep } from './session-sweep.ts';
@@ -107,6 +108,7 @@ export class ReplicaInstance {
       descriptorsMax: status.maxFileDescriptors(),
       hasRoom: () => disk.acceptsWrites,
       isExhausted: () => disk.isExhausted,
+      openBackup: (client) => this.openBackup(client),
       fourLetterWord: options.listener.fourLetterWord,
       availability: this.availability,
     });
@@ -295,6 +297,18 @@ export class ReplicaInstance {
   private writeSnapshot(): void {
     this.snapshotter.request();
     this.snapshotIfDue();
+  }
+
+  private openBackup(client: string): Promise<SnapshotHandle> {
+    const { snapshotter, replica } = this;
+    const writeSnapshot = (): void => this.writeSnapshot();
+    const isEnded = (): boolean => this.ended || this.restarting !== null;
+    const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
+    return openBackupSnapshot(
+      { ...this.options, snapshotter, writeSnapshot, isEnded },
+      slot,
+      client,
+    );
   }
 
   private snapshotIfDue(): void {

@@ -1,0 +1,98 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { unusable } from '../../datadir/offline.ts';
+import type { OnProgress } from '../../datadir/progress.ts';
+import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { ZooKeeperReader, type ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
+import type { Disk } from '../../io/disk.ts';
+import { isVoter } from '../../protocol/ensemble-text.ts';
+import type { StorageError } from '../../storage/errors.ts';
+import type { Io } from '../io.ts';
+
+const MIB = 1_048_576;
+const NEARLY_FULL = 0.8;
+
+/** Something that makes a take-over fail (`error`), or that clients would notice afterwards. */
+export interface Finding {
+  readonly severity: 'error' | 'warning';
+  readonly what: string;
+  readonly advice: string;
+}
+
+export function openReader(
+  { dataDir, dataLogDir, maxTreeBytes }: ServerConfig,
+  { disk, secrets, gunzip }: Pick<Io, 'disk' | 'secrets' | 'gunzip'>,
+  onProgress: OnProgress,
+): ZooKeeperReader {
+  const directories = zooKeeperDirectories(dataDir, dataLogDir);
+  return new ZooKeeperReader({
+    disk,
+    secrets,
+    gunzip: gunzip ?? null,
+    directories,
+    maxTreeBytes,
+    onProgress,
+  });
+}
+
+export function twoHistoriesError(dataDir: string): StorageError {
+  return unusable(
+    dataDir,
+    'found both Quoll data and unfenced ZooKeeper files, and either may be newer',
+    'Move away the one that is outdated: the "quoll" or the "version-2" directories',
+  );
+}
+
+/** Compares ZooKeeper's data with what this configuration and machine can serve. */
+export async function inspect(
+  config: ServerConfig,
+  disk: Disk,
+  status: ZooKeeperStatus,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const warn = (what: string, advice: string): void => {
+    findings.push({ severity: 'warning', what, advice });
+  };
+  const size = `${Math.ceil(status.bytesUsed / MIB)} MiB`;
+  const { freeBytes } = await disk.space(config.dataDir);
+  if (freeBytes < status.bytesUsed) {
+    const what = `the first snapshot needs up to ${size}, but dataDir has ${Math.floor(freeBytes / MIB)} MiB free`;
+    findings.push({ severity: 'error', what, advice: 'Free disk space' });
+  }
+  if (status.bytesUsed > config.maxTreeBytes * NEARLY_FULL) {
+    warn(
+      `the tree takes ${size}, close to the limit at which writes are rejected`,
+      'Raise quoll.maxTreeBytes',
+    );
+  }
+  for (const scheme of status.aclSchemes.filter((one) => !canAuthenticate(config, one))) {
+    warn(
+      `ACLs use the scheme ${JSON.stringify(scheme)}, with which no client could authenticate`,
+      "Give Quoll ZooKeeper's JVM flags and JAAS file, or change these ACLs; Java plug-ins do not run",
+    );
+  }
+  if (status.ttlZnodes > 0 && !config.extendedTypesEnabled) {
+    warn(
+      'the tree has TTL znodes, but clients could not create more',
+      'Set extendedTypesEnabled=true',
+    );
+  }
+  const stored = [...status.config.matchAll(/^server\.(\d+)=.*:participant/gm)].map(([, id]) =>
+    Number(id),
+  );
+  const listed = config.ensemble?.servers.filter(isVoter).map(({ id }) => id) ?? [];
+  const missing = stored.filter((id) => !listed.includes(id));
+  if (missing.length > 0) {
+    warn(
+      `/zookeeper/config has voters that the configuration lacks (${missing.join(', ')}); they may have newer writes`,
+      "Use ZooKeeper's current server lines",
+    );
+  }
+  return findings;
+}
+
+function canAuthenticate(config: ServerConfig, scheme: string): boolean {
+  if (scheme === 'digest') return config.digestEnabled;
+  if (scheme === 'sasl') return config.sasl !== null;
+  if (scheme === 'x509') return config.clientTls !== null;
+  return scheme === 'world' || scheme === 'ip';
+}

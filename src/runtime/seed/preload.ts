@@ -1,0 +1,113 @@
+import { unusable } from '../../datadir/offline.ts';
+import type { ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
+import { type Disk, isDiskError } from '../../io/disk.ts';
+import { StorageError } from '../../storage/errors.ts';
+import { pathsOf, removeIfThere } from '../../storage/files.ts';
+import { readMarker, writeMarker } from '../../storage/marker.ts';
+import type { Io } from '../io.ts';
+
+/** Written by the server: `ready`, or why it is not. */
+const STATUS = 'preload';
+const READY = 'ready';
+/** Written by `quoll cutover`. */
+const CUTOVER = 'cutover';
+const POLL_MS = 50;
+const RETRY_MS = 5_000;
+
+interface PreloadOptions {
+  readonly dataDir: string;
+  readonly io: Io;
+  readonly reader: ZooKeeperReader;
+  /** Loads the data; throws if it cannot be taken over. */
+  readonly check: () => Promise<unknown>;
+  /** False while ZooKeeper listens. */
+  readonly bindPorts: () => Promise<boolean>;
+}
+
+/**
+ * Follows a running ZooKeeper until `quoll cutover` has been run and ZooKeeper has stopped. Without
+ * that command no port is bound, so a restart of ZooKeeper does not start a take-over.
+ */
+export async function preload(options: PreloadOptions): Promise<void> {
+  const { disk } = options.io;
+  const { own } = pathsOf(options.dataDir);
+  await disk.makeDirectory(own);
+  const lock = await disk.lock(own);
+  try {
+    await removeIfThere(disk, `${own}/${CUTOVER}`);
+    await writeMarker(disk, own, STATUS, 'it is still loading');
+    await options.check();
+    await followUntilCutover(options, own);
+  } finally {
+    for (const name of [STATUS, CUTOVER]) await removeIfThere(disk, `${own}/${name}`);
+    await lock.release();
+  }
+}
+
+async function followUntilCutover(
+  { io, reader, bindPorts }: PreloadOptions,
+  own: string,
+): Promise<void> {
+  const { disk, clock, logger, stopped } = io;
+  let reported = '';
+  let isArmed = false;
+  for (;;) {
+    const status = await follow(reader);
+    if (status !== reported) {
+      reported = status;
+      await writeMarker(disk, own, STATUS, status);
+      if (status === READY) logger.info({}, 'preloaded: run "quoll cutover", then stop ZooKeeper');
+      else logger.warn({ reason: status }, "cannot follow ZooKeeper's files; retrying");
+    }
+    if (!isArmed && (await disk.list(own)).includes(CUTOVER)) {
+      isArmed = true;
+      logger.info({}, 'cutover requested: waiting for ZooKeeper to stop');
+    }
+    if (isArmed && (await bindPorts())) return;
+    await new Promise<void>((resolve) =>
+      clock.after(status === READY ? POLL_MS : RETRY_MS, resolve),
+    );
+    stopped?.throwIfAborted();
+  }
+}
+
+/** The files may be inconsistent while ZooKeeper synchronizes with a new leader. */
+async function follow(reader: ZooKeeperReader): Promise<string> {
+  try {
+    await reader.follow();
+    return READY;
+  } catch (error) {
+    if (error instanceof StorageError) return error.finding;
+    throw error;
+  }
+}
+
+/** Tells the server that preloads this directory to take over as soon as ZooKeeper stops. */
+export async function requestCutover(disk: Disk, dataDir: string): Promise<void> {
+  const { own } = pathsOf(dataDir);
+  const status = await readMarker(disk, own, STATUS);
+  if (status === null || !(await isLocked(disk, own))) {
+    throw unusable(
+      dataDir,
+      'no server is preloading this directory',
+      'Start one with "quoll serve zoo.cfg --preload"',
+    );
+  }
+  if (status !== READY)
+    throw unusable(
+      dataDir,
+      `the server is not ready: ${status}`,
+      'Keep ZooKeeper running and try again',
+    );
+  await writeMarker(disk, own, CUTOVER, 'requested');
+}
+
+async function isLocked(disk: Disk, directory: string): Promise<boolean> {
+  try {
+    await (await disk.lock(directory)).release();
+    return false;
+  } catch (error) {
+    if (isDiskError(error, 'ELOCKED')) return true;
+    throw error;
+  }
+}
