@@ -8,10 +8,11 @@ import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
+import type { AdminHost } from './admin-target.ts';
 import { loadAuthentication } from './connection/authentication.ts';
 import type { AuthArguments } from './connection/options.ts';
 import { InvocationError } from './exit-code.ts';
-import { type ReplaceArguments, type ReplaceHost, replaceMember } from './replace.ts';
+import { type ReplaceArguments, replaceMember } from './replace.ts';
 import { type Ran, ran } from './terminal.test-helper.ts';
 
 const STAT = {
@@ -113,7 +114,7 @@ class FakeServer {
 
 type Connect = (host: string, port: number) => Promise<FakeServer>;
 
-function fakeNetwork(connect: Connect): ReplaceHost['network'] {
+function fakeNetwork(connect: Connect): AdminHost['network'] {
   return {
     connect: ({ host, port }, open) => {
       void connect(host, port).then((server) => server.accept(open));

@@ -1,30 +1,22 @@
 import { ZooKeeperError } from '../client/errors.ts';
 import { Err } from '../protocol/constants.ts';
 import { SERVER_ID_MAX } from '../protocol/server-id.ts';
-import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
+import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
 import { ConnectError, connectOnce } from './connect-once.ts';
 import type { Connection } from './connection/load.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
 import { parseServer } from './server-address.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
-export interface ReplaceArguments {
+export interface ReplaceArguments extends AdminTarget {
   /** The member, as it was typed. */
   readonly member: string;
-  /** host:port of any server of the ensemble; undefined: the one of `dataDir`. */
-  readonly server: string | undefined;
-  /** Of a server that runs on this machine: to be able to read it is leave enough. */
-  readonly dataDir: string | undefined;
-}
-
-export interface ReplaceHost extends Connection {
-  readFile(path: string): string;
 }
 
 /** Asks the ensemble to take a server with a blank disk for its member N. Gives the exit code. */
 export async function replaceMember(
   args: ReplaceArguments,
-  host: ReplaceHost,
+  host: AdminHost,
   terminal: Terminal,
 ): Promise<number> {
   const { member } = args;
@@ -51,38 +43,6 @@ export async function replaceMember(
     printFailure(terminal, `${server}: ${reason}`);
     return ExitCode.unexpected;
   }
-}
-
-function resolveTarget(
-  { server, dataDir }: ReplaceArguments,
-  host: ReplaceHost,
-): { server: string; token: string | null } {
-  if (dataDir !== undefined) {
-    const local = readLocalAccess(dataDir, host);
-    const token = host.authentication.auth?.length ? null : local.token;
-    return { server: server ?? local.server, token };
-  }
-  if (server !== undefined) return { server, token: null };
-  throw new InvocationError(
-    'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
-  );
-}
-
-function readLocalAccess(dataDir: string, host: ReplaceHost): LocalAccess {
-  const path = localAccessPath(dataDir);
-  let text: string;
-  try {
-    text = host.readFile(path);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new InvocationError(
-      `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it`,
-    );
-  }
-  const access = parseLocalAccess(text);
-  if (access === null)
-    throw new InvocationError(`${path} is malformed; restart the server to recreate it`);
-  return access;
 }
 
 function describeCredentials({ authentication }: Connection, dataDir: string | undefined): string {

@@ -1,6 +1,6 @@
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { Logger } from '../io/logger.ts';
+import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
@@ -24,6 +24,7 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
+import { SaslService } from '../security/sasl/service.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 
@@ -79,6 +80,14 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const { address, port } = server;
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   return server;
+}
+
+/** Loads the certificates, keytabs and passwords that a start would load, and throws as it would. */
+export async function checkCredentials(config: ServerConfig): Promise<void> {
+  const gssapi = new NodeGssapi(config.krb5Config);
+  const io = { clock: new NodeClock(), logger: silentLogger, gssapi };
+  (await openTransportSecurity(config, io)).stop();
+  if (config.sasl !== null) await SaslService.open(config.sasl, new NodeSecrets(), gssapi);
 }
 
 async function openAuditLog(

@@ -51,6 +51,8 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+export type ReadableFile = Pick<DiskFile, 'path' | 'allocate' | 'read' | 'size'>;
+
 /** The file system that holds a directory. */
 export interface DiskSpace {
   /** Equal for directories on one file system. */

@@ -10,12 +10,16 @@ export type Access =
   | 'session'
   /** Like `session`, and the ACL of each znode must allow the operation. */
   | 'acl'
+  /** A super user, or the holder of the server's local-access token. */
+  | 'admin'
   | 'denied';
 
 export type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
 
 interface AccessTable {
   readonly opcode: Readonly<Record<RequestName, Access>>;
+  /** Requests that ZooKeeper does not have. */
+  readonly extension: Readonly<Record<string, Access>>;
   readonly word: Readonly<Record<string, Access>>;
 }
 
@@ -55,6 +59,7 @@ export const ACCESS: AccessTable = {
     deleteContainer: 'denied',
     createSession: 'denied',
   },
+  extension: { backup: 'admin' },
   word: {
     srvr: 'open',
     conf: 'whitelist',

@@ -8,6 +8,10 @@ import type { Operation } from './opcodes.ts';
  * with which the connection is closed. ACLs are checked later, against the state the request sees.
  */
 export function authorize(caller: Caller, operation: Operation): number {
+  if (operation.access === 'admin' && !caller.identities.isSuper && !caller.identities.isLocal) {
+    reportAuthFailure(caller, 'none', 'the request requires a super user');
+    return Err.noAuth;
+  }
   if (operation.access === 'open' || isAuthenticated(caller)) return Err.ok;
   reportAuthFailure(caller, 'none', 'the server requires authentication');
   return Err.sessionClosedRequireSaslAuth;

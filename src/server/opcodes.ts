@@ -53,7 +53,11 @@ const OPERATIONS: Readonly<Record<RequestName, Omit<Operation, 'access'>>> = {
   createSession: { kind: 'internal', handler: unimplemented },
 };
 
-const BACKUP: Operation = { kind: 'local', handler: serveBackup };
+const BACKUP: Operation = {
+  kind: 'local',
+  access: accessOf('extension', 'backup'),
+  handler: serveBackup,
+};
 const UNKNOWN: Operation = { kind: 'local', access: 'denied', handler: unimplemented };
 
 const OPCODE_MIN = Math.min(...Object.values(Op));

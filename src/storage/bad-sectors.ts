@@ -1,4 +1,4 @@
-import { type DiskFile, isDiskError } from '../io/disk.ts';
+import { isDiskError, type ReadableFile } from '../io/disk.ts';
 
 /** What a page has: the least that a file system gives or refuses. */
 const PIECE_BYTES = 4096;
@@ -14,7 +14,7 @@ const UNREADABLE = 0xff;
  * its cable, and so does this: nothing must be cut for that.
  */
 export async function readAround(
-  file: DiskFile,
+  file: ReadableFile,
   target: Uint8Array,
   position: number,
 ): Promise<number> {
@@ -35,7 +35,7 @@ export async function readAround(
   return length;
 }
 
-async function readPiece(file: DiskFile, piece: Uint8Array, position: number): Promise<void> {
+async function readPiece(file: ReadableFile, piece: Uint8Array, position: number): Promise<void> {
   try {
     await file.read(piece, position);
   } catch (error) {

@@ -1,7 +1,7 @@
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../base/limits.ts';
 import type { Checksums } from '../io/checksums.ts';
-import type { DiskFile } from '../io/disk.ts';
+import type { ReadableFile } from '../io/disk.ts';
 import { readAround } from './bad-sectors.ts';
 import { StorageError } from './errors.ts';
 import { hex16 } from './files.ts';
@@ -129,7 +129,7 @@ export function snapshotDamage(path: string, offset: number, what: string): Stor
  * was complete, verified and synced, so that whatever is wrong is damage.
  */
 export async function readSnapshotInfo(
-  file: DiskFile,
+  file: ReadableFile,
   checksums: Checksums,
   clusterId: Uint8Array | null,
 ): Promise<SnapshotInfo & { footer: Uint8Array }> {

@@ -1,6 +1,6 @@
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
-import type { DiskFile } from '../io/disk.ts';
+import type { ReadableFile } from '../io/disk.ts';
 import { readAround } from './bad-sectors.ts';
 import {
   CHUNK_HEADER_BYTES,
@@ -30,7 +30,7 @@ const ALIGNMENT_BYTES = 16;
  * each valid only until the next is asked for. While one block is worked on, others are being read.
  */
 export async function* readSlices(
-  file: DiskFile,
+  file: ReadableFile,
   checksums: Checksums,
   size: number,
   footer: Uint8Array,
@@ -66,7 +66,7 @@ export async function* readSlices(
 
 /** Reads all of a snapshot; throws what is wrong with it. */
 export async function verifySnapshot(
-  file: DiskFile,
+  file: ReadableFile,
   checksums: Checksums,
   clusterId: Uint8Array | null,
 ): Promise<SnapshotInfo> {
@@ -85,7 +85,7 @@ interface Block {
 
 /** A window that moves over `[from, to)` of a file, with blocks read ahead. */
 class BlockStream {
-  private readonly file: DiskFile;
+  private readonly file: ReadableFile;
   private readonly to: number;
   private readonly keeps: boolean;
   private readonly blockBytes: number;
@@ -102,7 +102,7 @@ class BlockStream {
   private readonly ahead: Block[] = [];
   private readonly unused: Uint8Array[] = [];
 
-  constructor(file: DiskFile, from: number, to: number, keeps: boolean) {
+  constructor(file: ReadableFile, from: number, to: number, keeps: boolean) {
     this.file = file;
     this.to = to;
     this.keeps = keeps;

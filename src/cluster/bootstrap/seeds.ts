@@ -19,7 +19,7 @@ export const SPENT: Seed = { kind: 'spent', epoch: 0, acceptedEpoch: 0, zxid: 0 
 
 /**
  * Given the seeds of all servers, returns the id of the voter that creates the ensemble, or the
- * reason why none may. The highest epoch and then the highest zxid wins, as in ZooKeeper's election.
+ * reason why none may. As in ZooKeeper, the highest epoch and then the highest zxid wins.
  */
 export function chooseSeed(seeds: ReadonlyMap<number, Seed>, quorums: QuorumSpec): number | string {
   const offers = quorums.voters.flatMap(({ id }) => {

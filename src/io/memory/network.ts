@@ -96,7 +96,11 @@ export class SimNetwork implements Network {
     const { host, process } = this;
     const port = options.port === 0 ? host.nextPort++ : options.port;
     if (host.ports.has(port)) {
-      return Promise.reject(new Error(`EADDRINUSE: ${host.name}:${port} is already in use`));
+      return Promise.reject(
+        Object.assign(new Error(`EADDRINUSE: ${host.name}:${port} is already in use`), {
+          code: 'EADDRINUSE',
+        }),
+      );
     }
     const ends = new Set<Endpoint>();
     host.ports.set(port, {

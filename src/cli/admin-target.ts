@@ -1,0 +1,47 @@
+import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
+import type { Connection } from './connection/load.ts';
+import { InvocationError } from './exit-code.ts';
+
+/** The server to which a privileged command connects. */
+export interface AdminTarget {
+  /** host:port of any server of the ensemble; undefined: the one of `dataDir`. */
+  readonly server: string | undefined;
+  /** Of a server that runs on this machine. Read access to it authorizes the command. */
+  readonly dataDir: string | undefined;
+}
+
+export interface AdminHost extends Connection {
+  readFile(path: string): string;
+}
+
+export function resolveTarget(
+  { server, dataDir }: AdminTarget,
+  host: AdminHost,
+): { server: string; token: string | null } {
+  if (dataDir !== undefined) {
+    const local = readLocalAccess(dataDir, host);
+    const token = host.authentication.auth?.length ? null : local.token;
+    return { server: server ?? local.server, token };
+  }
+  if (server !== undefined) return { server, token: null };
+  throw new InvocationError(
+    'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
+  );
+}
+
+function readLocalAccess(dataDir: string, host: AdminHost): LocalAccess {
+  const path = localAccessPath(dataDir);
+  let text: string;
+  try {
+    text = host.readFile(path);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new InvocationError(
+      `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it`,
+    );
+  }
+  const access = parseLocalAccess(text);
+  if (access === null)
+    throw new InvocationError(`${path} is malformed; restart the server to recreate it`);
+  return access;
+}

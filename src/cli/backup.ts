@@ -1,0 +1,160 @@
+import { statSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { ZooKeeperError } from '../client/errors.ts';
+import { copySnapshot } from '../datadir/backup.ts';
+import type { OnProgress } from '../datadir/progress.ts';
+import type { ReadableFile } from '../io/disk.ts';
+import { NodeChecksums } from '../io/node/checksums.ts';
+import { NodeDisk } from '../io/node/disk.ts';
+import { Err } from '../protocol/constants.ts';
+import { createWhole, writeAll } from '../storage/files.ts';
+import { readSnapshotInfo } from '../storage/snapshot-file.ts';
+import { verifySnapshot } from '../storage/snapshot-reader.ts';
+import type { SnapshotInfo } from '../storage/types.ts';
+import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
+import { ConnectError, connectOnce } from './connect-once.ts';
+import { ExitCode, InvocationError } from './exit-code.ts';
+import { withProgress } from './progress.ts';
+import { openRemoteSnapshot } from './remote-snapshot.ts';
+import { parseServer } from './server-address.ts';
+import { bytesText, printFailure, type Terminal } from './terminal.ts';
+
+const MIB = 1_048_576;
+/** One large fsync at the end would delay the log of a server on the same disk. */
+const SYNC_EVERY_BYTES = 8 * MIB;
+
+export interface BackupArguments extends AdminTarget {
+  /** `-` is standard output. */
+  readonly file: string;
+  /** MiB per second, as typed; 0 is unlimited. */
+  readonly maxRate: string;
+  readonly force?: boolean;
+}
+
+export interface BackupHost extends AdminHost {
+  readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
+}
+
+export async function runBackup(
+  args: BackupArguments,
+  host: BackupHost,
+  terminal: Terminal,
+): Promise<number> {
+  const { file, maxRate } = args;
+  if (!/^\d+(\.\d+)?$/.test(maxRate))
+    throw new InvocationError('--max-rate must be a number of MiB per second');
+  checkOutput(args, host);
+  const { server, token } = resolveTarget(args, host);
+  parseServer(server);
+  try {
+    const client = await connectOnce(server, host);
+    try {
+      if (token !== null) await client.addAuth('local', token);
+      const { zxid, bytes } = await withProgress(async (onProgress) => {
+        onProgress({ step: `waiting for a snapshot of ${server}`, done: 0, total: 0 });
+        const source = await openRemoteSnapshot(
+          client,
+          `the snapshot of ${server}`,
+          Number(maxRate) * MIB || Number.POSITIVE_INFINITY,
+        );
+        if (file !== '-') return copyToFile(source, file, onProgress);
+        return copySnapshot(
+          source,
+          new NodeChecksums(),
+          (data) => writeTo(host.stdout, data),
+          onProgress,
+        );
+      });
+      const summary = `backup at zxid 0x${zxid.toString(16)}, ${bytesText(bytes)}, verified\n`;
+      if (file === '-') terminal.err(summary);
+      else terminal.out(`${file}: ${summary}`);
+      return ExitCode.ok;
+    } finally {
+      await client.close();
+    }
+  } catch (error) {
+    if (
+      !(
+        error instanceof ConnectError ||
+        error instanceof ZooKeeperError ||
+        error instanceof OutputError
+      )
+    )
+      throw error;
+    printFailure(
+      terminal,
+      `backup of ${server} failed: ${error instanceof ZooKeeperError ? advice(error) : error.message}`,
+    );
+    return ExitCode.unexpected;
+  }
+}
+
+function checkOutput({ file, force }: BackupArguments, { stdout }: BackupHost): void {
+  if (file === '-') {
+    if (stdout.isTTY === true)
+      throw new InvocationError('standard output is a terminal; redirect it, or name a file');
+    return;
+  }
+  const existing = statSync(file, { throwIfNoEntry: false });
+  if (file === '' || existing?.isFile() === false)
+    throw new InvocationError(
+      `"${file}" is not a regular file; name a file, or - for standard output`,
+    );
+  if (existing !== undefined && force !== true)
+    throw new InvocationError(`${file} exists; pass --force to replace it`);
+  if (statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
+    throw new InvocationError(`directory ${dirname(file)} does not exist`);
+}
+
+async function copyToFile(
+  source: ReadableFile,
+  path: string,
+  onProgress: OnProgress,
+): Promise<SnapshotInfo> {
+  const checksums = new NodeChecksums();
+  const info = await readSnapshotInfo(source, checksums, null);
+  await createWhole(new NodeDisk(), dirname(path), basename(path), async (file) => {
+    let [at, synced] = [0, 0];
+    const write = async (bytes: Uint8Array): Promise<void> => {
+      await writeAll(file, [bytes], at);
+      at += bytes.length;
+      if (at - synced < SYNC_EVERY_BYTES) return;
+      await file.sync();
+      synced = at;
+    };
+    await copySnapshot(source, checksums, write, onProgress);
+    await verifySnapshot(file, checksums, null);
+  });
+  return info;
+}
+
+class OutputError extends Error {}
+
+function writeTo(stream: NodeJS.WritableStream, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    stream.write(bytes, (error) =>
+      error
+        ? reject(new OutputError(`cannot write to standard output: ${error.message}`))
+        : resolve(),
+    );
+  });
+}
+
+function advice({ code, message }: ZooKeeperError): string {
+  switch (code) {
+    case Err.sessionClosedRequireSaslAuth:
+    case Err.authFailed:
+      return 'authentication failed';
+    case Err.noAuth:
+      return "only a super user or the local user of a server may take a backup; pass --data-dir DIR on the server's machine, or super user credentials";
+    case Err.unimplemented:
+      return 'the server does not support backups; it is ZooKeeper or an earlier version of Quoll';
+    case Err.systemError:
+      return 'the server could not write or read a snapshot; see its log, or use another server';
+    case Err.badArguments:
+    case Err.connectionLoss:
+      return 'the transfer was interrupted; retry';
+    default:
+      return message;
+  }
+}

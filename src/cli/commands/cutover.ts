@@ -1,0 +1,39 @@
+import { statSync } from 'node:fs';
+import type { Command } from 'commander';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { requestCutover } from '../../runtime/seed/preload.ts';
+import type { CommandContext } from '../command.ts';
+import { ExitCode } from '../exit-code.ts';
+import { loadProcessConfig } from '../load-config.ts';
+import { printProblems } from '../terminal.ts';
+
+const HELP = `
+Run it on each machine where 'quoll serve --preload' runs, then stop all ZooKeeper servers.
+Restarting the Quoll server withdraws the request.
+
+Examples:
+  quoll cutover /etc/zookeeper/conf/zoo.cfg
+
+Exit codes: 0 requested, 2 invalid arguments or configuration, 3 no server is ready.`;
+
+export function registerCutover(program: Command, { terminal, setExitCode }: CommandContext): void {
+  program
+    .command('cutover')
+    .description('let a preloading server take over as soon as ZooKeeper stops')
+    .argument('<zoo.cfg|dir>', "the server's configuration file or dataDir")
+    .addHelpText('after', HELP)
+    .action(async (path: string) => {
+      const { config, problems } = statSync(path, { throwIfNoEntry: false })?.isDirectory()
+        ? { config: { dataDir: path }, problems: [] }
+        : loadProcessConfig(path, { flags: [], definitions: [] });
+      if (config === null) {
+        printProblems(terminal, problems);
+        setExitCode(ExitCode.invocation);
+        return;
+      }
+      await requestCutover(new NodeDisk(), config.dataDir);
+      terminal.out(
+        'Cutover requested. Do this on every machine, then stop all ZooKeeper servers.\n',
+      );
+    });
+}

@@ -1,0 +1,96 @@
+import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { pipeline } from 'node:stream/promises';
+import type { Command } from 'commander';
+import type { LogPosition } from '../../datadir/log/record.ts';
+import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import type { CommandContext } from '../command.ts';
+import { isDirectory, sourceDirectories } from '../data-source.ts';
+import { InvocationError } from '../exit-code.ts';
+import { parseLogPosition } from '../log-position.ts';
+import { copyMyid, offlineIo } from '../offline.ts';
+import { withProgress } from '../progress.ts';
+import { columns } from '../terminal.ts';
+
+const HELP = `
+Creates a data directory for a standalone server or a member. For an ensemble, stop all old servers,
+restore the same source on each machine, and start them with their usual configuration.
+All sessions expire, and their ephemeral znodes are deleted. The source is never modified.
+
+Examples:
+  quoll restore monday.qsnap --into /var/lib/quoll
+  gunzip < monday.qsnap.gz | quoll restore - --dry-run                  verify a backup
+  quoll restore /var/lib/quoll --until 0x200000a41 --into /var/lib/quoll-new
+
+Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or incomplete, or target not empty.`;
+
+interface RestoreArguments {
+  readonly into?: string;
+  readonly until?: LogPosition;
+  readonly dataLogDir?: string;
+  readonly dryRun?: boolean;
+}
+
+export function registerRestore(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('restore')
+    .description('create a data directory from a backup, or from an earlier point in a log')
+    .argument('<source>', "a backup file, - for standard input, or a Quoll server's dataDir")
+    .option('--into <dir>', 'the new dataDir: must not contain data')
+    .option('--until <zxid|time>', 'the last transaction to keep from a dataDir', parseLogPosition)
+    .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
+    .option('--dry-run', 'read and verify everything, but write nothing')
+    .addHelpText('after', HELP)
+    .action(async (source: string, options: RestoreArguments) => {
+      const into = options.dryRun ? null : options.into;
+      if (into === undefined || into === '')
+        throw new InvocationError('specify --into <dir> or --dry-run');
+      const { zxid, timeMs, state, expiredSessions } = await runRestore(source, into, options);
+      terminal.out(
+        columns([
+          ['Position', `zxid ${zxidText(zxid)}, ${new Date(timeMs).toISOString()}`],
+          ['Znodes', String(state.tree.count)],
+          ['Sessions', `${expiredSessions} expired`],
+        ]),
+      );
+      terminal.out(
+        into === null
+          ? 'Dry run: nothing was written.\n'
+          : `Restored. Start Quoll with dataDir=${into}\n`,
+      );
+    });
+}
+
+async function runRestore(
+  source: string,
+  into: string | null,
+  { until, dataLogDir }: RestoreArguments,
+): Promise<Restored> {
+  const run = (from: RestoreOptions['from']): Promise<Restored> =>
+    withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress }));
+  if (source !== '-' && isDirectory(source)) {
+    const restored = await run({ ...sourceDirectories(source, dataLogDir), until });
+    if (into !== null) copyMyid(source, into);
+    return restored;
+  }
+  if (until !== undefined || dataLogDir !== undefined) {
+    throw new InvocationError(
+      '--until and --data-log-dir need a dataDir as the source; a backup has no log',
+    );
+  }
+  return source === '-' ? withStandardInput((file) => run({ file })) : run({ file: source });
+}
+
+/** A snapshot is checked against its footer first, so a pipe has to be stored. */
+async function withStandardInput<T>(use: (file: string) => Promise<T>): Promise<T> {
+  if (process.stdin.isTTY)
+    throw new InvocationError('standard input is a terminal; redirect it, or name a file');
+  const directory = mkdtempSync(`${tmpdir()}/quoll-restore-`);
+  try {
+    await pipeline(process.stdin, createWriteStream(`${directory}/stdin`));
+    return await use(`${directory}/stdin`);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}

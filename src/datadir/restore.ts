@@ -1,0 +1,159 @@
+import { DecodeError, Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
+import { openEntry } from '../replica/pipeline/applier.ts';
+import { CommandHeader, CommandKind } from '../state/command.ts';
+import { Identities } from '../state/identities.ts';
+import { StateLoader } from '../state/loader.ts';
+import type { State } from '../state/state.ts';
+import { StorageError } from '../storage/errors.ts';
+import { withFile } from '../storage/files.ts';
+import { readSnapshotInfo, snapshotDamage } from '../storage/snapshot-file.ts';
+import { readSlices } from '../storage/snapshot-reader.ts';
+import type { LogEntry } from '../storage/types.ts';
+import type { LogPosition } from './log/record.ts';
+import { type Directories, type OfflineIo, requireData, unusable } from './offline.ts';
+import type { OnProgress } from './progress.ts';
+import { seedOf } from './recover.ts';
+import { type SeedContent, seedDirectory } from './seed.ts';
+import { type ReplayBase, StoredLog } from './stored-log.ts';
+import { zxidText } from './zookeeper/format.ts';
+
+/** `until` is inclusive; without it the whole log counts. */
+type DirectorySource = Directories & { readonly until?: LogPosition | undefined };
+
+export interface RestoreOptions extends OfflineIo {
+  readonly from: { readonly file: string } | DirectorySource;
+  /** Null only reads and verifies the source. */
+  readonly into: string | null;
+  readonly onProgress?: OnProgress;
+}
+
+export interface Restored extends SeedContent {
+  /** Of the last transaction that is kept. */
+  readonly zxid: number;
+  readonly timeMs: number;
+  readonly expiredSessions: number;
+}
+
+/** Makes a new data directory from a backup or from another data directory, which is only read. */
+export async function restore(options: RestoreOptions): Promise<Restored> {
+  const { from, into, disk, onProgress } = options;
+  if ('dataDir' in from) await requireData(disk, from.dataDir);
+  const load = async (): Promise<Restored> => {
+    const state = await ('file' in from
+      ? loadBackup(options, from.file)
+      : loadDirectory(options, from));
+    const { zxid, timeMs } = state;
+    const expiredSessions = expireSessions(state);
+    state.disband();
+    if (into !== null) onProgress?.({ step: `writing ${into}`, done: 0, total: 0 });
+    return {
+      state,
+      zxid,
+      timeMs,
+      expiredSessions,
+      seed: { kind: 'restore', epoch: 0, acceptedEpoch: 0, zxid },
+    };
+  };
+  return into === null ? load() : seedDirectory(options, { dataDir: into }, 'restore', load);
+}
+
+/** A client that kept its session would trust caches, watches and locks from the lost history. */
+function expireSessions(state: State): number {
+  const sessions = [...state.sessions.values()];
+  const header = new CommandHeader();
+  header.kind = CommandKind.expireSession;
+  header.timeMs = state.timeMs;
+  const command = new Writer();
+  for (const { high, low, generation } of sessions) {
+    header.sessionHigh = high;
+    header.sessionLow = low;
+    header.generation = generation;
+    command.clear();
+    header.encode(command, Identities.none.encoded);
+    state.apply(new Reader(command.written()));
+  }
+  return sessions.length;
+}
+
+function loadBackup(
+  { disk, checksums, secrets, onProgress }: RestoreOptions,
+  path: string,
+): Promise<State> {
+  return withFile(disk, path, async (file) => {
+    const loader = new StateLoader({ seed: seedOf(secrets), keepsSlices: true });
+    let done = 0;
+    try {
+      const { bytes, footer } = await readSnapshotInfo(file, checksums, null);
+      for await (const slice of readSlices(file, checksums, bytes, footer, true)) {
+        loader.accept(slice);
+        done += slice.length;
+        onProgress?.({ step: `reading ${path}`, done, total: bytes });
+      }
+      return loader.finish();
+    } catch (error) {
+      if (error instanceof DecodeError) throw snapshotDamage(path, -1, error.message);
+      if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
+      const advice = 'The source must be a complete, uncompressed file from "quoll backup"';
+      throw new StorageError('damage', path, error.offset, -1, error.what, advice);
+    }
+  });
+}
+
+async function loadDirectory(
+  options: RestoreOptions,
+  { dataDir, dataLogDir, until }: DirectorySource,
+): Promise<State> {
+  const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
+  const log = await StoredLog.open(options, dataDir, dataLogDir);
+  const start = await loadBase(log, limit);
+  const tooEarly = unusable(
+    dataDir,
+    `the retained log starts later, after zxid ${zxidText(log.bases[0]?.zxid ?? 0)}`,
+    'Use another server or a backup',
+  );
+  if (start === null) throw tooEarly;
+  const { base, state } = start;
+  for await (const entries of log.entries(base)) {
+    options.onProgress?.({ step: `replaying the log of ${dataDir}`, done: 0, total: 0 });
+    if (!entries.every((entry) => applyUpTo(state, entry, limit))) break;
+  }
+  // The first state of a history has no time.
+  if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
+  if (Number.isFinite(limit.zxid) && state.zxid !== limit.zxid) {
+    const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(state.zxid)}`;
+    throw unusable(dataDir, what, 'Look up the zxid with "quoll log"');
+  }
+  return state;
+}
+
+type Limit = Pick<State, 'zxid' | 'timeMs'>;
+
+/** The newest snapshot within the limit. Its time is known only after it has been loaded. */
+async function loadBase(
+  log: StoredLog,
+  limit: Limit,
+): Promise<{ base: ReplayBase; state: State } | null> {
+  let candidates = log.bases.filter(({ zxid }) => zxid <= limit.zxid).reverse();
+  while (candidates.length > 0 || log.bases.length === 0) {
+    const loaded = await log.load(candidates);
+    if (loaded.state.timeMs <= limit.timeMs) return loaded;
+    candidates = candidates.filter(({ slot }) => slot < loaded.base.slot);
+  }
+  return null;
+}
+
+/** False if the limit was reached, which may be in the middle of a batch. */
+function applyUpTo(state: State, entry: LogEntry, limit: Limit): boolean {
+  const batch = new Reader();
+  const header = new CommandHeader();
+  openEntry(batch, entry);
+  while (batch.remaining > 0) {
+    const command = new Reader(batch.bytes.subarray(batch.span(), batch.at));
+    header.decode(command);
+    if (state.zxid >= limit.zxid || header.timeMs > limit.timeMs) return false;
+    command.at = 0;
+    state.apply(command);
+  }
+  return true;
+}

@@ -1,0 +1,190 @@
+import { sampleOf } from '../../base/testing/runs.test-helper.ts';
+import { Writer } from '../../base/writer.ts';
+import { openClient } from '../../client/open.ts';
+import { sessionPassword } from '../../datadir/zookeeper/conversion.ts';
+import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { SimSecrets } from '../../io/memory/secrets.ts';
+import { Trace } from '../../io/memory/trace.ts';
+import { World } from '../../io/memory/world.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { CLIENT_PORT, simulatedConfig } from '../config.ts';
+import { SimServer } from '../server.ts';
+
+const PLATFORM = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
+const STORAGE_SIZES = { segmentBytesFirst: 16_384, segmentBytesMax: 65_536, reserveBytes: 16_384 };
+
+/** Simulated machines that start on existing data. Throws if two servers ever differ at a slot. */
+export class Migration {
+  log = [];
+  errors = new Map();
+  digests = new Map();
+  hosts = 0;
+
+  constructor({ seed = 1, voters = 3, observers = 0, lines = ['quoll.takeOver=true'] } = {}) {
+    this.world = new World(seed, new Trace((line) => this.log.push(line)));
+    this.network = new NetworkWorld(this.world);
+    const ids = Array.from({ length: voters + observers }, (_, i) => i + 1);
+    const roles = new Map(ids.map((id) => [id, id <= voters ? 'participant' : 'observer']));
+    const ignore = () => {};
+    this.servers = ids.map((id) => {
+      const server = new SimServer(
+        { world: this.world, network: this.network, ...PLATFORM },
+        {
+          ...{ id, name: `s${id}`, clockRate: 1, forgetfulDisk: false },
+          config: simulatedConfig(['gossip.enabled=false', ...lines], id, roles),
+          setup: { messageSizes: { retainBytes: 100_000, chunkBytes: 4_096 } },
+          hooks: {
+            onRecovering: ignore,
+            onDecided: ignore,
+            onLeader: ignore,
+            onApplied: (slot, high, low) => this.compare(slot, `${high} ${low}`),
+          },
+          onExit: (_, error) => this.errors.set(id, String(error)),
+        },
+      );
+      server.level = 2;
+      return server;
+    });
+  }
+
+  compare(slot, digest) {
+    if ((this.digests.get(slot) ?? digest) !== digest)
+      throw new Error(`servers differ at slot ${slot}`);
+    this.digests.set(slot, digest);
+  }
+
+  /** For commands on the disk of a server. While the server runs, pass the result to `settle`. */
+  io(server) {
+    if (server.process === null) server.disk.schedule = queueMicrotask;
+    const secrets = new SimSecrets(this.world.prng.fork(), PLATFORM.hashes);
+    return {
+      ...PLATFORM,
+      disk: server.disk,
+      clock: new SimClock(),
+      secrets,
+      storageSizes: STORAGE_SIZES,
+    };
+  }
+
+  /** Gives each server its ZooKeeper files; null gives none. */
+  async install(...files) {
+    for (const [i, own] of files.entries()) {
+      if (own !== null)
+        await this.settle(writeFiles(this.io(this.servers[i]).disk, '/data/version-2', own));
+    }
+    return this;
+  }
+
+  start() {
+    this.errors.clear();
+    for (const server of this.servers) if (server.process === null) server.start();
+  }
+
+  async until(isDone) {
+    await this.world.run(60_000_000, isDone);
+    if (!isDone())
+      throw new Error(
+        `timed out: ${isDone}\n${this.log
+          .filter((line) => / (logs|ends|starts|loses)/.test(line))
+          .slice(-40)
+          .join('\n')}`,
+      );
+  }
+
+  logged(text) {
+    let seen = 0;
+    return this.until(() => {
+      while (seen < this.log.length && !this.log[seen].includes(text)) seen++;
+      return seen < this.log.length;
+    });
+  }
+
+  async errorOf(id) {
+    await this.until(() => this.errors.has(id));
+    return this.errors.get(id);
+  }
+
+  async settle(promise) {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => {
+      isSettled = true;
+    });
+    await new Promise(setImmediate);
+    await this.until(() => isSettled);
+    return promise;
+  }
+
+  machine(host = this.network.addHost(`c${++this.hosts}`)) {
+    const process = new SimProcess(this.world, `c${this.hosts}`);
+    return {
+      network: new SimNetwork(process, host),
+      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
+    };
+  }
+
+  client(id) {
+    return openClient(
+      `s${id}:${CLIENT_PORT}`,
+      { requestTimeoutMs: 120_000 },
+      { ...this.machine(), diagnostics: null, seed: 1 },
+    );
+  }
+
+  /** The children of a znode on each server. */
+  children(path) {
+    const list = async ({ id }) => {
+      const client = this.client(id);
+      await client.sync(path);
+      return (await client.getChildren(path)).sort();
+    };
+    return this.settle(Promise.all(this.servers.map(list)));
+  }
+
+  /** Sends the ConnectRequest with which a client resumes a ZooKeeper session. */
+  resume(id, { high, low }, lastZxidSeen) {
+    const request = new Writer();
+    request.i32(44);
+    request.i32(0);
+    request.i64(lastZxidSeen);
+    request.i32(30_000);
+    request.i64Halves(high, low);
+    request.buffer(sessionPassword(high, low));
+    return this.settle(
+      new Promise((resolve, reject) => {
+        let reply = Buffer.alloc(0);
+        const onData = (bytes) => {
+          reply = Buffer.concat([reply, bytes]);
+          if (reply.length >= 12) resolve(reply.readInt32BE(8) > 0 ? 'resumed' : 'expired');
+        };
+        const open = (stream) => {
+          stream.write(request.written());
+          return { onData, onDrain: () => {}, onClose: () => resolve('closed') };
+        };
+        this.machine().network.connect({ host: `s${id}`, port: CLIENT_PORT }, open, reject);
+      }),
+    );
+  }
+
+  /** Starts all servers and cuts the power of one at a disk operation. False if it served first. */
+  async crashAt(server, operation) {
+    const { disk } = server;
+    disk.crashAt = disk.operations + operation;
+    this.start();
+    await this.until(() => disk.crashed || server.isServing);
+    const hasCrashed = disk.crashed;
+    server.powerOff();
+    this.start();
+    return hasCrashed;
+  }
+}
+
+/** Numbers of disk operations: every one in a full run, else a sample. The caller ends the loop. */
+export function* crashPoints() {
+  const step = sampleOf(2) === 2 ? 1 : 29;
+  for (let operation = 1; ; operation += step) yield operation;
+}

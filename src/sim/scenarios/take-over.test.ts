@@ -1,0 +1,199 @@
+import { describe, expect, it } from 'vitest';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
+import { History } from '../../datadir/zookeeper/testing/history.ts';
+import { requestCutover } from '../../runtime/seed/preload.ts';
+import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
+import { CLIENT_PORT } from '../config.ts';
+import { crashPoints, Migration } from './migration.test-helper.ts';
+
+const EPOCH = 2 ** 32;
+const ALL = ['early', 'late', 'lock'];
+
+function begin() {
+  const history = new History();
+  const session = history.openSession(40_000);
+  history.create('/app');
+  history.create('/app/lock', '', { owner: session });
+  history.create('/app/early');
+  return { history, session };
+}
+
+const { history, session } = begin();
+const lagging = history.files();
+history.newEpoch();
+history.create('/app/late');
+const newest = history.files();
+// A deposed leader has the longest log, with proposals that the ensemble dropped.
+const fork = begin().history;
+for (const name of ['a', 'b', 'c']) fork.create(`/app/dropped-${name}`);
+const deposed = fork.files();
+
+async function expectTakenOver(migration, children = ALL) {
+  expect(await migration.children('/app')).toEqual(migration.servers.map(() => children));
+  expect(await migration.resume(1, session, history.zxid)).toBe('resumed');
+  expect([...migration.errors]).toEqual([]);
+}
+
+const fenceOf = (migration, server) =>
+  migration.settle(readFence(migration.io(server).disk, '/data'));
+
+function loseQuollData(server) {
+  server.kill();
+  for (const path of server.disk.paths()) if (path.includes('/quoll/')) server.disk.loseEntry(path);
+}
+
+describe('a take-over', () => {
+  it('serves the newest directory everywhere, above every accepted epoch', async () => {
+    const files = [deposed, { ...lagging, acceptedEpoch: Buffer.from('9') }, newest, lagging];
+    const migration = await new Migration({ observers: 1 }).install(...files);
+    migration.start();
+    await expectTakenOver(migration);
+    expect(await migration.resume(2, session, 9 * EPOCH)).toBe('resumed');
+    for (const [i, server] of migration.servers.entries()) {
+      expect(await fenceOf(migration, server)).toBe('complete');
+      for (const [name, bytes] of Object.entries(files[i]))
+        expect([...server.disk.contentOf(`/data/version-2/${name}`)]).toEqual([...bytes]);
+    }
+  });
+
+  it('is not repeated after a restart or the loss of Quoll data', async () => {
+    const migration = await new Migration().install(newest, newest, null);
+    migration.start();
+    await expectTakenOver(migration);
+    await migration.settle(migration.client(1).create('/app/new'));
+    for (const server of migration.servers) server.powerOff();
+    loseQuollData(migration.servers[0]);
+    migration.start();
+    await expectTakenOver(migration, [...ALL, 'new']);
+    migration.servers.forEach(loseQuollData);
+    migration.start();
+    await migration.logged('no voter has it now');
+  });
+
+  it('waits for every voter, even with majority bootstrap', async () => {
+    const lines = ['quoll.takeOver=true', 'quoll.bootstrap=majority'];
+    const migration = await new Migration({ lines }).install(lagging, lagging, newest);
+    for (const server of migration.servers.slice(0, 2)) server.start();
+    await migration.world.run(6_000_000);
+    migration.start();
+    await expectTakenOver(migration);
+  });
+
+  it.each([
+    ['fewer than a quorum', [null, null, newest]],
+    [
+      'the highest epoch lacks the highest zxid',
+      [{ ...lagging, currentEpoch: Buffer.from('3') }, newest, newest],
+    ],
+  ])('is blocked if %s', async (reason, files) => {
+    const migration = await new Migration().install(...files);
+    migration.start();
+    await migration.logged(reason);
+    await migration.world.run(4_000_000);
+    expect(migration.servers.some((server) => server.isServing)).toBe(false);
+  });
+
+  it('needs the flag, and leaves corrupt files unfenced', async () => {
+    const corrupt = { ...newest, 'log.100000001': history.log().fill(7, 40, 44) };
+    for (const [options, files, error] of [
+      [{ lines: [] }, newest, '--take-over'],
+      [{}, corrupt, 'log.100000001, byte 16'],
+    ]) {
+      const migration = await new Migration(options).install(files);
+      const before = migration.servers[0].disk.paths();
+      migration.start();
+      expect(await migration.errorOf(1)).toContain(error);
+      expect(migration.servers[0].disk.paths()).toEqual(before);
+    }
+  });
+
+  it('does not serve again once ZooKeeper may have run, or without its data', async () => {
+    for (const [change, error] of [
+      [(server) => server.disk.loseEntry(fencePath('/data')), 'either may be newer'],
+      [loseQuollData, 'now missing'],
+    ]) {
+      const migration = await new Migration({ voters: 1 }).install(newest);
+      migration.start();
+      await expectTakenOver(migration);
+      migration.servers[0].kill();
+      change(migration.servers[0]);
+      migration.start();
+      expect(await migration.errorOf(1)).toContain(error);
+    }
+  });
+
+  it.each([
+    ['a standalone server', [newest]],
+    ['the voter with the newest data', [newest, lagging, deposed]],
+    ['another voter', [deposed, newest, lagging]],
+  ])('survives a power failure at any disk operation of %s', async (_, files) => {
+    for (const operation of crashPoints()) {
+      const migration = await new Migration({ seed: operation, voters: files.length }).install(
+        ...files,
+      );
+      const hasCrashed = await migration.crashAt(migration.servers[0], operation);
+      await expectTakenOver(migration);
+      if (!hasCrashed) break;
+    }
+  });
+
+  it('loses nothing while servers fail at random', async () => {
+    for (let seed = 1; seed <= fuzzCount(40); seed++) {
+      const migration = new Migration({ seed, voters: seed % 2 === 0 ? 5 : 3 });
+      const { world, servers } = migration;
+      const best = world.prng.pick(servers);
+      await migration.install(
+        ...servers.map((one) =>
+          one === best ? newest : world.prng.pick([lagging, deposed, newest]),
+        ),
+      );
+      for (let fault = 0; fault < 12; fault++) {
+        migration.start();
+        await world.run(world.prng.below(150_000));
+        const victim = world.prng.pick(servers);
+        const kind = world.prng.pick(['kill', 'powerOff', 'pause']);
+        victim[kind]();
+        await world.run(world.prng.below(kind === 'pause' ? 2_500_000 : 100_000));
+        victim.resume();
+        expect([...migration.errors]).toEqual([]);
+      }
+      migration.start();
+      await expectTakenOver(migration);
+    }
+  });
+});
+
+describe('a running ZooKeeper', () => {
+  const listen = (migration) =>
+    migration.settle(
+      migration
+        .machine(migration.servers[0].host)
+        .network.listen({ port: CLIENT_PORT }, () => null),
+    );
+
+  it('is not fenced', async () => {
+    const migration = await new Migration().install(newest);
+    await listen(migration);
+    migration.start();
+    expect(await migration.errorOf(1)).toContain('ZooKeeper seems to be running');
+    expect(await fenceOf(migration, migration.servers[0])).toBeNull();
+  });
+
+  it('is followed through a restart, and taken over only after a cutover', async () => {
+    const migration = await new Migration({ voters: 1, lines: ['quoll.takeOver=preload'] }).install(
+      deposed,
+    );
+    const [server] = migration.servers;
+    await expect(requestCutover(server.disk, '/data')).rejects.toThrow('no server is preloading');
+    migration.start();
+    await migration.logged('preloaded');
+    await migration.world.run(2_000_000);
+    const zooKeeper = await listen(migration);
+    await migration.settle(requestCutover(server.disk, '/data'));
+    await migration.install(newest);
+    await migration.world.run(2_000_000);
+    expect(await fenceOf(migration, server)).toBeNull();
+    await migration.settle(zooKeeper.close());
+    await expectTakenOver(migration);
+  });
+});
