@@ -205,6 +205,12 @@ export interface ServerKeys {
    * Default: half of the memory of the machine or its cgroup, at most 32g.
    */
   readonly 'quoll.maxTreeBytes'?: number | string;
+  /**
+   * `true` takes over the data and sessions of a stopped ZooKeeper in the same directories.
+   * `preload` follows a running one until `quoll cutover`. No effect once the take-over is
+   * complete. Default: false.
+   */
+  readonly 'quoll.takeOver'?: 'false' | 'true' | 'preload';
   /** Deletes snapshots and logs that are no longer needed, after each snapshot. Default: true. */
   readonly 'quoll.purge'?: boolean;
   /** Minimum severity of log messages. Default: info. */

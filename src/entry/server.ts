@@ -82,7 +82,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   return server;
 }
 
-/** Loads the certificates, keytabs and passwords that a start would load, and throws as it would. */
+/** Loads the certificates, keytabs and passwords, and throws if a start would. */
 export async function checkCredentials(config: ServerConfig): Promise<void> {
   const gssapi = new NodeGssapi(config.krb5Config);
   const io = { clock: new NodeClock(), logger: silentLogger, gssapi };

@@ -20,6 +20,7 @@ function options(maxCnxns = 0) {
     availability: { isReadOnly: false, refusesClients: false, leaderlessMs: 0 },
     localToken: null,
     descriptorsMax: 1_024,
+    openBackup: () => Promise.reject(new Error('no storage')),
     fourLetterWord: () => null,
   };
 }

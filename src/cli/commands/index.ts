@@ -1,15 +1,19 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
+import { registerBackup } from './backup.ts';
 import { registerCerts } from './certs.ts';
 import { registerCheck } from './check.ts';
 import { registerConfig } from './config.ts';
+import { registerCutover } from './cutover.ts';
 import { registerEnsemble } from './ensemble.ts';
 import { registerExport } from './export.ts';
 import { registerImport } from './import.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
+import { registerPreflight } from './preflight.ts';
 import { registerReplace } from './replace.ts';
 import { registerRescue } from './rescue.ts';
+import { registerRestore } from './restore.ts';
 import { registerServe } from './serve.ts';
 import { registerVersion } from './version.ts';
 
@@ -20,7 +24,11 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerReplace,
   registerMembers,
   registerCheck,
+  registerBackup,
+  registerRestore,
   registerRescue,
+  registerPreflight,
+  registerCutover,
   registerCerts,
   registerImport,
   registerExport,

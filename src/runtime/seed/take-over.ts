@@ -25,7 +25,7 @@ const PROGRESS_EVERY_MS = 5_000;
 
 /**
  * The existing data with which the server starts; null if there is none. With quoll.takeOver this
- * fences and reads ZooKeeper's files, and returns only after ZooKeeper has released the client port.
+ * fences and reads ZooKeeper's files, once ZooKeeper has released the client port.
  */
 export async function findOffer(
   config: ServerConfig,

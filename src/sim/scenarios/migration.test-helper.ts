@@ -1,35 +1,56 @@
 import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { Writer } from '../../base/writer.ts';
+import type { Client } from '../../client/client.ts';
 import { openClient } from '../../client/open.ts';
+import type { OfflineIo } from '../../datadir/offline.ts';
 import { sessionPassword } from '../../datadir/zookeeper/conversion.ts';
-import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import type { Files } from '../../datadir/zookeeper/reader.test-helper.ts';
+import { type SessionId, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { type Host, NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { SimSecrets } from '../../io/memory/secrets.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { World } from '../../io/memory/world.ts';
+import type { Stream } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { CLIENT_PORT, simulatedConfig } from '../config.ts';
+import { CLIENT_PORT, type Role, simulatedConfig } from '../config.ts';
 import { SimServer } from '../server.ts';
 
 const PLATFORM = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
 const STORAGE_SIZES = { segmentBytesFirst: 16_384, segmentBytesMax: 65_536, reserveBytes: 16_384 };
 
+interface Options {
+  seed?: number;
+  voters?: number;
+  observers?: number;
+  lines?: readonly string[];
+}
+
 /** Simulated machines that start on existing data. Throws if two servers ever differ at a slot. */
 export class Migration {
-  log = [];
-  errors = new Map();
-  digests = new Map();
-  hosts = 0;
+  readonly world: World;
+  readonly servers: [SimServer, ...SimServer[]];
+  readonly errors: Map<number, string> = new Map();
+  private readonly network: NetworkWorld;
+  private readonly log: string[] = [];
+  private readonly digests = new Map<number, string>();
+  private hosts = 0;
 
-  constructor({ seed = 1, voters = 3, observers = 0, lines = ['quoll.takeOver=true'] } = {}) {
+  constructor({
+    seed = 1,
+    voters = 3,
+    observers = 0,
+    lines = ['quoll.takeOver=true'],
+  }: Options = {}) {
     this.world = new World(seed, new Trace((line) => this.log.push(line)));
     this.network = new NetworkWorld(this.world);
     const ids = Array.from({ length: voters + observers }, (_, i) => i + 1);
-    const roles = new Map(ids.map((id) => [id, id <= voters ? 'participant' : 'observer']));
+    const roles = new Map<number, Role>(
+      ids.map((id) => [id, id <= voters ? 'participant' : 'observer']),
+    );
     const ignore = () => {};
     this.servers = ids.map((id) => {
       const server = new SimServer(
@@ -49,17 +70,17 @@ export class Migration {
       );
       server.level = 2;
       return server;
-    });
+    }) as Migration['servers'];
   }
 
-  compare(slot, digest) {
+  private compare(slot: number, digest: string): void {
     if ((this.digests.get(slot) ?? digest) !== digest)
       throw new Error(`servers differ at slot ${slot}`);
     this.digests.set(slot, digest);
   }
 
   /** For commands on the disk of a server. While the server runs, pass the result to `settle`. */
-  io(server) {
+  io(server: SimServer): OfflineIo {
     if (server.process === null) server.disk.schedule = queueMicrotask;
     const secrets = new SimSecrets(this.world.prng.fork(), PLATFORM.hashes);
     return {
@@ -72,20 +93,22 @@ export class Migration {
   }
 
   /** Gives each server its ZooKeeper files; null gives none. */
-  async install(...files) {
+  async install(...files: (Files | null)[]): Promise<this> {
     for (const [i, own] of files.entries()) {
       if (own !== null)
-        await this.settle(writeFiles(this.io(this.servers[i]).disk, '/data/version-2', own));
+        await this.settle(
+          writeFiles(this.io(this.servers[i] as SimServer).disk, '/data/version-2', own),
+        );
     }
     return this;
   }
 
-  start() {
+  start(): void {
     this.errors.clear();
     for (const server of this.servers) if (server.process === null) server.start();
   }
 
-  async until(isDone) {
+  async until(isDone: () => boolean): Promise<void> {
     await this.world.run(60_000_000, isDone);
     if (!isDone())
       throw new Error(
@@ -96,20 +119,20 @@ export class Migration {
       );
   }
 
-  logged(text) {
+  logged(text: string): Promise<void> {
     let seen = 0;
     return this.until(() => {
-      while (seen < this.log.length && !this.log[seen].includes(text)) seen++;
+      while (seen < this.log.length && !this.log[seen]?.includes(text)) seen++;
       return seen < this.log.length;
     });
   }
 
-  async errorOf(id) {
+  async errorOf(id: number): Promise<string | undefined> {
     await this.until(() => this.errors.has(id));
     return this.errors.get(id);
   }
 
-  async settle(promise) {
+  async settle<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([promise]).then(() => {
       isSettled = true;
@@ -119,7 +142,10 @@ export class Migration {
     return promise;
   }
 
-  machine(host = this.network.addHost(`c${++this.hosts}`)) {
+  machine(host: Host = this.network.addHost(`c${++this.hosts}`)): {
+    network: SimNetwork;
+    clock: ProcessClock;
+  } {
     const process = new SimProcess(this.world, `c${this.hosts}`);
     return {
       network: new SimNetwork(process, host),
@@ -127,7 +153,7 @@ export class Migration {
     };
   }
 
-  client(id) {
+  client(id: number): Client {
     return openClient(
       `s${id}:${CLIENT_PORT}`,
       { requestTimeoutMs: 120_000 },
@@ -136,8 +162,8 @@ export class Migration {
   }
 
   /** The children of a znode on each server. */
-  children(path) {
-    const list = async ({ id }) => {
+  children(path: string): Promise<string[][]> {
+    const list = async ({ id }: SimServer) => {
       const client = this.client(id);
       await client.sync(path);
       return (await client.getChildren(path)).sort();
@@ -146,7 +172,7 @@ export class Migration {
   }
 
   /** Sends the ConnectRequest with which a client resumes a ZooKeeper session. */
-  resume(id, { high, low }, lastZxidSeen) {
+  resume(id: number, { high, low }: SessionId, lastZxidSeen: number): Promise<string> {
     const request = new Writer();
     request.i32(44);
     request.i32(0);
@@ -155,13 +181,13 @@ export class Migration {
     request.i64Halves(high, low);
     request.buffer(sessionPassword(high, low));
     return this.settle(
-      new Promise((resolve, reject) => {
+      new Promise<string>((resolve, reject) => {
         let reply = Buffer.alloc(0);
-        const onData = (bytes) => {
+        const onData = (bytes: Uint8Array) => {
           reply = Buffer.concat([reply, bytes]);
           if (reply.length >= 12) resolve(reply.readInt32BE(8) > 0 ? 'resumed' : 'expired');
         };
-        const open = (stream) => {
+        const open = (stream: Stream) => {
           stream.write(request.written());
           return { onData, onDrain: () => {}, onClose: () => resolve('closed') };
         };
@@ -171,7 +197,7 @@ export class Migration {
   }
 
   /** Starts all servers and cuts the power of one at a disk operation. False if it served first. */
-  async crashAt(server, operation) {
+  async crashAt(server: SimServer, operation: number): Promise<boolean> {
     const { disk } = server;
     disk.crashAt = disk.operations + operation;
     this.start();
@@ -184,7 +210,7 @@ export class Migration {
 }
 
 /** Numbers of disk operations: every one in a full run, else a sample. The caller ends the loop. */
-export function* crashPoints() {
+export function* crashPoints(): Generator<number> {
   const step = sampleOf(2) === 2 ? 1 : 29;
   for (let operation = 1; ; operation += step) yield operation;
 }

@@ -1,54 +1,59 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import type { Client } from '../../client/client.ts';
+import type { LogPosition } from '../../datadir/log/record.ts';
 import { restore } from '../../datadir/restore.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 
 const EPOCH = 2 ** 32;
 const source = new Migration({ voters: 1, lines: [] });
 const [origin] = source.servers;
-const backups = [];
-const stats = {};
+let first: Uint8Array;
+let second: Uint8Array;
+const created = { zxidOfC: 0, timeOfD: 0 };
 
 /** A graceful shutdown writes a snapshot, which has the format of a backup. */
-async function runSource(work) {
+async function runSource(work: (client: Client) => Promise<unknown>) {
   source.start();
   await source.settle(work(source.client(1)));
   await source.world.run(100_000);
   origin.shutDown();
   await source.errorOf(1);
-  backups.push(
-    origin.disk.contentOf(origin.disk.paths().findLast((path) => path.endsWith('.qsnap'))),
+  return origin.disk.contentOf(
+    origin.disk.paths().findLast((path) => path.endsWith('.qsnap')) ?? '',
   );
 }
 
 beforeAll(async () => {
-  await runSource(async (client) => {
+  first = await runSource(async (client) => {
     await client.create('/app');
     await client.create('/app/a');
     await client.create('/app/lock', '', { mode: 'ephemeral' });
   });
-  await runSource(async (client) => {
+  second = await runSource(async (client) => {
     await Promise.all(['b', 'c', 'd'].map((name) => client.create(`/app/${name}`)));
-    stats.c = await client.exists('/app/c');
-    stats.d = await client.exists('/app/d');
+    created.zxidOfC = Number((await client.exists('/app/c'))?.czxid);
+    created.timeOfD = Number((await client.exists('/app/d'))?.ctime);
   });
   await runSource((client) => client.deleteRecursive('/app'));
 });
 
-const restoreOn = (migration, server) =>
+const restoreOn = (migration: Migration, server: SimServer) =>
   restore({ ...migration.io(server), from: { file: '/backups/file' }, into: '/data' });
 
-async function restored(files, options = {}) {
+async function restored(files: (Uint8Array | null)[], options = {}) {
   const migration = new Migration({ voters: files.length, lines: [], ...options });
   for (const [i, server] of migration.servers.entries()) {
-    if (files[i] === null) continue;
-    await writeFiles(server.disk, '/backups', { file: files[i] });
+    const file = files[i];
+    if (!file) continue;
+    await writeFiles(server.disk, '/backups', { file });
     await restoreOn(migration, server);
   }
   return migration;
 }
 
-async function expectServed(migration) {
+async function expectServed(migration: Migration) {
   migration.start();
   expect(await migration.children('/app')).toEqual(migration.servers.map(() => ['a']));
   expect([...migration.errors]).toEqual([]);
@@ -56,7 +61,7 @@ async function expectServed(migration) {
 
 describe('a restored backup', () => {
   it('forms an ensemble that survives the loss of its creator', async () => {
-    const migration = await restored(Array(4).fill(backups[0]), {
+    const migration = await restored(Array(4).fill(first), {
       voters: 3,
       observers: 1,
       lines: ['dataLogDir=/log', 'reconfigEnabled=true'],
@@ -68,14 +73,14 @@ describe('a restored backup', () => {
   });
 
   it('may be on one voter only, or in copies of one directory', async () => {
-    await expectServed(await restored([null, null, backups[0]]));
-    const migration = await restored([backups[0], null, null]);
+    await expectServed(await restored([null, null, first]));
+    const migration = await restored([first, null, null]);
     for (const server of migration.servers) server.disk = migration.servers[0].disk.copy();
     await expectServed(migration);
   });
 
   it('expires the clients of the lost history and of an earlier restore', async () => {
-    const migration = await restored([backups[0]]);
+    const migration = await restored([first]);
     await expectServed(migration);
     for (const epoch of [5, 1_500])
       expect(await migration.resume(1, { high: 0x0100_0000, low: 1 }, epoch * EPOCH)).toBe(
@@ -84,19 +89,19 @@ describe('a restored backup', () => {
   });
 
   it('is not mixed with another backup', async () => {
-    const migration = await restored([backups[0], backups[0], backups[1]]);
+    const migration = await restored([first, first, second]);
     migration.start();
     await migration.logged('data from different sources');
     expect(migration.servers.some((server) => server.isServing)).toBe(false);
   });
 
   it('is neither served nor discarded beside a running ensemble', async () => {
-    const migration = await restored([backups[0], null, null]);
+    const migration = await restored([first, null, null]);
     await expectServed(migration);
     const [server] = migration.servers;
     server.kill();
     await expect(restoreOn(migration, server)).rejects.toThrow('already contains data');
-    server.disk = (await restored([backups[1]])).servers[0].disk;
+    server.disk = (await restored([second])).servers[0].disk;
     migration.start();
     expect(await migration.errorOf(1)).toContain('already belongs to an ensemble');
     expect(server.disk.paths()).toContain('/data/quoll/snapshots/0000000000000001.qsnap');
@@ -105,9 +110,9 @@ describe('a restored backup', () => {
   it('is rejected if corrupt, and leaves nothing to start on', async () => {
     const migration = await restored([null]);
     const [server] = migration.servers;
-    const good = backups[0];
+    const good = first;
     for (let at = 0; at < good.length; at += Math.ceil(good.length / 50)) {
-      for (const file of [good.slice(0, at), good.with(at, good[at] ^ 1)]) {
+      for (const file of [good.slice(0, at), good.with(at, (good[at] ?? 0) ^ 1)]) {
         await writeFiles(server.disk, '/backups', { file });
         await expect(restoreOn(migration, server)).rejects.toThrow(/^\/backups\/file, byte \d+/);
       }
@@ -121,10 +126,10 @@ describe('a restored backup', () => {
       const migration = await restored([null], { seed: operation });
       const [server] = migration.servers;
       const { disk } = server;
-      await writeFiles(disk, '/backups', { file: backups[0] });
+      await writeFiles(disk, '/backups', { file: first });
       disk.crashAt = disk.operations + operation;
       await Promise.race([
-        new Promise((resolve) => {
+        new Promise<void>((resolve) => {
           disk.onCrash = resolve;
         }),
         restoreOn(migration, server),
@@ -142,8 +147,11 @@ describe('a restored backup', () => {
     'survives a power failure at any disk operation of the first start of voter %i',
     async (index) => {
       for (const operation of crashPoints()) {
-        const migration = await restored(Array(3).fill(backups[0]), { seed: operation });
-        const hasCrashed = await migration.crashAt(migration.servers[index], operation);
+        const migration = await restored(Array(3).fill(first), { seed: operation });
+        const hasCrashed = await migration.crashAt(
+          migration.servers[index] as SimServer,
+          operation,
+        );
         await expectServed(migration);
         if (!hasCrashed) break;
       }
@@ -152,7 +160,7 @@ describe('a restored backup', () => {
 });
 
 describe('a restore from a data directory', () => {
-  async function childrenAt(until) {
+  async function childrenAt(until: LogPosition | undefined) {
     const { state } = await restore({
       ...source.io(origin),
       from: { dataDir: '/data', until },
@@ -164,8 +172,8 @@ describe('a restore from a data directory', () => {
   }
 
   it('stops at a zxid or a time, before later snapshots', async () => {
-    expect(await childrenAt({ zxid: Number(stats.c.czxid) })).toBe('abc');
-    expect(await childrenAt({ timeMs: Number(stats.d.ctime) })).toBe('abcd');
+    expect(await childrenAt({ zxid: created.zxidOfC })).toBe('abc');
+    expect(await childrenAt({ timeMs: created.timeOfD })).toBe('abcd');
     expect(await childrenAt(undefined)).toBe('');
   });
 

@@ -4,6 +4,7 @@ import { History } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';
+import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 
 const EPOCH = 2 ** 32;
@@ -28,16 +29,16 @@ const fork = begin().history;
 for (const name of ['a', 'b', 'c']) fork.create(`/app/dropped-${name}`);
 const deposed = fork.files();
 
-async function expectTakenOver(migration, children = ALL) {
+async function expectTakenOver(migration: Migration, children = ALL) {
   expect(await migration.children('/app')).toEqual(migration.servers.map(() => children));
   expect(await migration.resume(1, session, history.zxid)).toBe('resumed');
   expect([...migration.errors]).toEqual([]);
 }
 
-const fenceOf = (migration, server) =>
+const fenceOf = (migration: Migration, server: SimServer) =>
   migration.settle(readFence(migration.io(server).disk, '/data'));
 
-function loseQuollData(server) {
+function loseQuollData(server: SimServer) {
   server.kill();
   for (const path of server.disk.paths()) if (path.includes('/quoll/')) server.disk.loseEntry(path);
 }
@@ -51,7 +52,7 @@ describe('a take-over', () => {
     expect(await migration.resume(2, session, 9 * EPOCH)).toBe('resumed');
     for (const [i, server] of migration.servers.entries()) {
       expect(await fenceOf(migration, server)).toBe('complete');
-      for (const [name, bytes] of Object.entries(files[i]))
+      for (const [name, bytes] of Object.entries(files[i] ?? {}))
         expect([...server.disk.contentOf(`/data/version-2/${name}`)]).toEqual([...bytes]);
     }
   });
@@ -98,7 +99,7 @@ describe('a take-over', () => {
     for (const [options, files, error] of [
       [{ lines: [] }, newest, '--take-over'],
       [{}, corrupt, 'log.100000001, byte 16'],
-    ]) {
+    ] as const) {
       const migration = await new Migration(options).install(files);
       const before = migration.servers[0].disk.paths();
       migration.start();
@@ -109,9 +110,9 @@ describe('a take-over', () => {
 
   it('does not serve again once ZooKeeper may have run, or without its data', async () => {
     for (const [change, error] of [
-      [(server) => server.disk.loseEntry(fencePath('/data')), 'either may be newer'],
+      [(server: SimServer) => server.disk.loseEntry(fencePath('/data')), 'either may be newer'],
       [loseQuollData, 'now missing'],
-    ]) {
+    ] as const) {
       const migration = await new Migration({ voters: 1 }).install(newest);
       migration.start();
       await expectTakenOver(migration);
@@ -151,7 +152,7 @@ describe('a take-over', () => {
         migration.start();
         await world.run(world.prng.below(150_000));
         const victim = world.prng.pick(servers);
-        const kind = world.prng.pick(['kill', 'powerOff', 'pause']);
+        const kind = world.prng.pick(['kill', 'powerOff', 'pause'] as const);
         victim[kind]();
         await world.run(world.prng.below(kind === 'pause' ? 2_500_000 : 100_000));
         victim.resume();
@@ -164,11 +165,11 @@ describe('a take-over', () => {
 });
 
 describe('a running ZooKeeper', () => {
-  const listen = (migration) =>
+  const listen = (migration: Migration) =>
     migration.settle(
       migration
         .machine(migration.servers[0].host)
-        .network.listen({ port: CLIENT_PORT }, () => null),
+        .network.listen({ host: undefined, port: CLIENT_PORT, backlog: undefined }, () => null),
     );
 
   it('is not fenced', async () => {

@@ -1,0 +1,88 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { Writable } from 'node:stream';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Client } from '../client/client.ts';
+import { restore } from '../datadir/restore.ts';
+import { connect } from '../entry/client.ts';
+import { Dialer } from '../io/node/dialer.ts';
+import { readFile } from '../io/node/machine.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { runBackup } from './backup.ts';
+import { offlineIo } from './offline.ts';
+import { ran } from './terminal.test-helper.ts';
+
+let run: TestRun;
+let client: Client;
+
+beforeAll(async () => {
+  run = await TestRun.start([
+    'DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=',
+  ]);
+  client = await connect(`127.0.0.1:${run.server.port}`);
+  for (const name of ['a', 'b', 'c']) await client.create(`/${name}`, Buffer.alloc(700_000, name));
+});
+
+afterAll(async () => {
+  await client.close();
+  await run.end();
+});
+
+function backUp(file: string, args = {}, host = {}) {
+  const all = { file, server: undefined, maxRate: '0', dataDir: `${run.directory}/data`, ...args };
+  return ran((terminal) =>
+    runBackup(
+      all,
+      { network: new Dialer(null), authentication: {}, readFile, stdout: process.stdout, ...host },
+      terminal,
+    ),
+  );
+}
+
+it('saves exactly the writes up to its zxid, while more arrive', async () => {
+  const file = `${run.directory}/busy.qsnap`;
+  const zxids: number[] = [];
+  const write = async () => zxids.push(Number((await client.setData('/', '')).mzxid));
+  await write();
+  let isDone = false;
+  const backup = backUp(file).finally(() => {
+    isDone = true;
+  });
+  while (!isDone) await write();
+  const result = await backup;
+  const { state, zxid } = await restore({ ...offlineIo(), from: { file }, into: null });
+  expect(result).toMatchObject({ code: 0, out: expect.stringContaining(`0x${zxid.toString(16)}`) });
+  expect(zxid).toBeGreaterThanOrEqual(Math.min(...zxids));
+  expect(state.tree.version(state.tree.root)).toBe(zxids.filter((one) => one <= zxid).length);
+  expect(statSync(file).mode & 0o077).toBe(0);
+  await expect(backUp(file)).rejects.toThrow('--force');
+});
+
+it('writes only the backup to standard output', async () => {
+  const chunks: Buffer[] = [];
+  const stdout = new Writable({
+    write: (bytes, _, done) => {
+      chunks.push(Buffer.from(bytes));
+      done();
+    },
+  });
+  expect(await backUp('-', {}, { stdout })).toMatchObject({ code: 0, out: '' });
+  const bytes = Buffer.concat(chunks);
+  const original = readFileSync(
+    `${run.directory}/data/quoll/snapshots/${bytes.toString('hex', 16, 24)}.qsnap`,
+  );
+  expect(bytes.equals(original)).toBe(true);
+});
+
+it('needs a super user over the network', async () => {
+  const file = `${run.directory}/remote.qsnap`;
+  const remote = { dataDir: undefined, server: `127.0.0.1:${run.server.port}` };
+  const as = (auth: string) => ({ authentication: { auth: [{ scheme: 'digest', auth }] } });
+  for (const host of [{}, as('super:wrong'), as('bob:admin')]) {
+    expect(await backUp(file, remote, host)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('only a super user'),
+    });
+    expect(existsSync(file)).toBe(false);
+  }
+  expect(await backUp(file, remote, as('super:admin'))).toMatchObject({ code: 0 });
+});

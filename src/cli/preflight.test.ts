@@ -1,0 +1,44 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, it, onTestFinished } from 'vitest';
+import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
+import { NodeDisk } from '../io/node/disk.ts';
+import { loadProcessConfig } from './load-config.ts';
+import { runPreflight } from './preflight.ts';
+import { ran } from './terminal.test-helper.ts';
+
+const history = new History();
+history.openSession(6_000);
+history.create('/secret', '', { acl: [{ perms: 31, scheme: 'sasl', id: 'bob' }] });
+
+async function preflight(files: Record<string, Uint8Array>, ...lines: string[]) {
+  const directory = mkdtempSync(`${tmpdir()}/quoll-preflight-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  await writeFiles(new NodeDisk(), `${directory}/version-2`, files);
+  writeFileSync(
+    `${directory}/zoo.cfg`,
+    [`dataDir=${directory}`, 'clientPort=2181', ...lines].join('\n'),
+  );
+  const before = readdirSync(directory, { recursive: true });
+  const loaded = loadProcessConfig(`${directory}/zoo.cfg`, { flags: [], definitions: [] });
+  const result = await ran((terminal) => runPreflight(loaded, terminal));
+  expect(readdirSync(directory, { recursive: true })).toEqual(before);
+  return result;
+}
+
+it('reports the shortest timeout and what would change for clients', async () => {
+  const { code, out, err } = await preflight(history.files(), 'localSessionsEnabled=true');
+  expect(code).toBe(0);
+  expect(out).toMatch(/shortest timeout 6000 ms.*verified at.*is ready/s);
+  expect(err).toMatch(/local sessions.*ACLs use the scheme "sasl"/s);
+});
+
+it.each([
+  ['contains no ZooKeeper data', {}],
+  [
+    'log.100000001, byte 16',
+    { ...history.files(), 'log.100000001': history.log().fill(7, 40, 44) },
+  ],
+])('fails with "%s"', async (message, files) => {
+  expect(await preflight(files)).toMatchObject({ code: 3, err: expect.stringContaining(message) });
+});
