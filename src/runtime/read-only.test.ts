@@ -96,9 +96,11 @@ describe('a server without a leader', () => {
     const run = await lastOfThree(false);
     await ensemble.until(async () => (await run.word('isro')) === 'null');
     const client = await run.connect();
-    const opened = client.openSession({ readOnly: true });
+    expect(await client.openSession({ readOnly: true })).toBeNull();
     const other = ensemble.ids.find((id) => ensemble.find(id) === null) as number;
     await ensemble.startServer(other);
+    await ensemble.until(async () => (await run.word('isro')) === 'rw');
+    const opened = (await run.connect()).openSession({ readOnly: true });
     expect(await opened).toMatchObject({ readOnly: false });
   });
 });
