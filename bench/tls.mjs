@@ -87,7 +87,8 @@ async function burst({ securePort }) {
     connect(`127.0.0.1:${securePort}`, { tls, sessionTimeoutMs: SESSION_TIMEOUT_MS });
   const clients = await Promise.all(Array.from({ length: SESSIONS }, open));
   const disconnected = new Set();
-  for (const client of clients) client.on('state', () => disconnected.add(client));
+  for (const client of clients)
+    client.onState(({ state }) => state === 'connected' || disconnected.add(client));
   const startedMs = performance.now();
   const running = runNode(
     'bench/tls-burst.mjs',

@@ -82,7 +82,8 @@ function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): 
   refuseOpenGossip(d, JOINABLE, [address.host]);
   const ports = `${address.port}:${address.port + ELECTION_PORT_DISTANCE}`;
   const clientPort = d.settings.number('clientPort');
-  const client = clientPort > 0 ? `;${clientPort}` : '';
+  const isTlsOnly = d.settings.get('secureClientPort') && !d.settings.get('clientPort');
+  const client = clientPort > 0 && !isTlsOnly ? `;${clientPort}` : '';
   const host = printJoinAddress(address).replace(/\d+$/, '');
   const parsed = parseEnsemble([['server.1', `${host}${ports}${client}`]]);
   if ('key' in parsed) {

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { load } from './load.test-helper.ts';
+
+const STORES = ['ssl', 'ssl.quorum'].map(
+  (side) => `${side}.keyStore.location=k\n${side}.trustStore.location=t`,
+);
+const configOf = (...lines: string[]) =>
+  load({ file: ['dataDir=/d', ...STORES, ...lines].join('\n') }).config;
+
+it.each([
+  ['', 'closed'],
+  ['gossip.joinable=127.0.0.1:2888', 'closed'],
+  ['clientPort=2181', 'plaintext'],
+  ['server.1=127.0.0.1:2888:3888;2181', 'plaintext'],
+])('with secureClientPort and "%s", the client port is %s', (line, mode) => {
+  expect(configOf('secureClientPort=2281', line)?.clientTls?.clientPortMode).toBe(mode);
+});
+
+it.each([
+  ['', true],
+  ['portUnification=true', false],
+  ['ssl.quorum.clientAuth=want', false],
+])('with sslQuorum and "%s", remote observers are allowed: %s', (line, isAllowed) => {
+  expect(configOf('gossip.joinable=zk1:2888', 'sslQuorum=true', line) !== null).toBe(isAllowed);
+});
+
+it('passes each store its own password settings', () => {
+  const stores = ['ssl.keyStore', 'ssl.trustStore', 'ssl.quorum.keyStore', 'ssl.quorum.trustStore'];
+  const lines = stores.map(
+    (store) => `${store}.password=${store}\n${store}.passwordPath=/${store}`,
+  );
+  const config = configOf('secureClientPort=2281', 'sslQuorum=true', ...lines);
+  const derived = [config?.clientTls, config?.quorumTls].flatMap((tls) => [
+    tls?.keyStore,
+    tls?.trustStore,
+  ]);
+  expect(derived).toMatchObject(
+    stores.map((store) => ({ password: store, passwordPath: `/${store}` })),
+  );
+});
+
+it('only warns about portUnification without stores', () => {
+  const { config, problems } = load({ file: 'dataDir=/d\nportUnification=true' });
+  expect(config?.quorumTls).toBeNull();
+  expect(problems).toMatchObject([{ severity: 'warning', key: 'portUnification' }]);
+});

@@ -1,0 +1,80 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { TestCa } from './certificates.test-helper.ts';
+import { HANDSHAKE_MS_MAX, Handshakes } from './handshakes.ts';
+import { TlsContext } from './tls-context.ts';
+import { TlsService } from './tls-service.ts';
+
+const PATIENT = { timeout: 20_000 };
+
+async function open() {
+  const ca = await TestCa.create();
+  const keyStore = {
+    path: (await ca.issue('a')).path,
+    password: '',
+    passwordPath: null,
+    origin: '',
+  };
+  const io = { clock: new SimClock(Date.now()), logger: silentLogger };
+  const config = {
+    prefix: 'ssl',
+    protocols: ['TLSv1.3'],
+    cipherSuites: [],
+    clientAuth: 'none',
+  } as const;
+  const context = await TlsContext.open(
+    { ...config, keyStore, trustStore: null, verifiesCallerHost: false },
+    io,
+  );
+  return { ca, clock: io.clock, context, service: new TlsService(context, io, 10) };
+}
+
+it('notices a renewed certificate without a signal', async () => {
+  const { ca, clock, context } = await open();
+  const { tls } = await ca.issue('a');
+  clock.advance(5_000);
+  await expect.poll(() => String(context.material.certificate), PATIENT).toBe(tls.cert);
+});
+
+it('closes a stalled handshake at its deadline', async () => {
+  const { clock, service } = await open();
+  const events: string[] = [];
+  const handler = {
+    onData: () => events.push('data'),
+    onDrain: () => {},
+    onClose: () => events.push('close'),
+  };
+  const listener = await service
+    .network({ acceptsPlaintext: false, verifiesServerHost: true, verifyCaller: async () => true })
+    .listen({ host: '127.0.0.1', port: 0, backlog: undefined }, () => handler);
+  onTestFinished(() => listener.close());
+  const socket = connect(listener.port, '127.0.0.1').resume();
+  socket.write(Uint8Array.of(0x16, 3, 3));
+  await expect.poll(() => service.status.handshakesOutstanding, PATIENT).toBe(1);
+  clock.advance(HANDSHAKE_MS_MAX - 1);
+  expect(service.status.handshakesFailed).toBe(0);
+  clock.advance(1);
+  await once(socket, 'close');
+  expect(service.status).toMatchObject({ handshakesFailed: 1, handshakesOutstanding: 0 });
+  await expect.poll(() => events, PATIENT).toEqual(['close']);
+});
+
+it('starts four handshakes per turn, in order, and skips those that ended', () => {
+  const turns: (() => void)[] = [];
+  const clock = new SimClock();
+  clock.after = (_, task) => {
+    turns.push(task);
+    return () => {};
+  };
+  const handshakes = new Handshakes(clock, 100);
+  const started: number[] = [];
+  const releases = [0, 1, 2, 3, 4, 5, 6].map((i) => handshakes.admit(() => started.push(i)));
+  releases[1]?.();
+  turns.shift()?.();
+  expect(started.splice(0)).toEqual([0, 2, 3, 4]);
+  turns.shift()?.();
+  expect([started, turns]).toEqual([[5, 6], []]);
+});
