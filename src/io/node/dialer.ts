@@ -5,7 +5,7 @@ import {
   type OnReadOpts,
   type Socket,
 } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AddressRotation } from './address-rotation.ts';
 import { orderedLookup } from './lookups.ts';
@@ -93,6 +93,8 @@ export class Dialer implements Pick<Network, 'connect'> {
     }
     // Node.js sends SNI only on request. RFC 6066 allows neither an address nor a trailing dot.
     const sni = isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {};
+    // Loaded on demand: the command line includes this module, and node:tls slows every start.
+    const { connect: connectTls } = process.getBuiltinModule('node:tls');
     const socket = connectTls({ host, port, lookup, ...sni, ...tlsOptions(this.tls) });
     socket.setNoDelay(true);
     socket.on('data', onData);
