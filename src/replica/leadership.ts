@@ -266,8 +266,8 @@ export class Leadership {
 
   /** Proposes genesis and the next feature level if due. `absent` voters are not waited for. */
   upgradeLog(absent: readonly number[]): void {
-    this.found();
     this.raiseLevel(absent);
+    this.found();
   }
 
   /** Its log began when it was alone; others may join now, and look there for who is a member. */

@@ -29,7 +29,12 @@ export class EnsembleModel extends Model {
 
   protected override found(): void {
     this.membership = (this.command as LoggedCommand).membership ?? null;
-    super.found();
+    if (this.level < Level.reconciler || this.membership?.members.length !== 1) {
+      super.found();
+      return;
+    }
+    this.nextZxid();
+    this.showMembership(this.zxid);
   }
 
   protected override membershipText(version: number): string {

@@ -33,7 +33,7 @@ export const CommandKind = {
   reapNode: 5,
   /** body: code:i32. A write that the leader refuses for a reason only it knows. Takes a zxid. */
   reject: 6,
-  /** body: clusterId:16, membership. Founds the ensemble. Takes no zxid, like the next three. */
+  /** body: clusterId:16, membership. Founds the ensemble. See `genesis` for its zxid. */
   genesis: 7,
   /** body: flags:i32, level:i32 (0: stays). A leader's first entry. */
   openEpoch: 8,

@@ -42,7 +42,13 @@ export function genesis(c: Context, body: Reader): void {
   }
   outcome.verdict = Verdict.applied;
   const clusterId = decodeId(body);
-  const membership = decodeMembership(body);
+  let membership = decodeMembership(body);
+  // A standalone server already has clients. Without a zxid, one that reconnects with a watch on
+  // /zookeeper/config would miss the change.
+  if (ensemble.level >= Level.reconciler && membership.members.length === 1) {
+    c.takeZxid();
+    membership = { ...membership, version: c.zxid };
+  }
   ensemble.found(clusterId, membership);
   showMembership(c, membership);
 }

@@ -243,3 +243,20 @@ describe('a membership', () => {
     });
   });
 });
+
+it.each([
+  [1, 0],
+  [2, 1],
+])(
+  'at level %i, converting a standalone log gives the configuration version %i',
+  (level, version) => {
+    const h = new Harness();
+    openEpoch(h, false, level);
+    const all = genesisMembership();
+    h.command({
+      kind: CommandKind.genesis,
+      body: genesisBody({ ...all, members: all.members.slice(0, 1) }),
+    });
+    expect([h.state.zxid, h.state.membership?.version]).toEqual([version, version]);
+  },
+);

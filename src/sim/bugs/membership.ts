@@ -56,7 +56,8 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
         "this.probes.ask(serverId, [...addresses, { host: 'impostor', port: 2888 }])",
       ),
     ],
-    focus: deployment('wrongMyid', 'kill'),
+    faultEdits: [edit('sim/nemesis.ts', 'const FAULT_MS_MIN = 20;', 'const FAULT_MS_MIN = 4_000;')],
+    focus: { ...deployment('wrongMyid', 'kill'), faultEveryMs: 2_000, safetyMs: 20_000 },
   },
   {
     name: 'a replacement keeps the identity of the lost disk',

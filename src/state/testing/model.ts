@@ -165,7 +165,7 @@ export class Model {
     return `${this.command.high}:${this.command.low}`;
   }
 
-  private nextZxid(): void {
+  protected nextZxid(): void {
     this.zxid++;
     if (this.zxid % 2 ** 32 === 0) this.zxid++;
   }
