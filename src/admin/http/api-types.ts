@@ -1,0 +1,188 @@
+// The bodies of the JSON API under /api/v1. Session ids and zxids are hex strings ("0x1f"), and
+// data is base64. The console shares these types, so this file imports nothing.
+
+/** The body of every 4xx and 5xx response. */
+export interface ApiFailure {
+  /** A ZooKeeper error such as `noNode`, `noAuth` or `badVersion`, or one such as `badRequest`. */
+  code: string;
+  error: string;
+}
+
+/** Pass `next` as `cursor` until it is null. A page may be empty before the end. */
+export interface Page<T> {
+  items: T[];
+  next: string | null;
+}
+
+export interface Member {
+  /** Unique within the response. */
+  id: string;
+  /** Null for a dynamic observer. */
+  serverId: number | null;
+  role: 'standalone' | 'leader' | 'follower' | 'observer' | 'dynamic-observer';
+  health: 'alive' | 'suspect' | 'dead' | 'left' | 'unknown';
+  isSelf: boolean;
+  clientAddress: string | null;
+  version: string | null;
+  lagSlots: number | null;
+}
+
+/** GET /ensemble. Also answers without a leader. */
+export interface Ensemble {
+  version: string;
+  phase: string;
+  serving: boolean;
+  /** Null while not serving. */
+  mode: string | null;
+  leaderId: number | null;
+  uptimeMs: number;
+  acceptsWrites: boolean;
+  members: Member[];
+}
+
+/** Cumulative. The mean of an interval is the difference of `sumMs` over that of `count`. */
+export interface Timing {
+  count: number;
+  sumMs: number;
+}
+
+/** GET /stats. Counters restart after `srst` and after a snapshot is installed. */
+export interface Stats {
+  timeMs: number;
+  zxid: string;
+  requests: number;
+  reads: Timing;
+  writes: Timing;
+  fsyncs: Timing;
+  residentBytes: number;
+  treeBytes: number;
+  diskBytes: number;
+  znodes: number;
+  sessions: number;
+  connections: number;
+  watches: number;
+}
+
+/** GET /whoami. */
+export interface WhoAmI {
+  identities: { scheme: string; id: string }[];
+}
+
+export interface NodeStat {
+  czxid: string;
+  mzxid: string;
+  pzxid: string;
+  ctime: number;
+  mtime: number;
+  version: number;
+  cversion: number;
+  aversion: number;
+  ephemeralOwner: string | null;
+  dataLength: number;
+  numChildren: number;
+}
+
+/**
+ * POST /node?path {data | text, mode?, acl?, ttlMs?}, PUT /node?path {data | text, version} and
+ * PUT /acl?path {acl, version}. DELETE /node?path&version has no response body.
+ */
+export interface Written {
+  path: string;
+  stat: NodeStat;
+}
+
+/** GET /node?path. */
+export interface Znode extends Written {
+  data: string | null;
+}
+
+export interface AclItem {
+  scheme: string;
+  id: string;
+  /** Letters of `cdrwa`. */
+  perms: string;
+}
+
+/** GET /acl?path. */
+export interface NodeAcl extends Written {
+  acl: AclItem[];
+}
+
+/** An item of GET /search?path&q&cursor&limit, which matches names without regard to case. */
+export interface Entry {
+  name: string;
+  path: string;
+  /** Null if the caller may not read the znode. */
+  stat: NodeStat | null;
+}
+
+/** GET /children?path&q&cursor&limit, in the server's order. `q` filters by name. */
+export interface Children extends Page<Entry> {
+  total: number;
+}
+
+/** The data of the unnamed events of GET /watch?path&recursive, after one named `ready`. */
+export interface WatchEvent {
+  type: 'created' | 'deleted' | 'dataChanged' | 'childrenChanged';
+  path: string;
+}
+
+/** An item of GET /sessions?cursor&limit. */
+export interface SessionSummary {
+  id: string;
+  timeoutMs: number;
+  ephemeralCount: number;
+  /** Null unless the session is connected to this server. */
+  connection: { address: string; establishedMs: number; requests: number; watches: number } | null;
+}
+
+/** GET /session?id. Paths that the caller may not list are omitted. */
+export interface SessionDetail extends SessionSummary {
+  ephemerals: string[];
+  watches: { path: string; modes: string[] }[];
+  truncated: boolean;
+}
+
+export interface Contender {
+  name: string;
+  session: string;
+  sinceMs: number;
+  /** The start of the data, where lock recipes identify the owner. */
+  label: string;
+}
+
+/** A parent of ephemeral sequential znodes: a lock or an election. */
+export interface Lock {
+  path: string;
+  holders: Contender[];
+  /** The first 100, in order. */
+  waiters: Contender[];
+  waiterCount: number;
+}
+
+/** GET /locks. */
+export interface Locks {
+  items: Lock[];
+  truncated: boolean;
+}
+
+/** GET /busiest: this server's requests, sampled for the second that the call takes. */
+export interface Busiest {
+  items: { path: string; readsPerSecond: number; writesPerSecond: number }[];
+}
+
+export interface PathSize {
+  path: string;
+  dataBytes: number;
+  children: number;
+  /** Of all descendants. */
+  descendants: number;
+}
+
+/** GET /largest?path. */
+export interface Largest {
+  byData: PathSize[];
+  byChildren: PathSize[];
+  /** True if the scan stopped early. */
+  truncated: boolean;
+}

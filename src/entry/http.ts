@@ -1,0 +1,1 @@
+export type * from '../admin/http/api-types.ts';
