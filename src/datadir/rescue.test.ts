@@ -9,7 +9,7 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { ensembleOf, type TestEnsemble } from '../runtime/ensemble.test-helper.ts';
-import { freePorts, TestRun } from '../runtime/running-server.test-helper.ts';
+import { freePorts, Said, TestRun } from '../runtime/running-server.test-helper.ts';
 import { type Frame, pathBody, request } from '../server/server.test-helper.ts';
 import { type Rescued, rescue } from './rescue.ts';
 
@@ -28,7 +28,7 @@ async function linesOf(...ids: number[]): Promise<string[]> {
   });
 }
 
-/** By a connection of its own: a server that takes over a snapshot closes all, and its port. */
+/** By a connection of its own: a server that takes over a snapshot closes all. */
 async function hasAll(run: TestRun, paths = ['/a', '/b']): Promise<boolean> {
   const client = await run.client().catch(() => null);
   if (client === null) return false;
@@ -64,6 +64,26 @@ describe('what is left of an ensemble whose majority is lost', () => {
     expect(await client.create('/b')).toBe(Err.ok);
     await ensemble.startServer(3, [own, another]);
     await ensemble.until(() => hasAll(ensemble.run(3)));
+  });
+
+  it('says what it waits for when it is started with all server lines', async () => {
+    const ensemble = await survivorOfThree();
+    const directory = ensemble.directory(2);
+    await rescued(`${ensemble.directory(1)}/data`, `${directory}/data`);
+    const [said, stop] = [new Said(), new AbortController()];
+    const options = {
+      directory,
+      said,
+      stopped: stop.signal,
+      files: { [`${directory}/data/myid`]: '1' },
+    };
+    const start = TestRun.start(['clientPort=', ...(await linesOf(1, 2, 3))], options);
+    await said.times(
+      1,
+      'standalone or rescued data: waiting for peers with empty data directories',
+    );
+    stop.abort(new Error('stopped'));
+    await expect(start).rejects.toThrow('stopped');
   });
 
   it('can be served alone, and names no members then', async () => {

@@ -53,9 +53,11 @@ test('a peer is tried at each of its addresses, and asked for what is missing', 
   clock.settle();
   expect(network.reached).toEqual(['a', 'b', 'c']);
   const reader = new Reader(joined(network.sent));
-  reader.skip(8);
-  expect(reader.u8()).toBe(FrameType.hello);
-  expect(decodeHello(reader)).toMatchObject({ purpose: Purpose.fetch, toServerId: 2 });
+  const length = reader.i32();
+  const hello = new Reader(reader.bytes.subarray(8, 8 + length));
+  reader.skip(4 + length);
+  expect(hello.u8()).toBe(FrameType.hello);
+  expect(decodeHello(hello)).toMatchObject({ purpose: Purpose.fetch, toServerId: 2 });
   reader.skip(8);
   expect([reader.u8(), reader.f64()]).toEqual([FrameType.fetch, 42]);
 });
