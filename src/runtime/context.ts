@@ -6,7 +6,7 @@ import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
-import { Authenticator } from '../server/auth.ts';
+import { Authenticator, type AuthOptions } from '../server/auth.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
 import { OutputPool } from '../server/output.ts';
@@ -59,16 +59,7 @@ export function createContext(options: {
       largeRequestsBytesMax: config.largeRequest.maxBytes,
       linearizableReads: config.ensemble?.linearizableReads ?? false,
     },
-    authenticator: new Authenticator(
-      {
-        digestEnabled: config.digestEnabled,
-        digestAlgorithm: config.digestAlg,
-        x509SuperUser: config.clientTls?.superUser ?? null,
-        superDigest: config.superDigest ?? null,
-        localToken,
-      },
-      secrets,
-    ),
+    authenticator: new Authenticator(authOptionsOf(config, localToken), secrets),
     secrets,
     sasl: options.sasl ?? null,
     pool: new OutputPool(memory.unreadBytes),
@@ -89,6 +80,16 @@ export function createContext(options: {
     leaderlessMs: () => options.availability.leaderlessMs,
     memoryFull: memoryGauge(replica.state, memory.aclBytes),
     fourLetterWord,
+  };
+}
+
+function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {
+  return {
+    digestEnabled: config.digestEnabled,
+    digestAlgorithm: config.digestAlg,
+    x509SuperUser: config.clientTls?.superUser ?? null,
+    superDigest: config.superDigest ?? null,
+    localToken,
   };
 }
 
