@@ -15,12 +15,21 @@ const CONTINUE_NEEDED = 1;
 
 /** Runs one task at a time, so that Kerberos cannot take the threads that log writes need. */
 class SerialQueue {
-  private tail: Promise<unknown> = Promise.resolve();
+  private readonly urgent: (() => Promise<void>)[] = [];
+  private readonly waiting: (() => Promise<void>)[] = [];
+  private isRunning = false;
 
-  run<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.tail.then(task);
-    this.tail = result.catch(() => {});
-    return result;
+  run<T>(task: () => Promise<T>, isUrgent: boolean): Promise<T> {
+    return new Promise((resolve, reject) => {
+      (isUrgent ? this.urgent : this.waiting).push(() => task().then(resolve, reject));
+      if (!this.isRunning) this.next();
+    });
+  }
+
+  private next(): void {
+    const task = this.urgent.shift() ?? this.waiting.shift();
+    this.isRunning = task !== undefined;
+    void task?.().then(() => this.next());
   }
 }
 
@@ -154,11 +163,12 @@ class Context implements GssContext {
     if (this.isDisposed) return;
     this.isDisposed = true;
     const { gss } = this;
-    void this.queue.run(async () => {
+    const release = async (): Promise<void> => {
       if (this.peerName[0]) await gss.call('release_name', this.peerName);
       if (this.credential[0]) await gss.call('release_cred', this.credential);
       if (this.context[0]) await gss.call('delete_sec_context', this.context, null);
-    });
+    };
+    this.queue.run(release, true).catch(() => {});
   }
 
   private async prepare(): Promise<void> {
@@ -191,6 +201,8 @@ class Context implements GssContext {
 
   /** The library is never called with a context that has failed or is in another state. */
   private run<T>(required: Context['state'], task: () => Promise<T>): Promise<T> {
+    // In a burst, exchanges that have started finish first. Otherwise all of them could time out.
+    const isUrgent = this.state === 'established';
     return this.queue.run(async () => {
       if (this.isDisposed || this.state !== required) {
         throw new GssError(`the security context is not ${required}`);
@@ -201,6 +213,6 @@ class Context implements GssContext {
         this.state = 'closed';
         throw error;
       }
-    });
+    }, isUrgent);
   }
 }
