@@ -120,6 +120,17 @@ describe('watches (protocol 9.2 to 9.4)', () => {
     expect(listener.take()).toEqual([]);
   });
 
+  it.each(['persistent', 'recursive'] as const)('check the ACL for each %s event', (mode) => {
+    const watches = new Watches();
+    const listener = new Listener();
+    watches.add(listener, '/p', WatchMode[mode]);
+    change(watches, dataChanged, '/p', SECRET);
+    change(watches, created, '/p/c', SECRET, SECRET);
+    expect(listener.take()).toEqual([]);
+    change(watches, dataChanged, '/p');
+    expect(listener.take()).toHaveLength(1);
+  });
+
   it('forget a connection entirely, and count what is left', () => {
     const watches = new Watches();
     const [stays, goes] = [new Listener(), new Listener()];

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import type { Writer } from '../base/writer.ts';
+import { load } from '../config/load.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
+import { type SaslConfig, SaslService } from '../security/sasl/service.ts';
+import { AuditLog } from './audit/audit-log.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
@@ -156,15 +159,26 @@ function mutate(dice: Dice, frame: Uint8Array): Uint8Array {
   return bytes;
 }
 
+/** The audit log and SASL decode requests too. */
+function securedServer(): TestServer {
+  const audit = new AuditLog({ write: () => {}, flush: async () => {} }, 'quoll');
+  const server = new TestServer({}, { audit });
+  const files = { jaas: 'Server { M required user_bob="pw"; };' };
+  const { config } = load({ definitions: ['java.security.auth.login.config=jaas'], files });
+  const sasl = new SaslService(config?.sasl as SaslConfig, server.context.secrets, null);
+  Object.assign(server.context, { sasl });
+  return server;
+}
+
 describe('mutated frames', () => {
   it(`(${COUNT}, seed ${SEED}) never raise an error, hold memory, or disturb others`, () => {
     const dice = new Dice(SEED);
-    let server = new TestServer();
+    let server = securedServer();
     let witness = server.client();
     let asked = 0;
     for (let sent = 0; sent < COUNT; ) {
       if (asked === 500) {
-        server = new TestServer();
+        server = securedServer();
         witness = server.client();
         asked = 0;
       }

@@ -7,6 +7,9 @@ export DEBIAN_FRONTEND=noninteractive
 missing=''
 for package in \
   gcc \
+  krb5-admin-server \
+  krb5-kdc \
+  krb5-user \
   libc6-dev \
   libcurator-client-java \
   libcurator-discovery-java \
@@ -16,7 +19,10 @@ for package in \
   libzookeeper-java \
   libzookeeper-mt-dev \
   openjdk-17-jdk-headless \
+  openssl \
   python3-kazoo \
+  python3-kerberos \
+  python3-pure-sasl \
   strace \
   zookeeper \
   zookeeper-bin; do
