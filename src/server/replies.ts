@@ -63,6 +63,14 @@ export class Replies {
     this.closeReply(xid, zxid, error);
   }
 
+  /** Java reads the token even after an error. Without one it would reconnect for ever. */
+  saslToken(xid: number, token: Uint8Array | null, error: number = Err.ok): void {
+    this.begin().buffer(token);
+    this.untimed++;
+    this.recordReply(xid, 0);
+    this.finishFrame(xid, 0, error);
+  }
+
   /** A reply that is only a header. */
   header(xid: number, zxid: number, error: number): void {
     this.begin();

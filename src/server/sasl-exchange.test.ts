@@ -89,6 +89,7 @@ it.each([
 ])('with %j rejects %j with password %j', (line, user, password, code) => {
   const { login, ids, peer, server } = setUp(line);
   expect(login(user, password)).toBe(code);
+  expect(tokenOf(replies(peer).at(-1) as Frame)).toBeNull();
   expect([ids(), peer.closed, server.context.counters.authFailed]).toEqual([[], true, 1]);
 });
 

@@ -18,7 +18,7 @@ export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): v
     const message =
       'client attempted SASL, which is not configured; set java.security.auth.login.config';
     refusals.log(message, caller.remoteAddress, {});
-    reply(caller, xid, null);
+    caller.replies.saslToken(xid, null);
   } else if (caller.sasl === null && sasl.exchanges >= EXCHANGES_MAX) {
     // Clients treat AuthFailed as final, but retry a closed connection.
     const message = 'connection closed: too many SASL exchanges in progress';
@@ -28,11 +28,6 @@ export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): v
     caller.sasl ??= new SaslExchange(caller, sasl);
     caller.sasl.receive(reader.buffer() ?? new Uint8Array(0), xid);
   }
-}
-
-function reply({ replies }: Caller, xid: number, token: Uint8Array | null): void {
-  replies.begin().buffer(token);
-  replies.end(xid, 0, Err.ok);
 }
 
 /** A connection gets one exchange, and so one guess at a password. */
@@ -57,7 +52,7 @@ class SaslExchange implements SaslProgress {
 
   receive(token: Uint8Array, xid: number): void {
     if (this.isFinished) {
-      reply(this.caller, xid, null);
+      this.caller.replies.saslToken(xid, null);
       return;
     }
     const step = this.step(token);
@@ -102,7 +97,7 @@ class SaslExchange implements SaslProgress {
       return;
     }
     caller.identities = identities;
-    reply(caller, xid, step.token);
+    caller.replies.saslToken(xid, step.token);
   }
 
   private identitiesOf(name: string): Identities {
@@ -121,10 +116,11 @@ class SaslExchange implements SaslProgress {
     reportAuthFailure(caller, 'sasl', reason, name);
     const isRequired = caller.context.limits.enforceAuthSchemes?.includes('sasl') === true;
     if (this.service.config.allowsFailure && !isRequired) {
-      reply(caller, xid, null);
+      caller.replies.saslToken(xid, null);
       return;
     }
-    caller.replies.header(xid, 0, isRequired ? Err.sessionClosedRequireSaslAuth : Err.authFailed);
+    const error = isRequired ? Err.sessionClosedRequireSaslAuth : Err.authFailed;
+    caller.replies.saslToken(xid, null, error);
     caller.leave();
   }
 }

@@ -104,6 +104,11 @@ for (const [name, create] of Object.entries(clients)) {
   });
 }
 
+check('java reports a wrong password as AuthFailed, not as a lost connection', async () => {
+  const [identify, { port }] = await Promise.all([peers.java(), digest()]);
+  await assert.rejects(identify(port, { login: 'wrong' }), /AuthFailed/);
+});
+
 check('a keytab without the principal stops the start', async () => {
   await assert.rejects(startKerberized('missing', alice.keytab), /code 2.*alice.keytab.*klist/s);
 });
