@@ -99,6 +99,8 @@ function isCompatible(field, before, now) {
   if (field === 'min') return now <= before;
   if (field === 'max') return now >= before;
   if (Array.isArray(before)) return now === null || before.every((item) => now?.includes(item));
+  // A secret accepts the same values as a text.
+  if (field === 'kind' && before === 'text' && now === 'secret') return true;
   return now === before;
 }
 
