@@ -13,6 +13,11 @@ const entries = {
   'client-browser': 'src/entry/client-browser.ts',
 };
 const builtAt = { QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()) };
+/** The server loads HTTP on demand, from a bundle of its own. */
+const separateHttp = {
+  name: 'separate-http',
+  resolveDynamicImport: (id) => (id === './http.ts' ? { id: './http.cjs', external: true } : null),
+};
 
 mkdirSync('dist', { recursive: true });
 // What src/cli/launch.ts keeps of earlier programs.
@@ -23,6 +28,7 @@ for (const [name, input] of Object.entries(entries)) write(name, await bundle(in
 for (const [name, input] of Object.entries(entries)) {
   if (name !== 'server-thread') write(name, await bundle(input, builtAt, 'cjs'), 'cjs');
 }
+write('http', await bundle('src/entry/http.ts', builtAt, 'cjs'), 'cjs');
 const program = await bundle('src/cli/main.ts', builtAt, 'cjs');
 const hash = writeProgram(program);
 // CommonJS too: Node.js takes 13 ms more to start a module.
@@ -36,6 +42,7 @@ async function bundle(input, define, format = 'esm') {
     platform: 'node',
     transform: { define },
     external: [/^node:/, 'koffi', 'pino', 'pino-pretty', '@peculiar/x509', 'reflect-metadata'],
+    plugins: [separateHttp],
     logLevel: 'warn',
     write: false,
     output: {

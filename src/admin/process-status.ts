@@ -3,8 +3,11 @@ import { Summary } from '../base/summary.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import type { Clock } from '../io/clock.ts';
+import type { Stream } from '../io/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Snapshotter } from '../replica/snapshotter.ts';
+import type { Connection } from '../server/connection.ts';
+import type { ServerContext } from '../server/context.ts';
 import type { Storage } from '../storage/storage.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
@@ -67,6 +70,13 @@ export interface InstanceSource {
   readonly clientPort: () => number;
 }
 
+/** The client port of a replica instance, for callers inside the process. */
+export interface ClientAccess {
+  readonly context: ServerContext;
+  readonly storage: Storage;
+  accept(stream: Stream): Connection | null;
+}
+
 /** The status of a server from process start to exit. Replica instances attach to it in turn. */
 export class ProcessStatus implements ServerStatus {
   readonly version: string = versionText(VERSION, BUILT_AT);
@@ -79,6 +89,9 @@ export class ProcessStatus implements ServerStatus {
   storage: StorageStatus = unopenedStorage();
   tls: NonNullable<ServerStatus['tls']> = () => null;
   securePort: () => number | null = () => null;
+  /** Null until the first instance accepts clients. */
+  clients: ClientAccess | null = null;
+  private readonly clock: Clock;
   private instance: InstanceSource | null = null;
   private readonly config: ServerConfig;
   private readonly process: ProcessProbe;
@@ -88,6 +101,7 @@ export class ProcessStatus implements ServerStatus {
 
   constructor(config: ServerConfig, clock: Clock, process: ProcessProbe = NO_PROBE) {
     this.config = config;
+    this.clock = clock;
     this.process = process;
     this.whitelist = config.fourLetterWhitelist;
     this.startedMs = clock.monotonicMs();
@@ -95,6 +109,10 @@ export class ProcessStatus implements ServerStatus {
     this.logDir = process.measureDirectory(this.conf.dataLogDir);
     this.stopSampling = clock.every(SAMPLE_INTERVAL_MS, () => this.sample());
     this.loopDelay = process.measureLoopDelay();
+  }
+
+  get uptimeMs(): number {
+    return Math.floor(this.clock.monotonicMs() - this.startedMs);
   }
 
   get conf(): ServerConf {

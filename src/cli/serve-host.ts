@@ -22,7 +22,7 @@ export function processHost(terminal: Terminal): ServeHost {
       // not grow saved 25 MB of resident memory under load with a million znodes. It is set when
       // all is loaded: Node.js has its modules compiled for the flags that it begins with.
       setFlagsFromString('--semi-space-growth-factor=1');
-      return startServer(config, { logger, stopped });
+      return startServer(config, { logger, stopped, opensHttpByDefault: true });
     },
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);

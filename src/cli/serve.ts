@@ -70,7 +70,8 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     host.exit(code);
   });
   const stop = new Stopper(logger, host);
-  const hasReloadableFiles = (config.keyFile ?? config.clientTls ?? config.quorumTls) !== null;
+  const hasReloadableFiles =
+    (config.keyFile ?? config.clientTls ?? config.quorumTls ?? config.http.admin?.tls) != null;
   // Otherwise a terminal that is closed ends the server, as it ends everything.
   if (hasReloadableFiles || host.isDetached) host.onReload(() => stop.reload());
   void logger.open(LOG_DURING_START_MS);
@@ -78,6 +79,8 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
   stop.serverStarted(server);
   void server.serving().then(() => {
     host.terminal.out(servingLine(config, server, host.terminal.outColours));
+    if (server.httpUrl && config.http.admin?.hasApi)
+      host.terminal.out(`Console: ${server.httpUrl}\n`);
   });
   void logger.open(LOG_AFTER_START_MS);
   const error = await server.done;

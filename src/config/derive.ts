@@ -2,6 +2,7 @@ import type { Derivation, DerivedText } from './derivation.ts';
 import { wordOf } from './derivation.ts';
 import { deriveEnsemble, deriveManners } from './derive-ensemble.ts';
 import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
+import { deriveHttp } from './derive-http.ts';
 import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
 import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts';
@@ -48,6 +49,7 @@ export function deriveConfig(
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),
     clientTls,
+    http: deriveHttp(d),
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
     ...deriveLimits(d),
     ...deriveStorage(d),

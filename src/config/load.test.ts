@@ -97,10 +97,8 @@ describe('a file', () => {
       ].join('\n'),
     });
     expect(loaded.config).toMatchObject({ clientPort: 2181, dataLogDir: '/datalog', purge: true });
-    expect(messages(loaded, 'warning')).toEqual([
-      'zoo.cfg:10: admin.enableServer: has no effect: the AdminServer is not supported yet; use the ' +
-        'four-letter words',
-    ]);
+    expect(messages(loaded, 'warning')).toEqual([]);
+    expect(loaded.config?.http.admin).toMatchObject({ host: '0.0.0.0', port: 8080, hasApi: false });
   });
 });
 
@@ -263,8 +261,8 @@ describe('what cannot be had', () => {
   });
 
   it.each([
-    'admin.enableServer=true',
-    'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
+    'admin.forceHttps=true',
+    'metricsProvider.className=com.example.Provider',
     'oraclePath=/o',
     'request_throttle_max_requests=100',
   ])('is a warning where nothing depends on it: %s', (line) => {

@@ -9,6 +9,7 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
   ['allowSaslFailedClients', false],
   ['DigestAuthenticationProvider.enabled', false],
   ['client.portUnification', false],
+  ['quoll.http.api', false],
   ['admin.forceHttps', true],
   ['admin.needClientAuth', true],
   ['audit.enable', true],

@@ -5,6 +5,7 @@ import type { JaasFile } from '../security/jaas.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
+import type { HttpConfig } from './http-config.ts';
 
 /**
  * What a server is told to do, with every default filled in, every unit in the name and every
@@ -17,6 +18,7 @@ export interface ServerConfig {
   readonly gossip: GossipConfig | null;
   /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
   readonly keyFile: string | null;
+  readonly http: HttpConfig;
   readonly quorumTls: QuorumTlsConfig | null;
   readonly quorumAuth: QuorumAuthConfig | null;
   /** Peers need a cluster key, a certificate or SASL credentials. */

@@ -411,4 +411,43 @@ export interface ServerKeys {
   readonly sslQuorum?: boolean;
   /** Accepts TLS and plaintext on the quorum port. Default: false. */
   readonly portUnification?: boolean;
+  /**
+   * Enables the HTTP port. Setting this key, the address or the port selects the defaults of
+   * ZooKeeper, 0.0.0.0:8080. Default: true.
+   */
+  readonly 'admin.enableServer'?: boolean;
+  /** HTTP listen address. Default: 127.0.0.1, or 0.0.0.0 if the AdminServer is configured. */
+  readonly 'admin.serverAddress'?: string;
+  /** HTTP port. Default: 2180, or 8080 if the AdminServer is configured. */
+  readonly 'admin.serverPort'?: number;
+  /** Serves the JSON API and the console. Default: true on a loopback address. */
+  readonly 'quoll.http.api'?: boolean;
+  /**
+   * Additional host names under which the JSON API and the console answer. `*.example.com` matches
+   * subdomains.
+   */
+  readonly 'quoll.http.allowedHosts'?: string | readonly string[];
+  /** Closes an HTTP connection to which nothing was sent for this long. Default: 30000. */
+  readonly 'admin.idleTimeout'?: number;
+  /** Base path of AdminServer commands. Default: /commands. */
+  readonly 'admin.commandURL'?: string;
+  /** Minimum interval between snapshot commands. Default: 300000. */
+  readonly 'admin.rateLimiterIntervalInMS'?: number;
+  /** Enables the snapshot command. Default: true. */
+  readonly 'admin.snapshot.enabled'?: boolean;
+  /** Accepts HTTP and HTTPS on the AdminServer port. Default: false. */
+  readonly 'admin.portUnification'?: boolean;
+  /** Requires HTTPS on the AdminServer port. Default: false. */
+  readonly 'admin.forceHttps'?: boolean;
+  /** Requires a client certificate on HTTPS connections. Default: false. */
+  readonly 'admin.needClientAuth'?: boolean;
+  /**
+   * `org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider` opens the metrics port.
+   * Default: org.apache.zookeeper.metrics.impl.DefaultMetricsProvider.
+   */
+  readonly 'metricsProvider.className'?: string;
+  /** Address of the metrics port. Default: 0.0.0.0. */
+  readonly 'metricsProvider.httpHost'?: string;
+  /** A port that serves only /metrics. Setting the key opens it. Default: 7000. */
+  readonly 'metricsProvider.httpPort'?: number;
 }

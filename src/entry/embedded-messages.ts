@@ -13,6 +13,7 @@ export type FromServer =
       readonly address: string;
       readonly port: number;
       readonly securePort: number | null;
+      readonly httpUrl: string | null;
     }
   | { readonly kind: 'serving' }
   | { readonly kind: 'log'; readonly line: LogLine }

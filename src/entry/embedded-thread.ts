@@ -51,8 +51,8 @@ function heed(order: ToServer): void {
 
 function begun(server: RunningServer): void {
   running = server;
-  const { address, port, securePort = null } = server;
-  tell({ kind: 'listening', address, port, securePort });
+  const { address, port, securePort = null, httpUrl = null } = server;
+  tell({ kind: 'listening', address, port, securePort, httpUrl });
   if (stopped.signal.aborted) heed('close');
   void server.serving().then(() => tell({ kind: 'serving' }));
   void server.done.then((error) => end(error));

@@ -51,8 +51,11 @@ export async function startServer(
 
 /** The server opens files by their names as long as it runs, wherever its program goes then. */
 function withAbsolutePaths(config: ServerConfig): ServerConfig {
+  const { admin } = config.http;
+  const tls = admin?.tls ? mapStorePaths(admin.tls, absolutePath) : null;
   return {
     ...config,
+    http: { ...config.http, admin: admin && { ...admin, tls } },
     dataDir: absolutePath(config.dataDir),
     dataLogDir: absolutePath(config.dataLogDir),
     clientTls: config.clientTls && mapStorePaths(config.clientTls, absolutePath),
@@ -88,6 +91,8 @@ export class EmbeddedServer {
   port = 0;
   /** The bound `secureClientPort`, or null. Without `clientPort`, `port` is the same. */
   securePort: number | null = null;
+  /** The base URL of the HTTP port. Null unless an `admin.*` key has opened it. */
+  httpUrl: string | null = null;
   /** Settles when the server has ended: with null after `close`, with what stopped it otherwise. */
   readonly done: Promise<ServerError | null>;
   /** @internal */
@@ -167,6 +172,7 @@ export class EmbeddedServer {
       this.address = message.address;
       this.port = message.port;
       this.securePort = message.securePort;
+      this.httpUrl = message.httpUrl;
       this.tellListening();
     }
   }

@@ -1,3 +1,4 @@
+import { HttpPorts } from '../admin/http/ports.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
@@ -42,6 +43,8 @@ export interface ServerDeps {
   readonly logger: Logger;
   /** Absent: that of this machine. */
   readonly network?: Network;
+  /** Opens the HTTP port even if the configuration does not mention it. */
+  readonly opensHttpByDefault?: boolean;
   /** Ends a start that still waits for other servers: `startServer` throws its reason. */
   readonly stopped?: AbortSignal;
 }
@@ -56,10 +59,20 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const audit = await openAuditLog(config, clock, logger);
   const gssapi = new NodeGssapi(config.krb5Config);
   const security = await openTransportSecurity(config, { clock, logger, audit, gssapi });
+  const http = new HttpPorts(config, {
+    clock,
+    logger,
+    audit,
+    network: new NodeNetwork(),
+    opensByDefault: deps.opensHttpByDefault ?? false,
+    // The build leaves this import external.
+    loadBundle: () => import('./http.ts'),
+  });
   const starting = startReplica(config, {
     logger,
     clock,
     security,
+    http,
     audit,
     disk,
     network: deps.network ?? new NodeNetwork(),

@@ -64,6 +64,7 @@ export function createContext(options: {
     sasl: options.sasl ?? null,
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,
+    onRequest: null,
     traffic: new Traffic(),
     counters: new Counters(),
     connections: new Set(),

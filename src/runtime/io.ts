@@ -1,3 +1,4 @@
+import type { HttpControl } from '../admin/http/host.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
@@ -45,6 +46,8 @@ export interface Io {
   readonly guardListeners?: (network: Network) => Network;
   /** Absent: ZooKeeper's gzip snapshots cannot be read. */
   readonly gunzip?: Gunzip;
+  /** Absent: no HTTP port opens. */
+  readonly http?: HttpControl;
   readonly checksums: Checksums;
   readonly logger: Logger;
   /** What the process tells of itself; absent: nothing. */

@@ -19,6 +19,8 @@ export interface RunningServer {
   readonly port: number;
   /** Null without `secureClientPort`. */
   readonly securePort?: number | null;
+  /** Null while the HTTP port is closed. */
+  readonly httpUrl?: string | null;
   /** Answers what was accepted, writes a snapshot, closes. What fails meanwhile `done` tells. */
   close(): Promise<void>;
   /** Reads files again that may change while it runs: cluster keys and certificates. */
@@ -63,7 +65,9 @@ export class ServerProcess implements RunningServer {
     this.done = new Promise((resolve) => {
       this.settle = (error) => {
         status.stop();
-        void Promise.all([listener.close(), io.audit?.stop()]).then(() => resolve(error));
+        void Promise.all([listener.close(), io.audit?.stop(), io.http?.close()]).then(() =>
+          resolve(error),
+        );
         io.peerSecurity?.stop();
       };
     });
@@ -79,6 +83,10 @@ export class ServerProcess implements RunningServer {
 
   get securePort(): number | null {
     return this.listener.securePort;
+  }
+
+  get httpUrl(): string | null {
+    return this.io.http?.url ?? null;
   }
 
   async start(): Promise<void> {
@@ -114,7 +122,11 @@ export class ServerProcess implements RunningServer {
   }
 
   async reload(): Promise<void> {
-    await Promise.all([this.io.keyFile?.reload(), this.io.security?.reload()]);
+    await Promise.all([
+      this.io.keyFile?.reload(),
+      this.io.security?.reload(),
+      this.io.http?.reload(),
+    ]);
   }
 
   expireSession(high: number, low: number): Expiring {
@@ -139,7 +151,7 @@ export class ServerProcess implements RunningServer {
       // A snapshot install may have started a restart meanwhile; it opens no new instance.
       await this.pendingRestart;
     } finally {
-      await Promise.all([this.listener.close(), this.role.close()]);
+      await Promise.all([this.listener.close(), this.role.close(), this.io.http?.close()]);
     }
   }
 

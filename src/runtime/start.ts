@@ -68,6 +68,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     // A failure is reported after recovery, so that a second server on the same directory and port
     // fails on the directory lock.
     await listener.listen();
+    if (io.http !== undefined) await io.http.open(status);
     role = await openRole(config, io);
     listener.holdsClients = !role.isReplicated;
     // A member has waited for its own name to resolve, which may be the client address too.
@@ -91,7 +92,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     return server;
   } catch (error) {
     status.stop();
-    await Promise.all([listener.close(), role?.close()]);
+    await Promise.all([listener.close(), role?.close(), io.http?.close()]);
     io.keyFile?.stop();
     io.peerSecurity?.stop();
     throw error;

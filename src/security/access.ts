@@ -20,6 +20,8 @@ interface AccessTable {
   readonly opcode: Readonly<Record<RequestName, Access>>;
   /** Requests that ZooKeeper does not have. */
   readonly extension: Readonly<Record<string, Access>>;
+  /** HTTP. */
+  readonly route: Readonly<Record<string, Access>>;
   readonly word: Readonly<Record<string, Access>>;
 }
 
@@ -60,6 +62,32 @@ export const ACCESS: AccessTable = {
     createSession: 'denied',
   },
   extension: { backup: 'admin' },
+  route: {
+    'GET /livez': 'open',
+    'GET /readyz': 'open',
+    'GET /metrics': 'open',
+    'GET /': 'open',
+    'GET /console/:name': 'open',
+    'GET /api/v1/openapi.json': 'open',
+    'GET /api/v1/ensemble': 'open',
+    'GET /api/v1/stats': 'open',
+    'GET /api/v1/node': 'acl',
+    'POST /api/v1/node': 'acl',
+    'PUT /api/v1/node': 'acl',
+    'DELETE /api/v1/node': 'acl',
+    'PUT /api/v1/acl': 'acl',
+    'GET /api/v1/acl': 'acl',
+    'GET /api/v1/children': 'acl',
+    'GET /api/v1/search': 'acl',
+    'GET /api/v1/largest': 'acl',
+    // These omit the paths that ACLs hide.
+    'GET /api/v1/watch': 'session',
+    'GET /api/v1/whoami': 'session',
+    'GET /api/v1/sessions': 'session',
+    'GET /api/v1/session': 'session',
+    'GET /api/v1/locks': 'session',
+    'GET /api/v1/busiest': 'session',
+  },
   word: {
     srvr: 'open',
     conf: 'whitelist',

@@ -20,6 +20,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     caller.leave();
     return;
   }
+  caller.context.onRequest?.(opcode, reader);
   if (operation.kind !== 'auth') recordActivity(caller, opcode);
   if (caller.readOnlySession !== null && needsLeader(operation)) {
     rejectReadOnly(caller, xid, opcode);

@@ -1,4 +1,5 @@
 import type { MemoryBudget } from '../base/memory-budget.ts';
+import type { Reader } from '../base/reader.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
@@ -59,6 +60,8 @@ export interface Services {
   readonly inFlight: InFlight;
   readonly throttle: ConnectionThrottle;
   readonly refusals: Refusals;
+  /** Set while requests are sampled. It must not move the reader, which is at the body. */
+  onRequest?: ((opcode: number, reader: Reader) => void) | null;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
   /** False once not even the reserve can hold what sessions write: nobody new is let in. */

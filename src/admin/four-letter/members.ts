@@ -36,7 +36,7 @@ export function membersText({ gossip }: ServerStatus): string {
 }
 
 /** Gossip tells the port only: the host is the one that gossip reaches. */
-function clientAddress({ meta }: GossipMemberStatus): string {
+export function clientAddress({ meta }: GossipMemberStatus): string {
   if (meta === null || meta.clientPort === 0) return '-';
   return `${meta.address.slice(0, meta.address.lastIndexOf(':'))}:${meta.clientPort}`;
 }

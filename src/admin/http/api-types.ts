@@ -143,6 +143,7 @@ export interface SessionDetail extends SessionSummary {
   truncated: boolean;
 }
 
+/** Only `name` is filled in if the caller may not read the znode. */
 export interface Contender {
   name: string;
   session: string;

@@ -1,21 +1,8 @@
-import {
-  accepted,
-  boolean,
-  fileKey,
-  int,
-  type KeySection,
-  list,
-  long,
-  loud,
-  port,
-  text,
-} from '../key.ts';
+import { accepted, boolean, fileKey, int, type KeySection, long, text } from '../key.ts';
 
 const ONE_LOOP = 'Quoll uses a single event loop instead of these threads';
 const NO_CACHE = 'responses are written directly from the tree, without a cache';
 const NO_CLEANER = 'watches of closed connections are removed immediately';
-const NO_ADMIN = 'the AdminServer is not supported yet; use the four-letter words';
-const NO_METRICS = 'the metrics endpoint is not supported yet; use the four-letter word mntr';
 const NO_JVM = 'Quoll does not run on a JVM';
 const OWN_LOG = 'Quoll logs to standard error: see quoll.logLevel and quoll.logFormat';
 
@@ -161,129 +148,6 @@ export const machine: KeySection = {
       '500',
       'Sampling interval of the pause monitor.',
       NO_JVM,
-      fileKey,
-    ),
-  ],
-};
-
-export const admin: KeySection = {
-  title: 'AdminServer and metrics',
-  keys: [
-    accepted(
-      'admin.enableServer',
-      boolean,
-      'false',
-      'Enables the HTTP AdminServer.',
-      NO_ADMIN,
-      loud,
-    ),
-    accepted('admin.serverAddress', text, '0.0.0.0', 'AdminServer listen address.', NO_ADMIN),
-    accepted('admin.serverPort', port, '8080', 'AdminServer port.', NO_ADMIN),
-    accepted(
-      'admin.idleTimeout',
-      int(0, 'ms'),
-      '30000',
-      'AdminServer idle connection timeout.',
-      NO_ADMIN,
-    ),
-    accepted('admin.commandURL', text, '/commands', 'Base path of AdminServer commands.', NO_ADMIN),
-    accepted('admin.httpVersion', int(0), '11', 'AdminServer HTTP version.', NO_ADMIN),
-    accepted(
-      'admin.rateLimiterIntervalInMS',
-      long(0, 'ms'),
-      '300000',
-      'Minimum interval between snapshot commands.',
-      NO_ADMIN,
-    ),
-    accepted('admin.snapshot.enabled', boolean, 'true', 'Enables the snapshot command.', NO_ADMIN),
-    accepted('admin.restore.enabled', boolean, 'true', 'Enables the restore command.', NO_ADMIN),
-    accepted(
-      'admin.portUnification',
-      boolean,
-      'false',
-      'Accepts HTTP and HTTPS on the AdminServer port.',
-      NO_ADMIN,
-    ),
-    accepted(
-      'admin.forceHttps',
-      boolean,
-      'false',
-      'Requires HTTPS on the AdminServer port.',
-      NO_ADMIN,
-    ),
-    accepted(
-      'admin.needClientAuth',
-      boolean,
-      'false',
-      'Requires client certificates on the AdminServer port.',
-      NO_ADMIN,
-    ),
-    accepted(
-      'metricsProvider.className',
-      text,
-      'org.apache.zookeeper.metrics.impl.DefaultMetricsProvider',
-      'Java class that publishes metrics.',
-      NO_METRICS,
-      {
-        property: null,
-        notice: 'warning',
-        harmless: ['org.apache.zookeeper.metrics.impl.NullMetricsProvider'],
-      },
-    ),
-    accepted(
-      'metricsProvider.httpHost',
-      text,
-      '0.0.0.0',
-      'Address of the Prometheus endpoint.',
-      NO_METRICS,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.httpPort',
-      port,
-      '7000',
-      'Port of the Prometheus endpoint.',
-      NO_METRICS,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.exportJvmInfo',
-      boolean,
-      'true',
-      'Exports JVM metrics.',
-      NO_JVM,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.numWorkerThreads',
-      int(0),
-      '1',
-      'Metrics worker threads.',
-      ONE_LOOP,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.maxQueueSize',
-      int(0),
-      '1000000',
-      'Queue size of the metrics workers.',
-      ONE_LOOP,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.workerShutdownTimeoutMs',
-      long(0, 'ms'),
-      '1000',
-      'Shutdown timeout of the worker threads.',
-      ONE_LOOP,
-      fileKey,
-    ),
-    accepted(
-      'metricsProvider.<x>',
-      list(null),
-      null,
-      'Settings of other metrics providers.',
-      NO_METRICS,
       fileKey,
     ),
   ],

@@ -85,7 +85,7 @@ export const security: KeySection = {
       boolean,
       'false',
       'Trusts X-Forwarded-For in AdminServer requests.',
-      'the AdminServer is not supported yet',
+      'any caller can forge the header, so ACLs see the address of the connection',
     ),
     accepted(
       'ensembleAuthName',

@@ -125,7 +125,9 @@ export class ReplicaInstance {
     if (!role.isReplicated) await this.serving();
     if (this.ended) return;
     this.clientPort.start();
-    listener.attach((stream) => this.clientPort.accept(stream));
+    const accept = this.clientPort.accept.bind(this.clientPort);
+    listener.attach(accept);
+    this.options.status.clients = { context: this.context, storage: this.options.storage, accept };
     this.peering.start(this.replica, config, this.gossip);
     this.gossip?.start();
     this.followMembership();

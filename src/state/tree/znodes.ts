@@ -50,6 +50,15 @@ export abstract class Znodes {
     this.names = names;
   }
 
+  /** Every znode has a row in [firstRow, endRow). The parent of a free row is negative. */
+  get firstRow(): Row {
+    return this.rows.first;
+  }
+
+  get endRow(): Row {
+    return this.rows.end;
+  }
+
   parent(row: Row): Row {
     return this.rows.int(row, PARENT);
   }

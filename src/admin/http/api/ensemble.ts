@@ -1,0 +1,161 @@
+import * as z from 'zod';
+import { VERSION } from '../../../base/build.ts';
+import type { Summary } from '../../../base/summary.ts';
+import { serverOfTag } from '../../../protocol/server-id.ts';
+import { zxidHex } from '../../four-letter/format.ts';
+import { clientAddress } from '../../four-letter/members.ts';
+import type { GossipMemberStatus } from '../../status.ts';
+import type { Ensemble, Member, Stats, Timing } from '../api-types.ts';
+import { notServing } from '../errors.ts';
+import type { HttpHost } from '../host.ts';
+import { clientAddressOf, hostPort, leaderIdOf, serversOf } from '../membership.ts';
+import { type Route, route } from './route.ts';
+
+const member = z.object({
+  id: z.string(),
+  serverId: z.int().nullable(),
+  role: z.enum(['standalone', 'leader', 'follower', 'observer', 'dynamic-observer']),
+  health: z.enum(['alive', 'suspect', 'dead', 'left', 'unknown']),
+  isSelf: z.boolean(),
+  clientAddress: z.string().nullable(),
+  version: z.string().nullable(),
+  lagSlots: z.int().nullable(),
+});
+const ensemble = z.object({
+  version: z.string(),
+  phase: z.string(),
+  serving: z.boolean(),
+  mode: z.string().nullable(),
+  leaderId: z.int().nullable(),
+  uptimeMs: z.number(),
+  acceptsWrites: z.boolean(),
+  members: z.array(member),
+});
+const timing = z.object({ count: z.int(), sumMs: z.number() });
+const stats = z.object({
+  timeMs: z.int(),
+  zxid: z.string(),
+  requests: z.int(),
+  reads: timing,
+  writes: timing,
+  fsyncs: timing,
+  residentBytes: z.int(),
+  treeBytes: z.int(),
+  diskBytes: z.int(),
+  znodes: z.int(),
+  sessions: z.int(),
+  connections: z.int(),
+  watches: z.int(),
+});
+
+export const ENSEMBLE_ROUTES: readonly Route[] = [
+  route(
+    { method: 'GET', path: '/ensemble', summary: 'List the members', response: ensemble },
+    ({ port }) => ensembleOf(port),
+  ),
+  route(
+    { method: 'GET', path: '/stats', summary: 'Read the main counters', response: stats },
+    ({ port }) => statsOf(port),
+  ),
+];
+
+function ensembleOf(host: HttpHost): Ensemble {
+  const { status } = host;
+  const serving = status.serving();
+  const gossiped = status.gossip?.members() ?? [];
+  const configured = configuredMembers(host, gossiped);
+  const isStandalone = configured.length === 0 && host.config.join.addresses.length === 0;
+  const dynamic = gossiped.filter(({ meta }) => meta?.role === 'observer' && meta.serverId === 0);
+  return {
+    version: VERSION,
+    phase: status.phase,
+    serving,
+    mode: serving ? status.mode() : null,
+    leaderId: leaderIdOf(host),
+    uptimeMs: status.uptimeMs,
+    acceptsWrites: serving && status.mode() !== 'read-only' && !status.storage.refusesWrites(),
+    members: [...(isStandalone ? [standalone(host)] : configured), ...dynamic.map(dynamicObserver)],
+  };
+}
+
+function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus[]): Member[] {
+  const { status } = host;
+  const leaderId = leaderIdOf(host);
+  const followers = status.ensemble?.followers();
+  return serversOf(host).map((server): Member => {
+    const { id } = server;
+    // A replaced server is listed under both its identities for a while.
+    const rows = gossiped.filter(({ meta }) => serverOfTag(meta?.serverId) === id);
+    const row = rows.find((one) => one.status === 'alive') ?? rows[0];
+    const follower = followers?.find((one) => one.id === id);
+    const isSelf = id === host.config.ensemble?.serverId;
+    let health: Member['health'] = row?.status ?? 'unknown';
+    if (isSelf || id === leaderId || follower?.isConnected) health = 'alive';
+    else if (follower !== undefined && (health === 'alive' || health === 'unknown'))
+      health = 'suspect';
+    return {
+      id: `${id}`,
+      serverId: id,
+      role: id === leaderId ? 'leader' : server.role === 'observer' ? 'observer' : 'follower',
+      health,
+      isSelf,
+      clientAddress: row?.meta?.clientPort ? clientAddress(row) : clientAddressOf(server),
+      version: isSelf ? VERSION : (row?.meta?.version ?? null),
+      lagSlots: id === leaderId ? 0 : (follower?.lagSlots ?? row?.lagSlots ?? null),
+    };
+  });
+}
+
+function standalone({ status, config }: HttpHost): Member {
+  const { clientPort, secureClientPort } = status.conf;
+  const port = clientPort < 0 ? secureClientPort : clientPort;
+  const address = hostPort(config.clientPortAddress ?? 'localhost', port);
+  return {
+    id: '1',
+    serverId: 1,
+    role: 'standalone',
+    health: 'alive',
+    isSelf: true,
+    clientAddress: address,
+    version: VERSION,
+    lagSlots: 0,
+  };
+}
+
+function dynamicObserver(row: GossipMemberStatus): Member {
+  return {
+    id: row.id,
+    serverId: null,
+    role: 'dynamic-observer',
+    health: row.status,
+    isSelf: row.isSelf,
+    clientAddress: row.meta?.clientPort ? clientAddress(row) : null,
+    version: row.meta?.version ?? null,
+    lagSlots: row.lagSlots,
+  };
+}
+
+function statsOf({ status, config }: HttpHost): Stats {
+  if (status.clients === null) throw notServing();
+  const { state, traffic, counters, replica, connections } = status.clients.context;
+  const logBytes = config.dataLogDir === config.dataDir ? 0 : status.logDirBytes();
+  return {
+    timeMs: Date.now(),
+    zxid: zxidHex(state.zxid),
+    requests: traffic.packetsReceived,
+    reads: timingOf(counters.readLatencyMs),
+    writes: timingOf(counters.updateLatencyMs),
+    fsyncs: timingOf(replica.stats.appendMs),
+    residentBytes: process.memoryUsage.rss(),
+    treeBytes: state.tree.bytesUsed,
+    diskBytes: status.dataDirBytes() + logBytes,
+    znodes: state.tree.count,
+    sessions: state.sessions.size,
+    connections: connections.size,
+    watches: replica.watches.count,
+  };
+}
+
+function timingOf({ count, sum }: Summary): Timing {
+  return { count, sumMs: sum };
+}

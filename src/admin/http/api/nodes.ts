@@ -1,0 +1,170 @@
+import * as z from 'zod';
+import { CreateMode, Op, Perm } from '../../../protocol/constants.ts';
+import type { RecordOf } from '../../../protocol/records.ts';
+import type { AclItem, NodeAcl, Written, Znode } from '../api-types.ts';
+import type { Call } from '../call.ts';
+import { badRequest } from '../errors.ts';
+import { type Route, route } from './route.ts';
+import { integerParameter, isPath, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
+
+const PERMS = Object.entries({
+  c: Perm.create,
+  d: Perm.delete,
+  r: Perm.read,
+  w: Perm.write,
+  a: Perm.admin,
+});
+const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
+const VERSION_MAX = 2 ** 31 - 1;
+const ACL_ENTRIES_MAX = 1_000;
+
+const query = z.strictObject({ path: pathSchema });
+const version = z.int().min(-1).max(VERSION_MAX).describe('The expected version, or -1 for any.');
+const aclItems = z.array(
+  z.strictObject({ scheme: z.string(), id: z.string(), perms: z.string().regex(/^[cdrwa]*$/) }),
+);
+/** The length is checked first, because zod would report every one of a million bad entries. */
+const acl = z.preprocess((value) => {
+  if (!Array.isArray(value) || value.length <= ACL_ENTRIES_MAX) return value;
+  throw badRequest(`acl: must have at most ${ACL_ENTRIES_MAX} entries`);
+}, aclItems);
+const content = z.strictObject({
+  data: z.base64().nullable().optional(),
+  text: z.string().optional().describe('UTF-8 text, in place of data.'),
+});
+const creation = content.extend({
+  mode: z
+    .enum([
+      'persistent',
+      'persistentSequential',
+      'container',
+      'persistentWithTTL',
+      'persistentSequentialWithTTL',
+    ])
+    .default('persistent'),
+  acl: acl.optional(),
+  ttlMs: z.int().min(1).optional(),
+});
+const written = z.object({ path: z.string(), stat: statSchema });
+
+export const NODE_ROUTES: readonly Route[] = [
+  route(
+    {
+      method: 'GET',
+      path: '/node',
+      summary: 'Read a znode',
+      query,
+      response: written.extend({ data: z.base64().nullable() }),
+    },
+    async ({ session }, { path }): Promise<Znode> => {
+      const { data, stat } = await session.call<RecordOf<'GetDataResponse'>>(Op.getData, {
+        path,
+        watch: false,
+      });
+      return { path, data: data && Buffer.from(data).toString('base64'), stat: statOf(stat) };
+    },
+  ),
+  route(
+    {
+      method: 'POST',
+      path: '/node',
+      summary: 'Create a znode',
+      query: z.strictObject({ path: z.string() }),
+      body: creation,
+      response: written,
+      status: 201,
+    },
+    (call, { path }, body) => create(call, path, body),
+  ),
+  route(
+    {
+      method: 'PUT',
+      path: '/node',
+      summary: 'Replace the data of a znode',
+      query,
+      body: content.extend({ version }),
+      response: written,
+    },
+    async ({ session }, { path }, body) => {
+      const data = dataOf(body);
+      if (data === undefined) throw badRequest('body: data or text is required');
+      const request = { path, data, version: body.version };
+      const { stat } = await session.call<RecordOf<'SetDataResponse'>>(Op.setData, request);
+      return { path, stat: statOf(stat) };
+    },
+  ),
+  route(
+    {
+      method: 'DELETE',
+      path: '/node',
+      summary: 'Delete a znode',
+      query: query.extend({ version: integerParameter(-1, VERSION_MAX) }),
+      status: 204,
+    },
+    ({ session }, request) => session.call(Op.delete, request),
+  ),
+  route(
+    {
+      method: 'GET',
+      path: '/acl',
+      summary: 'Read an ACL',
+      query,
+      response: written.extend({ acl: aclItems }),
+    },
+    async ({ session }, { path }): Promise<NodeAcl> => {
+      const reply = await session.call<RecordOf<'GetACLResponse'>>(Op.getACL, { path });
+      return { path, acl: (reply.acl ?? []).map(itemOf), stat: statOf(reply.stat) };
+    },
+  ),
+  route(
+    {
+      method: 'PUT',
+      path: '/acl',
+      summary: 'Replace an ACL; version is compared with aversion',
+      query,
+      body: z.strictObject({ acl, version }),
+      response: written,
+    },
+    async ({ session }, { path }, body) => {
+      const request = { path, acl: body.acl.map(entryOf), version: body.version };
+      const { stat } = await session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
+      return { path, stat: statOf(stat) };
+    },
+  ),
+];
+
+async function create(call: Call, path: string, body: z.infer<typeof creation>): Promise<Written> {
+  const { mode, ttlMs } = body;
+  if (!isPath(mode.includes('Sequential') ? `${path}0` : path))
+    throw badRequest(`path: ${NOT_A_PATH}`);
+  if (mode.endsWith('TTL') !== (ttlMs !== undefined))
+    throw badRequest('ttlMs and a TTL mode require each other');
+  const data = dataOf(body);
+  const request = {
+    path,
+    data: data === undefined ? new Uint8Array() : data,
+    acl: (body.acl ?? OPEN_ACL).map(entryOf),
+    flags: CreateMode[mode],
+    ttl: ttlMs ?? 0,
+  };
+  const opcode = mode === 'container' ? Op.createContainer : ttlMs ? Op.createTTL : Op.create2;
+  const reply = await call.session.call<RecordOf<'Create2Response'>>(opcode, request);
+  return { path: reply.path ?? path, stat: statOf(reply.stat) };
+}
+
+function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | undefined {
+  if (text === undefined) return typeof data === 'string' ? Buffer.from(data, 'base64') : data;
+  if (data !== undefined) throw badRequest('body: pass either data or text');
+  if (/\p{Cs}/u.test(text)) throw badRequest('text: contains an unpaired surrogate');
+  return Buffer.from(text);
+}
+
+function entryOf({ scheme, id, perms }: AclItem): RecordOf<'ACL'> {
+  const bits = PERMS.reduce((all, [letter, bit]) => (perms.includes(letter) ? all | bit : all), 0);
+  return { perms: bits, id: { scheme, id } };
+}
+
+function itemOf({ perms, id }: RecordOf<'ACL'>): AclItem {
+  const letters = PERMS.map(([letter, bit]) => (perms & bit ? letter : '')).join('');
+  return { scheme: id.scheme ?? '', id: id.id ?? '', perms: letters };
+}

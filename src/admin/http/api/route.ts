@@ -1,0 +1,76 @@
+import type * as z from 'zod';
+import type { Call } from '../call.ts';
+import { badRequest, HttpError } from '../errors.ts';
+
+/** Describes a route for both validation and the OpenAPI document. */
+interface Spec<Q, B, R> {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly summary: string;
+  readonly query?: z.ZodType<Q>;
+  readonly body?: z.ZodType<B>;
+  readonly response?: z.ZodType<R>;
+  readonly status?: number;
+  readonly mediaType?: string;
+}
+
+export interface Route extends Spec<unknown, unknown, unknown> {
+  readonly handle: (call: Call) => Promise<Response>;
+}
+
+/** Room for the other fields of a body. */
+const ENVELOPE_BYTES = 4_096;
+
+export function route<Q, B, R>(
+  spec: Spec<Q, B, R>,
+  run: (call: Call, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
+): Route {
+  const handle = async (call: Call): Promise<Response> => {
+    const query = spec.query && validate(spec.query, queryOf(call.request), 'query');
+    const body = spec.body && validate(spec.body, await readJson(call), 'body');
+    const result = await run(call, query as Q, body as B);
+    if (result instanceof Response) return result;
+    const init = { status: spec.status ?? 200 };
+    return spec.response === undefined ? new Response(null, init) : Response.json(result, init);
+  };
+  return { ...spec, handle };
+}
+
+function validate<T>(schema: z.ZodType<T>, value: unknown, subject: string): T {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  throw badRequest(`${issue?.path.join('.') || subject}: ${issue?.message.slice(0, 200)}`);
+}
+
+function queryOf(request: Request): Record<string, string> {
+  const { searchParams } = new URL(request.url);
+  const query = Object.fromEntries(searchParams);
+  if (Object.keys(query).length < searchParams.size)
+    throw badRequest('a query parameter is repeated');
+  return query;
+}
+
+async function readJson({ request, outgoing, port }: Call): Promise<unknown> {
+  // A page cannot send this type to another origin without a preflight request.
+  if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? '')) {
+    throw new HttpError(415, 'badMediaType', 'Content-Type must be application/json');
+  }
+  const limit = 2 * port.config.juteMaxbuffer + ENVELOPE_BYTES;
+  const checkSize = (bytes: number): void => {
+    if (bytes > limit) throw new HttpError(413, 'tooLarge', `the body exceeds ${limit} bytes`);
+  };
+  checkSize(Number(request.headers.get('content-length')));
+  const chunks: Buffer[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of outgoing.req.iterator({ destroyOnReturn: false })) {
+      size += chunk.length;
+      checkSize(size);
+      chunks.push(chunk);
+    }
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
+  } catch (error) {
+    throw error instanceof HttpError ? error : badRequest('the body is not valid JSON in UTF-8');
+  }
+}

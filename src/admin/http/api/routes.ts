@@ -1,0 +1,23 @@
+import { BUSIEST_ROUTE } from './busiest.ts';
+import { ENSEMBLE_ROUTES } from './ensemble.ts';
+import { LARGEST_ROUTE } from './largest.ts';
+import { LISTING_ROUTES } from './listing.ts';
+import { LOCKS_ROUTE } from './locks.ts';
+import { NODE_ROUTES } from './nodes.ts';
+import type { Route } from './route.ts';
+import { SESSION_ROUTES } from './sessions.ts';
+import { WATCH_ROUTE } from './watch.ts';
+
+export const API_PREFIX = '/api/v1';
+
+/** Each also needs a row in `security/access.ts`. */
+export const ROUTES: readonly Route[] = [
+  ...NODE_ROUTES,
+  ...LISTING_ROUTES,
+  WATCH_ROUTE,
+  ...ENSEMBLE_ROUTES,
+  ...SESSION_ROUTES,
+  LOCKS_ROUTE,
+  BUSIEST_ROUTE,
+  LARGEST_ROUTE,
+];

@@ -1,0 +1,51 @@
+import * as z from 'zod';
+import { isValidPath } from '../../../protocol/paths.ts';
+import type { RecordOf } from '../../../protocol/records.ts';
+import { zxidHex } from '../../four-letter/format.ts';
+import type { NodeStat } from '../api-types.ts';
+
+export function isPath(text: string): boolean {
+  const bytes = Buffer.from(text);
+  return isValidPath(bytes, 0, bytes.length);
+}
+
+export const NOT_A_PATH = 'must be a znode path such as /app/config';
+
+export const pathSchema: z.ZodType<string> = z.string().refine(isPath, NOT_A_PATH);
+
+/** Not `z.coerce`, which reads an empty parameter as 0. */
+export function integerParameter(min: number, max: number): z.ZodType<number> {
+  return z
+    .string()
+    .regex(/^-?\d+$/, 'must be an integer')
+    .transform(Number)
+    .pipe(z.int().min(min).max(max))
+    .describe(`An integer from ${min} to ${max}.`);
+}
+
+export const limitSchema: z.ZodType<number> = integerParameter(1, 1_000).default(100);
+
+export const statSchema: z.ZodType<NodeStat> = z.object({
+  czxid: z.string(),
+  mzxid: z.string(),
+  pzxid: z.string(),
+  ctime: z.int(),
+  mtime: z.int(),
+  version: z.int(),
+  cversion: z.int(),
+  aversion: z.int(),
+  ephemeralOwner: z.string().nullable(),
+  dataLength: z.int(),
+  numChildren: z.int(),
+});
+
+export function statOf(stat: RecordOf<'Stat'>): NodeStat {
+  const owner = BigInt.asUintN(64, stat.ephemeralOwner);
+  return {
+    ...stat,
+    czxid: zxidHex(stat.czxid),
+    mzxid: zxidHex(stat.mzxid),
+    pzxid: zxidHex(stat.pzxid),
+    ephemeralOwner: owner === 0n ? null : `0x${owner.toString(16)}`,
+  };
+}

@@ -1,0 +1,148 @@
+import * as z from 'zod';
+import { WatchMode } from '../../../replica/watches.ts';
+import { visibleUser } from '../../../server/auth.ts';
+import type { Connection } from '../../../server/connection.ts';
+import type { Session } from '../../../state/sessions.ts';
+import { sessionHex } from '../../four-letter/format.ts';
+import type { Page, SessionDetail, SessionSummary, WhoAmI } from '../api-types.ts';
+import { HttpError } from '../errors.ts';
+import { hostPort } from '../membership.ts';
+import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
+import { TreeView } from '../tree-view.ts';
+import { type Route, route } from './route.ts';
+import { limitSchema } from './schemas.ts';
+
+const PATHS_MAX = 1_000;
+
+type SessionId = Pick<Session, 'high' | 'low'>;
+
+const sessionId = z
+  .string()
+  .regex(/^0x[\da-fA-F]{1,16}$/, 'must be a session id such as 0x1f')
+  .transform(
+    (text): SessionId => ({
+      high: Number(BigInt(text) >> 32n) | 0,
+      low: Number(BigInt.asIntN(32, BigInt(text))),
+    }),
+  );
+const summary = z.object({
+  id: z.string(),
+  timeoutMs: z.int(),
+  ephemeralCount: z.int(),
+  connection: z
+    .object({ address: z.string(), establishedMs: z.number(), requests: z.int(), watches: z.int() })
+    .nullable(),
+});
+const detail = summary.extend({
+  ephemerals: z.array(z.string()),
+  watches: z.array(z.object({ path: z.string(), modes: z.array(z.string()) })),
+  truncated: z.boolean(),
+});
+
+export const SESSION_ROUTES: readonly Route[] = [
+  route(
+    {
+      method: 'GET',
+      path: '/whoami',
+      summary: 'List the identities of the caller',
+      response: z.object({ identities: z.array(z.object({ scheme: z.string(), id: z.string() })) }),
+    },
+    ({ session }): WhoAmI => {
+      const { list } = session.connection.identities;
+      return { identities: list.map((one) => ({ scheme: one.scheme, id: visibleUser(one) })) };
+    },
+  ),
+  route(
+    {
+      method: 'GET',
+      path: '/sessions',
+      summary: 'List a page of sessions',
+      query: z.strictObject({ cursor: sessionId.optional(), limit: limitSchema }),
+      response: z.object({ items: z.array(summary), next: z.string().nullable() }),
+    },
+    (call, { cursor, limit }) => listSessions(new TreeView(call), cursor, limit),
+  ),
+  route(
+    {
+      method: 'GET',
+      path: '/session',
+      summary: 'List the ephemerals and watches of a session',
+      query: z.strictObject({ id: sessionId }),
+      response: detail,
+    },
+    (call, { id }) => describeSession(new TreeView(call), id),
+  ),
+];
+
+async function listSessions(
+  view: TreeView,
+  after: SessionId | undefined,
+  limit: number,
+): Promise<Page<SessionSummary>> {
+  const { sessions } = view.context.state;
+  const connections = await connectionsBySession(view);
+  let first: Session[] = [];
+  for (const session of sessions.values()) {
+    if (after === undefined || compare(session, after) > 0) first.push(session);
+    if (first.length > 2 * limit) first = first.sort(compare).slice(0, limit + 1);
+    if (view.shouldPause()) await view.pause();
+  }
+  const page = first.sort(compare).slice(0, limit);
+  const last = first.length > limit ? page.at(-1) : undefined;
+  const items = page
+    .filter(({ high, low }) => sessions.get(high, low) !== undefined)
+    .map((session) => summaryOf(view, session, connections.get(session)));
+  return { items, next: last === undefined ? null : sessionHex(last.high, last.low) };
+}
+
+async function describeSession(view: TreeView, { high, low }: SessionId): Promise<SessionDetail> {
+  const connections = await connectionsBySession(view);
+  const session = view.context.state.sessions.get(high, low);
+  if (session === undefined) throw new HttpError(404, 'noSession', 'the session does not exist');
+  const connection = connections.get(session);
+  const head = summaryOf(view, session, connection);
+  const ephemerals = await ephemeralPaths(view, session, PATHS_MAX);
+  const watched = connection === undefined ? [] : await watchedPaths(view, connection, PATHS_MAX);
+  const watches = watched.map(({ path, bits }) => ({
+    path,
+    modes: Object.entries(WatchMode).flatMap(([name, bit]) => (bits & bit ? [name] : [])),
+  }));
+  const most = Math.max(head.ephemeralCount, head.connection?.watches ?? 0);
+  return { ...head, ephemerals, watches, truncated: view.isFull || most > PATHS_MAX };
+}
+
+async function connectionsBySession(view: TreeView): Promise<Map<Session, Connection>> {
+  const found = new Map<Session, Connection>();
+  for (const connection of view.context.connections) {
+    const { attachment } = connection;
+    const session = attachment && view.context.state.sessions.get(attachment.high, attachment.low);
+    if (session && !attachment.hasMoved) found.set(session, connection);
+    if (view.shouldPause()) await view.pause();
+  }
+  return found;
+}
+
+function summaryOf(
+  view: TreeView,
+  session: Session,
+  connection: Connection | undefined,
+): SessionSummary {
+  return {
+    id: sessionHex(session.high, session.low),
+    timeoutMs: session.timeoutMs,
+    ephemeralCount: view.tree.listSize(session.list),
+    connection:
+      connection === undefined
+        ? null
+        : {
+            address: hostPort(connection.remoteAddress, connection.stream.remotePort),
+            establishedMs: connection.establishedMs,
+            requests: connection.traffic.packetsReceived,
+            watches: connection.watched.size,
+          },
+  };
+}
+
+function compare(a: SessionId, b: SessionId): number {
+  return (a.high >>> 0) - (b.high >>> 0) || (a.low >>> 0) - (b.low >>> 0);
+}

@@ -1,0 +1,121 @@
+import type { HttpBindings } from '@hono/node-server';
+import { Hono } from 'hono';
+import { accessOf } from '../../security/access.ts';
+import { openApiDocument } from './api/openapi.ts';
+import { API_PREFIX, ROUTES } from './api/routes.ts';
+import { type AdminPort, Call } from './call.ts';
+import { consoleFile } from './console-files.ts';
+import { HttpError, notServing } from './errors.ts';
+import { checkHost, checkOrigin } from './guards.ts';
+import type { HttpHost } from './host.ts';
+import { metricsResponse } from './prometheus.ts';
+
+export type App = Hono<{ Bindings: HttpBindings }>;
+
+interface Endpoint {
+  /** `METHOD /path`: the row in the access table. */
+  readonly name: string;
+  readonly guard?: (call: Call) => void;
+  readonly handle: (call: Call, parameter: string) => Response | Promise<Response>;
+}
+
+/** Limits the memory of bodies and scans. Probes and metrics do not count. */
+const IN_FLIGHT_MAX = 64;
+
+export function metricsApp(host: HttpHost): App {
+  const app = createApp(host);
+  if (accessOf('route', 'GET /metrics') === 'open')
+    app.get('/metrics', () => metricsResponse(host));
+  return rejectOtherMethods(app);
+}
+
+export function adminApp(port: AdminPort, consoleDirectory: URL): App {
+  const app = createApp(port);
+  let inFlight = 0;
+  for (const { name, guard, handle } of endpoints(consoleDirectory)) {
+    const [method = '', path = ''] = name.split(' ');
+    const mounted = path.replace(/^\/commands/, () => port.admin.commandPath) || '/';
+    const access = accessOf('route', name);
+    const weight = access === 'open' ? 0 : 1;
+    app.on(method, mounted, async ({ req, env }) => {
+      const call = new Call(port, req.raw, env.outgoing);
+      guard?.(call);
+      if (inFlight + weight > IN_FLIGHT_MAX) {
+        throw new HttpError(429, 'tooManyRequests', `${IN_FLIGHT_MAX} requests are in flight`);
+      }
+      inFlight += weight;
+      return call
+        .authorize(access, () => handle(call, req.param('name') ?? ''))
+        .finally(() => {
+          inFlight -= weight;
+        });
+    });
+  }
+  return rejectOtherMethods(app);
+}
+
+export function endpoints(consoleDirectory: URL): Endpoint[] {
+  const file: Endpoint['handle'] = (_, name) => consoleFile(consoleDirectory, name || 'index.html');
+  return [
+    { name: 'GET /livez', handle: ({ port }) => Response.json({ phase: port.status.phase }) },
+    { name: 'GET /readyz', handle: readiness },
+    { name: 'GET /metrics', handle: ({ port }) => metricsResponse(port) },
+    { name: 'GET /', guard: guardConsole, handle: file },
+    { name: 'GET /console/:name', guard: guardConsole, handle: file },
+    {
+      name: `GET ${API_PREFIX}/openapi.json`,
+      guard: guardConsole,
+      handle: () => Response.json(openApiDocument()),
+    },
+    ...ROUTES.map(({ method, path, handle }) => ({
+      name: `${method} ${API_PREFIX}${path}`,
+      guard: guardApi,
+      handle,
+    })),
+  ];
+}
+
+function readiness({ port: { status } }: Call): Response {
+  if (!status.serving() || status.mode() === 'read-only') throw notServing();
+  return Response.json({ mode: status.mode() });
+}
+
+/** Other sites may link to the console, so only the API checks the origin. */
+function guardConsole({ port, request }: Call): void {
+  if (!port.admin.hasApi) {
+    throw new HttpError(
+      403,
+      'apiDisabled',
+      'the JSON API and the console are disabled; set quoll.http.api=true',
+    );
+  }
+  checkHost(request, port.config);
+}
+
+function guardApi(call: Call): void {
+  guardConsole(call);
+  checkOrigin(call.request);
+}
+
+function createApp({ logger }: HttpHost): App {
+  const app: App = new Hono({ strict: false });
+  app.notFound(() => respond(new HttpError(404, 'notFound', 'no such route')));
+  return app.onError((error) => {
+    if (error instanceof HttpError) return respond(error);
+    logger.error({ error }, 'HTTP request failed');
+    return respond(new HttpError(500, 'internal', 'internal error; see the server log'));
+  });
+}
+
+function rejectOtherMethods(app: App): App {
+  const routes = [...app.routes];
+  for (const path of new Set(routes.map((route) => route.path))) {
+    const allow = routes.flatMap((route) => (route.path === path ? [route.method] : [])).join(', ');
+    app.all(path, () => respond(new HttpError(405, 'badMethod', `use ${allow}`), { allow }));
+  }
+  return app;
+}
+
+function respond(error: HttpError, headers: Record<string, string> = {}): Response {
+  return Response.json(error, { status: error.status, headers });
+}

@@ -1,0 +1,60 @@
+import type { ServerResponse } from 'node:http';
+import type { AdminConfig } from '../../config/http-config.ts';
+import { Op } from '../../protocol/constants.ts';
+import type { Access } from '../../security/access.ts';
+import { reportAuthFailure } from '../../server/auth-requests.ts';
+import { HttpError } from './errors.ts';
+import { checkHost, checkOrigin, principalOf } from './guards.ts';
+import type { HttpHost } from './host.ts';
+import type { LocalSession, Principal } from './session.ts';
+import type { SessionPool } from './session-pool.ts';
+import type { HttpSocket } from './socket.ts';
+
+/** What the requests of one admin port share. */
+export interface AdminPort extends HttpHost {
+  readonly admin: AdminConfig;
+  readonly pool: SessionPool;
+}
+
+/** One HTTP request. */
+export class Call {
+  readonly port: AdminPort;
+  readonly request: Request;
+  readonly outgoing: ServerResponse;
+  readonly socket: HttpSocket;
+  private authorized: LocalSession | null = null;
+
+  constructor(port: AdminPort, request: Request, outgoing: ServerResponse) {
+    this.port = port;
+    this.request = request;
+    this.outgoing = outgoing;
+    this.socket = outgoing.req.socket as unknown as HttpSocket;
+  }
+
+  get principal(): Principal {
+    return principalOf(this.request, this.socket.stream, this.port.config);
+  }
+
+  get session(): LocalSession {
+    if (this.authorized === null) throw new Error('an open route has no session');
+    return this.authorized;
+  }
+
+  /** Runs the handler if the caller has the access that the default-deny table requires. */
+  async authorize<T>(access: Access, handler: () => T | Promise<T>): Promise<T> {
+    if (access === 'denied') throw new HttpError(403, 'denied', 'this route is disabled');
+    if (access === 'open' || access === 'whitelist') return handler();
+    checkHost(this.request, this.port.config);
+    checkOrigin(this.request);
+    return this.port.pool.use(this.principal, async (session) => {
+      if (access === 'admin' && !session.connection.identities.isSuper) {
+        reportAuthFailure(session.connection, 'none', 'the request requires a super user');
+        throw new HttpError(403, 'noAuth', 'Not authorized');
+      }
+      // A partitioned server stops answering, which keeps handlers from reading stale state.
+      if (access !== 'acl') await session.call(Op.ping, null);
+      this.authorized = session;
+      return handler();
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import { Err } from '../../protocol/constants.ts';
+import type { ApiFailure } from './api-types.ts';
+
+/** A request that fails with a status and a JSON reason. */
+export class HttpError extends Error {
+  override readonly name = 'HttpError';
+  readonly status: number;
+  readonly code: string;
+
+  constructor(status: number, code: string, message: string) {
+    super(message);
+    this.status = status;
+    this.code = code;
+  }
+
+  toJSON(): ApiFailure {
+    return { code: this.code, error: this.message };
+  }
+}
+
+const FAILURES: Partial<Record<keyof typeof Err, [status: number, message: string]>> = {
+  noNode: [404, 'the znode or its parent does not exist'],
+  noAuth: [403, 'the ACL does not allow this operation'],
+  badVersion: [409, 'the znode has a different version; read it again'],
+  nodeExists: [409, 'the znode already exists'],
+  notEmpty: [409, 'the znode has children'],
+  noChildrenForEphemerals: [409, 'an ephemeral znode cannot have children'],
+  quotaExceeded: [409, 'a quota or the memory limit would be exceeded'],
+  invalidACL: [400, 'the ACL is invalid'],
+  badArguments: [400, 'the path or an argument is not allowed'],
+  marshallingError: [400, 'the request is malformed'],
+  unimplemented: [400, 'the operation is disabled; TTL znodes require extendedTypesEnabled=true'],
+  authFailed: [401, 'authentication failed'],
+  sessionClosedRequireSaslAuth: [
+    401,
+    'the server requires authentication; HTTP supports digest and x509, but not SASL',
+  ],
+  throttledOp: [429, 'too many watches or requests'],
+  notReadOnly: [503, 'the server is in read-only mode'],
+  systemError: [503, 'the server rejects writes; check its disk space'],
+  connectionLoss: [503, 'the session was rejected or lost; a write may have been applied'],
+};
+
+/** The response for a ZooKeeper error code. */
+export function failureOf(err: number): HttpError {
+  const names = Object.keys(Err) as (keyof typeof Err)[];
+  const name = names.find((one) => Err[one] === err) ?? 'apiError';
+  const [status, message] = FAILURES[name] ?? [503, `the request failed with ${name}`];
+  return new HttpError(status, name, message);
+}
+
+export function badRequest(message: string): HttpError {
+  return new HttpError(400, 'badRequest', message);
+}
+
+export function notServing(): HttpError {
+  return new HttpError(503, 'notServing', 'the server is starting, stopping or has no leader');
+}

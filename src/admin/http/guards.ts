@@ -1,0 +1,75 @@
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Stream } from '../../io/network.ts';
+import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
+import { HttpError } from './errors.ts';
+import type { Principal } from './session.ts';
+
+/** Prevents DNS rebinding: a foreign site can point its own name at this server. */
+export function checkHost(request: Request, { http, ensemble }: ServerConfig): void {
+  const name = new URL(request.url).hostname.replace(/^\[|\]$|\.$/g, '');
+  if (name === 'localhost' || isIP(name) !== 0) return;
+  const members = ensemble?.servers.flatMap(({ addresses }) => addresses) ?? [];
+  const own = [hostname(), http.admin?.host, ...members.map(({ host }) => host)];
+  if (own.some((host) => host?.toLowerCase() === name)) return;
+  const matches = (pattern: string): boolean =>
+    pattern.startsWith('*.') ? name.endsWith(pattern.slice(1)) : name === pattern;
+  if (http.admin?.allowedHosts.some(matches)) return;
+  throw new HttpError(403, 'badHost', `unknown host ${name}; add it to quoll.http.allowedHosts`);
+}
+
+/** Rejects requests that a page of another origin makes. */
+export function checkOrigin({ headers }: Request): void {
+  const origin = headers.get('origin');
+  const site = headers.get('sec-fetch-site') ?? 'none';
+  // The scheme is ignored because a proxy may terminate TLS.
+  const isOwn = origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host');
+  if (isOwn && (site === 'none' || site === 'same-origin')) return;
+  throw new HttpError(403, 'badOrigin', 'cross-origin requests are not allowed');
+}
+
+/** Throws if the client port would not have accepted this caller's transport. */
+export function principalOf(request: Request, stream: Stream, config: ServerConfig): Principal {
+  const { credentials, remoteAddress: address } = stream;
+  const { clientTls, http } = config;
+  const isTrusted = clientTls !== null && http.admin?.tls?.identifiesClients === true;
+  const subject = isTrusted ? credentials?.subject : undefined;
+  if (!reachesPlaintextPort(address, config)) {
+    if (credentials === undefined) {
+      throw new HttpError(
+        403,
+        'tlsRequired',
+        'the client port requires TLS; use HTTPS (admin.forceHttps)',
+      );
+    }
+    if (clientTls?.clientAuth === 'need' && subject === undefined) {
+      throw new HttpError(
+        403,
+        'certificateRequired',
+        'the client port requires a certificate that ssl.trustStore.location verifies',
+      );
+    }
+  }
+  return { address, subject, auth: parseAuthorization(request.headers.get('authorization')) };
+}
+
+/** Secured servers often keep a plaintext port on loopback or on an internal interface. */
+function reachesPlaintextPort(address: string, config: ServerConfig): boolean {
+  const { clientTls, clientPortAddress: host } = config;
+  if (clientTls === null) return true;
+  if (clientTls.clientPortMode === 'closed') return false;
+  if (host === undefined || isWildcardHost(host)) return true;
+  return isLoopbackHost(address) || host === config.http.admin?.host;
+}
+
+/** Basic authentication, or the AdminServer's `SCHEME DATA`. */
+function parseAuthorization(header: string | null): Principal['auth'] {
+  if (header === null) return null;
+  const [, name = '', data = ''] = /^(\S+) *(.*)$/.exec(header) ?? [];
+  const scheme = name.toLowerCase();
+  if (['digest', 'ip', 'x509'].includes(scheme)) return { scheme, data };
+  const decoded = Buffer.from(data, 'base64').toString();
+  if (scheme === 'basic' && decoded.includes(':')) return { scheme: 'digest', data: decoded };
+  throw new HttpError(401, 'authFailed', 'Authorization must be Basic, or "digest USER:PASSWORD"');
+}

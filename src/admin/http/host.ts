@@ -1,0 +1,38 @@
+import type { Writer } from '../../base/writer.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Stream, StreamHandler } from '../../io/network.ts';
+import type { emitMetrics } from '../metrics/series.ts';
+import type { ProcessStatus } from '../process-status.ts';
+
+/**
+ * What the server gives to the HTTP bundle. The bundle has its own copy of every class, and passing
+ * those to the tree would make hot call sites polymorphic. Hence `writer` and `emitMetrics`.
+ */
+export interface HttpHost {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly status: ProcessStatus;
+  readonly writer: Writer;
+  readonly emitMetrics: typeof emitMetrics;
+}
+
+export type PortName = 'admin' | 'metrics';
+
+export interface HttpService {
+  accept(port: PortName, stream: Stream): StreamHandler;
+}
+
+export interface HttpBundle {
+  readonly BUILT_AT: string;
+  createHttpService(host: HttpHost): HttpService;
+}
+
+/** The HTTP ports, as the runtime controls them. No method rejects. */
+export interface HttpControl {
+  /** Null while the admin port is closed. */
+  readonly url: string | null;
+  open(status: ProcessStatus): Promise<void>;
+  reload(): Promise<void>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,159 @@
+import { BUILT_AT } from '../../base/build.ts';
+import { errorOf } from '../../base/error-of.ts';
+import { Writer } from '../../base/writer.ts';
+import type { HttpAddress } from '../../config/http-config.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Listener, Network, Stream, StreamHandler } from '../../io/network.ts';
+import { isWildcardHost } from '../../protocol/server-line.ts';
+import { namesAddress } from '../../security/tls/host-check.ts';
+import { TlsContext, type TlsIo } from '../../security/tls/tls-context.ts';
+import { TlsService } from '../../security/tls/tls-service.ts';
+import { emitMetrics } from '../metrics/series.ts';
+import type { ProcessStatus } from '../process-status.ts';
+import type { HttpBundle, HttpControl, HttpService, PortName } from './host.ts';
+
+const CONNECTIONS_MAX = 256;
+const RETRY_MS = 5_000;
+const PORT_KEYS = { admin: 'admin.serverPort', metrics: 'metricsProvider.httpPort' };
+
+export interface HttpIo extends TlsIo {
+  readonly network: Network;
+  /** Opens the admin port even if the configuration does not mention it. */
+  readonly opensByDefault: boolean;
+  loadBundle(): Promise<HttpBundle>;
+}
+
+/**
+ * The listening sockets, and the only code of this folder in the server's own bundle. The first
+ * connection loads the rest, so an unused port costs neither startup time nor memory.
+ */
+export class HttpPorts implements HttpControl {
+  private readonly config: ServerConfig;
+  private readonly io: HttpIo;
+  private readonly listeners = new Map<PortName, Listener>();
+  private readonly retries = new Map<PortName, () => void>();
+  /** The least recently used comes first. */
+  private readonly streams = new Set<Stream>();
+  private tls: TlsContext | null = null;
+  private status: ProcessStatus | null = null;
+  private service: Promise<HttpService | null> | null = null;
+
+  constructor(config: ServerConfig, io: HttpIo) {
+    this.config = config;
+    this.io = io;
+  }
+
+  get url(): string | null {
+    const listener = this.listeners.get('admin');
+    if (listener === undefined) return null;
+    const host = isWildcardHost(listener.address) ? 'localhost' : listener.address;
+    const scheme = this.tls === null ? 'http' : 'https';
+    return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${listener.port}`;
+  }
+
+  async open(status: ProcessStatus): Promise<void> {
+    const { admin, metrics } = this.config.http;
+    this.status = status;
+    if (metrics !== null) await this.listen('metrics', metrics, true);
+    if (admin !== null && (admin.isExplicit || this.io.opensByDefault)) {
+      await this.listen('admin', admin, admin.isExplicit);
+    }
+  }
+
+  async reload(): Promise<void> {
+    await this.tls?.reload();
+  }
+
+  async close(): Promise<void> {
+    const listeners = [...this.listeners.values()];
+    for (const cancel of this.retries.values()) cancel();
+    this.listeners.clear();
+    this.tls?.stop();
+    this.tls = null;
+    this.status = null;
+    this.service = null;
+    await Promise.all(listeners.map((listener) => listener.close()));
+  }
+
+  /** A configured port is retried: the ZooKeeper that this server replaces may still hold it. */
+  private async listen(name: PortName, address: HttpAddress, retries: boolean): Promise<void> {
+    const { clock, logger } = this.io;
+    const { host, port } = address;
+    try {
+      const network = name === 'admin' ? await this.adminNetwork() : this.io.network;
+      // In Java, 0.0.0.0 includes IPv6.
+      const options = { host: isWildcardHost(host) ? undefined : host, port, backlog: undefined };
+      this.listeners.set(name, await network.listen(options, (one) => this.accept(name, one)));
+    } catch (error) {
+      const fields = { host, port, key: PORT_KEYS[name], reason: errorOf(error).message };
+      if (!this.retries.has(name))
+        logger.warn(fields, 'cannot open the HTTP port; continuing without it');
+      const retry = (): void => void this.listen(name, address, true);
+      if (retries) this.retries.set(name, clock.after(RETRY_MS, retry));
+    }
+    if (this.status === null) await this.close();
+  }
+
+  private async adminNetwork(): Promise<Network> {
+    const tls = this.config.http.admin?.tls;
+    if (tls == null) return this.io.network;
+    this.tls ??= await TlsContext.open(tls, this.io);
+    const verifiesHost = tls.identifiesClients && this.config.clientTls?.verifiesCallerHost;
+    return new TlsService(this.tls, this.io, CONNECTIONS_MAX).network({
+      acceptsPlaintext: tls.acceptsPlaintext,
+      verifyCaller: verifiesHost ? namesAddress : async () => true,
+      verifiesServerHost: true,
+    });
+  }
+
+  private accept(name: PortName, stream: Stream): StreamHandler | null {
+    const { streams, status } = this;
+    if (status === null) return null;
+    // Idle connections must not lock out a health probe.
+    const [oldest] = streams;
+    if (oldest !== undefined && streams.size >= CONNECTIONS_MAX) {
+      streams.delete(oldest);
+      oldest.destroy();
+    }
+    streams.add(stream);
+    this.service ??= this.load(status);
+    const ready = this.service.then((service) => {
+      if (service === null) stream.destroy();
+      return service?.accept(name, stream);
+    });
+    return {
+      onData: (bytes) => {
+        const copy = new Uint8Array(bytes);
+        if (streams.delete(stream)) streams.add(stream);
+        void ready.then((handler) => handler?.onData(copy));
+      },
+      onDrain: () => void ready.then((handler) => handler?.onDrain()),
+      onClose: () => {
+        streams.delete(stream);
+        void ready.then((handler) => handler?.onClose());
+      },
+    };
+  }
+
+  private async load(status: ProcessStatus): Promise<HttpService | null> {
+    const { config } = this;
+    const { logger } = this.io;
+    try {
+      const bundle = await this.io.loadBundle();
+      if (bundle.BUILT_AT !== BUILT_AT) throw new Error('the installed version has changed');
+      return bundle.createHttpService({
+        config,
+        logger,
+        status,
+        emitMetrics,
+        writer: new Writer(),
+      });
+    } catch (error) {
+      logger.error(
+        { reason: errorOf(error).message },
+        'cannot load the HTTP server; restart Quoll',
+      );
+      return null;
+    }
+  }
+}

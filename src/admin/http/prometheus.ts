@@ -1,0 +1,74 @@
+import type { Histogram, Summary } from '../../base/summary.ts';
+import type { MetricsSink } from '../metrics/sink.ts';
+import type { HttpHost } from './host.ts';
+
+const QUANTILES = [0.5, 0.9, 0.99];
+
+/** `/metrics`. It also answers without a leader, when alerts need it most. */
+export function metricsResponse({ status, config, emitMetrics }: HttpHost): Response {
+  const sink = new PrometheusText();
+  const mode = status.serving() ? status.mode() : 'none';
+  const [version = ''] = status.version.split(',');
+  const { user, system } = process.cpuUsage();
+  sink.sample('quoll_info', 'gauge', `{version=${quoted(version)},mode="${mode}"}`, 1);
+  sink.gauge('quoll_serving', Number(status.serving()));
+  sink.gauge('quoll_is_leader', Number(mode === 'leader'));
+  sink.gauge('quoll_data_dir_bytes', status.dataDirBytes());
+  sink.gauge('quoll_log_dir_bytes', status.logDirBytes());
+  sink.counter('process_cpu_seconds_total', (user + system) / 1e6);
+  sink.gauge('process_resident_memory_bytes', process.memoryUsage.rss());
+  sink.gauge('process_start_time_seconds', performance.timeOrigin / 1000);
+  sink.gauge('process_open_fds', status.openFileDescriptors());
+  sink.gauge('process_max_fds', status.maxFileDescriptors());
+  sink.gauge('quoll_tree_limit_bytes', config.maxTreeBytes);
+  if (status.clients !== null) emitMetrics(status, status.clients.context, sink);
+  const headers = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+  return new Response(sink.toString(), { headers });
+}
+
+/** Not prom-client, whose summaries cannot be set from values that are already aggregated. */
+class PrometheusText implements MetricsSink {
+  /** The format requires the samples of a metric to be adjacent. */
+  private readonly families = new Map<string, string>();
+
+  sample(name: string, type: string, suffix: string, value: number): void {
+    const head = this.families.get(name) ?? `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n`;
+    this.families.set(name, `${head}${name}${suffix} ${value}\n`);
+  }
+
+  gauge(name: string, value: number): void {
+    if (!this.families.has(name)) this.sample(name, 'gauge', '', value);
+  }
+
+  fraction(name: string, value: number): void {
+    this.gauge(name, value);
+  }
+
+  keyedGauge(name: string, key: string, value: number): void {
+    this.sample(name, 'gauge', `{key=${quoted(key)}}`, value);
+  }
+
+  counter(name: string, value: number): void {
+    this.sample(name, 'counter', '', value);
+  }
+
+  summary(name: string, { count, sum }: Summary): void {
+    this.sample(name, 'summary', '_count', count);
+    this.sample(name, 'summary', '_sum', sum);
+  }
+
+  histogram(name: string, histogram: Histogram): void {
+    for (const share of QUANTILES) {
+      this.sample(name, 'summary', `{quantile="${share}"}`, histogram.quantile(share));
+    }
+    this.summary(name, histogram);
+  }
+
+  toString(): string {
+    return [...this.families.values()].join('');
+  }
+}
+
+function quoted(label: string): string {
+  return `"${label.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+}

@@ -1,0 +1,61 @@
+import { createServer, type Server, STATUS_CODES } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { getRequestListener } from '@hono/node-server';
+import { type App, adminApp, metricsApp } from './app.ts';
+import { badRequest, HttpError } from './errors.ts';
+import type { HttpHost, HttpService } from './host.ts';
+import { SessionPool } from './session-pool.ts';
+import { HttpSocket } from './socket.ts';
+
+/** Requests of one connection that await their response. Node.js sets no limit. */
+const PIPELINED_MAX = 8;
+
+export function createService(host: HttpHost, consoleDirectory: URL): HttpService {
+  const { admin, idleTimeoutMs } = host.config.http;
+  const pool = new SessionPool(host.status);
+  const servers = {
+    metrics: serverOf(metricsApp(host)),
+    admin: admin && serverOf(adminApp({ ...host, admin, pool }, consoleDirectory)),
+  };
+  return {
+    accept: (port, stream) => {
+      const socket = new HttpSocket(stream, idleTimeoutMs);
+      servers[port]?.emit('connection', socket);
+      return socket;
+    },
+  };
+}
+
+function serverOf(app: App): Server {
+  const listener = getRequestListener(app.fetch, {
+    // For HTTP/1.0 health checks, which send no Host.
+    hostname: 'localhost',
+    overrideGlobalObjects: false,
+    errorHandler: () => Response.json(badRequest('invalid URL or Host header'), { status: 400 }),
+  });
+  const pipelined = new WeakMap<Duplex, { count: number }>();
+  const server = createServer(
+    { keepAliveTimeout: 0, requireHostHeader: false },
+    (request, response) => {
+      const { socket } = request;
+      const pending = pipelined.get(socket) ?? { count: 0 };
+      pipelined.set(socket, pending);
+      response.once('close', () => pending.count--);
+      response.setHeader('x-content-type-options', 'nosniff');
+      response.setHeader('cache-control', 'no-store');
+      if (++pending.count > PIPELINED_MAX) socket.destroy();
+      else void listener(request, response);
+    },
+  );
+  return server.on('clientError', rejectMalformed);
+}
+
+function rejectMalformed(cause: NodeJS.ErrnoException, socket: Duplex): void {
+  if (!socket.writable) return;
+  const error =
+    cause.code === 'HPE_HEADER_OVERFLOW'
+      ? new HttpError(431, 'tooLarge', 'the URL and headers exceed 16 KiB')
+      : badRequest('malformed HTTP request');
+  const head = `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\nconnection: close`;
+  socket.end(`${head}\r\ncontent-type: application/json\r\n\r\n${JSON.stringify(error)}`);
+}

@@ -1,0 +1,51 @@
+import type { Connection } from '../../server/connection.ts';
+import type { Session } from '../../state/sessions.ts';
+import type { Row } from '../../state/tree/layout.ts';
+import type { TreeView } from './tree-view.ts';
+
+/** Visits those of the first `limit` ephemerals of a live session that the caller may list. */
+export async function visitEphemerals(
+  view: TreeView,
+  session: Session,
+  limit: number,
+  visit: (row: Row) => void,
+): Promise<void> {
+  const { tree } = view;
+  // The links of the list do not survive a pause.
+  const rows: Row[] = [];
+  let next = tree.listFirst(session.list);
+  for (; next !== 0 && rows.length < limit; next = tree.listNext(next)) rows.push(next);
+  for (const row of rows) {
+    if (view.shouldPause()) await view.pause();
+    if (view.isFull) return;
+    if (!view.mayList(row) || !view.mayRead(row)) continue;
+    if (tree.ownerHigh(row) === session.high && tree.ownerLow(row) === session.low) visit(row);
+  }
+}
+
+export async function ephemeralPaths(
+  view: TreeView,
+  session: Session,
+  limit: number,
+): Promise<string[]> {
+  const paths: string[] = [];
+  await visitEphemerals(view, session, limit, (row) => paths.push(view.keep(view.path(row))));
+  return paths;
+}
+
+/** Those of the first `limit` watches that the caller may list, with their `WatchMode` bits. */
+export async function watchedPaths(
+  view: TreeView,
+  connection: Connection,
+  limit: number,
+): Promise<{ path: string; bits: number }[]> {
+  const found: { path: string; bits: number }[] = [];
+  let left = limit;
+  for (const { path, modes } of connection.watched) {
+    if (left-- === 0 || view.isFull) break;
+    if (view.mayListPath(path))
+      found.push({ path: view.keep(path), bits: modes.get(connection) ?? 0 });
+    if (view.shouldPause()) await view.pause();
+  }
+  return found;
+}

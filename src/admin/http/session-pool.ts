@@ -1,0 +1,72 @@
+import type { ProcessStatus } from '../process-status.ts';
+import { HttpError, notServing } from './errors.ts';
+import { LocalSession, type Principal } from './session.ts';
+
+const SESSIONS_MAX = 128;
+const IDLE_MS = 10_000;
+
+interface Shared {
+  readonly session: Promise<LocalSession>;
+  users: number;
+  idleTimer?: NodeJS.Timeout;
+}
+
+/** Opening a session is a replicated write, so the requests of one principal share theirs. */
+export class SessionPool {
+  private readonly status: ProcessStatus;
+  private readonly shared = new Map<string, Shared>();
+  private count = 0;
+
+  constructor(status: ProcessStatus) {
+    this.status = status;
+  }
+
+  /** An unshared session, which the caller closes. */
+  async open(principal: Principal): Promise<LocalSession> {
+    const { clients } = this.status;
+    if (clients === null || !this.status.serving()) throw notServing();
+    if (this.count >= SESSIONS_MAX) {
+      throw new HttpError(429, 'tooManySessions', `${SESSIONS_MAX} HTTP sessions are open`);
+    }
+    const session = new LocalSession(clients, principal);
+    this.count++;
+    void session.closed.then(() => this.count--);
+    try {
+      await session.open(principal);
+      return session;
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+  }
+
+  async use<T>(principal: Principal, run: (session: LocalSession) => Promise<T>): Promise<T> {
+    const key = JSON.stringify(principal);
+    const entry = this.shared.get(key) ?? this.share(key, principal);
+    const session = await entry.session;
+    clearTimeout(entry.idleTimer);
+    entry.users++;
+    try {
+      return await run(session);
+    } finally {
+      if (--entry.users === 0) {
+        entry.idleTimer = setTimeout(() => {
+          this.forget(key, entry);
+          session.close();
+        }, IDLE_MS).unref();
+      }
+    }
+  }
+
+  private share(key: string, principal: Principal): Shared {
+    const entry = { session: this.open(principal), users: 0 };
+    const forget = (): void => this.forget(key, entry);
+    entry.session.then(({ closed }) => closed).then(forget, forget);
+    this.shared.set(key, entry);
+    return entry;
+  }
+
+  private forget(key: string, entry: Shared): void {
+    if (this.shared.get(key) === entry) this.shared.delete(key);
+  }
+}

@@ -1,0 +1,138 @@
+import { Writer } from '../../base/writer.ts';
+import type { Stream } from '../../io/network.ts';
+import { Err, Op, Xid } from '../../protocol/constants.ts';
+import { type Body, decodeReply, encodeRecordFrame, encodeRequest } from '../../protocol/frames.ts';
+import type { RecordOf } from '../../protocol/records.ts';
+import type { Connection } from '../../server/connection.ts';
+import type { ClientAccess } from '../process-status.ts';
+import { failureOf, HttpError } from './errors.ts';
+
+const TIMEOUT_MS = 10_000;
+const LENGTH_BYTES = 4;
+
+/** Who sent an HTTP request. */
+export interface Principal {
+  readonly address: string;
+  /** Of a certificate that the client port would accept. */
+  readonly subject: string | undefined;
+  readonly auth: { readonly scheme: string; readonly data: string } | null;
+}
+
+interface Waiter {
+  resolve(payload: Buffer): void;
+  reject(error: HttpError): void;
+}
+
+/**
+ * A ZooKeeper session on an in-memory connection to the client port. HTTP requests thereby pass the
+ * same authentication, ACL checks, limits and audit log as any client's.
+ */
+export class LocalSession {
+  readonly connection: Connection;
+  readonly closed: Promise<void>;
+  onEvent: (event: RecordOf<'WatcherEvent'>) => void = () => {};
+  private readonly waiters: Waiter[] = [];
+  private input: Buffer = Buffer.alloc(0);
+  private xid = 0;
+  private isClosed = false;
+  private markClosed: () => void = () => {};
+
+  constructor(clients: ClientAccess, { address, subject }: Principal) {
+    this.closed = new Promise((resolve) => {
+      this.markClosed = resolve;
+    });
+    // The server calls the stream while it applies or flushes, and must not be re-entered then.
+    const end = (): void => queueMicrotask(() => this.onClose());
+    const stream: Stream = {
+      remoteAddress: address,
+      remotePort: 0,
+      credentials: subject === undefined ? undefined : { subject },
+      write: (bytes) => {
+        const copy = Buffer.from(bytes);
+        queueMicrotask(() => this.receive(copy));
+        return true;
+      },
+      // The connection buffers input while it is paused, and requests in flight are limited.
+      pause: () => {},
+      resume: () => {},
+      end,
+      destroy: end,
+    };
+    const connection = clients.accept(stream);
+    if (connection === null) {
+      throw new HttpError(429, 'tooManyConnections', 'maxClientCnxns or maxCnxns is reached');
+    }
+    this.connection = connection;
+  }
+
+  /** Rejects unless the client port accepts requests from this principal. */
+  async open({ auth }: Principal): Promise<void> {
+    const writer = new Writer();
+    encodeRecordFrame(writer, 'ConnectRequest', {
+      protocolVersion: 0,
+      lastZxidSeen: 0,
+      timeOut: TIMEOUT_MS,
+      sessionId: 0n,
+      passwd: new Uint8Array(16),
+      readOnly: true,
+    });
+    await this.exchange(writer);
+    if (auth !== null) {
+      await this.call(Op.auth, { type: 0, scheme: auth.scheme, auth: Buffer.from(auth.data) });
+    }
+    await this.call(Op.ping, null);
+    const { attachment, readOnlySession } = this.connection;
+    const timeoutMs = (attachment ?? readOnlySession)?.timeoutMs ?? TIMEOUT_MS;
+    const pings = setInterval(() => this.send(Op.ping), timeoutMs / 3).unref();
+    void this.closed.then(() => clearInterval(pings));
+  }
+
+  async call<T extends Body>(type: number, body: Body): Promise<T> {
+    const writer = new Writer();
+    this.xid = (this.xid % 2 ** 30) + 1;
+    encodeRequest(writer, { xid: type === Op.ping ? Xid.ping : this.xid, type, body });
+    const limit = this.connection.context.limits.frameBytesMax;
+    if (writer.at - LENGTH_BYTES > limit) {
+      throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
+    }
+    const reply = decodeReply(await this.exchange(writer), type);
+    if (reply.err !== Err.ok) throw failureOf(reply.err);
+    return reply.body as T;
+  }
+
+  close(): void {
+    this.send(Op.closeSession);
+  }
+
+  /** A failure closes the connection, which `closed` reports. */
+  private send(type: number): void {
+    this.call(type, null).catch(() => {});
+  }
+
+  private exchange(writer: Writer): Promise<Buffer> {
+    if (this.isClosed) return Promise.reject(failureOf(Err.connectionLoss));
+    return new Promise((resolve, reject) => {
+      this.waiters.push({ resolve, reject });
+      this.connection.onData(writer.written());
+    });
+  }
+
+  private receive(bytes: Buffer): void {
+    this.input = this.input.length === 0 ? bytes : Buffer.concat([this.input, bytes]);
+    while (this.input.length >= LENGTH_BYTES) {
+      const end = LENGTH_BYTES + this.input.readInt32BE(0);
+      if (this.input.length < end) return;
+      const payload = this.input.subarray(LENGTH_BYTES, end);
+      this.input = this.input.subarray(end);
+      if (payload.readInt32BE(0) !== Xid.notification) this.waiters.shift()?.resolve(payload);
+      else this.onEvent(decodeReply(payload, Op.notification).body as RecordOf<'WatcherEvent'>);
+    }
+  }
+
+  private onClose(): void {
+    this.isClosed = true;
+    this.connection.onClose();
+    for (const waiter of this.waiters.splice(0)) waiter.reject(failureOf(Err.connectionLoss));
+    this.markClosed();
+  }
+}

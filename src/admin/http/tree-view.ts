@@ -1,0 +1,157 @@
+import { setImmediate } from 'node:timers/promises';
+import { Reader } from '../../base/reader.ts';
+import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import type { Writer } from '../../base/writer.ts';
+import { decodeRecord } from '../../protocol/codec.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import type { RecordOf } from '../../protocol/records.ts';
+import type { Connection } from '../../server/connection.ts';
+import type { ServerContext } from '../../server/context.ts';
+import type { Row } from '../../state/tree/layout.ts';
+import type { Tree } from '../../state/tree/tree.ts';
+import type { Call } from './call.ts';
+import { failureOf } from './errors.ts';
+
+const SLICE_MS = 1;
+/** A step is about one row or 64 bytes. Reading the clock costs several. */
+const STEPS_PER_CLOCK_READ = 256;
+const TEXT_BYTES_MAX = 4 * 2 ** 20;
+const PREFIX_BYTES_MAX = 2_048;
+const SLASH = 0x2f;
+
+/** All scans take turns, so that together they use one slice per event loop turn. */
+let lastTurn: Promise<void> = Promise.resolve();
+
+/**
+ * Reads the tree directly under the ACLs of a session, for queries that the client protocol cannot
+ * answer in bounded steps. After `pause`, any row may have been freed or reused.
+ */
+export class TreeView {
+  readonly context: ServerContext;
+  readonly tree: Tree;
+  private readonly call: Call;
+  private readonly connection: Connection;
+  private readonly writer: Writer;
+  /** By ACL id, for the current slice. */
+  private readonly readable = new Map<number, boolean>();
+  private sliceEndMs = performance.now() + SLICE_MS;
+  private steps = 0;
+  private textBytes = 0;
+
+  constructor(call: Call) {
+    this.call = call;
+    this.connection = call.session.connection;
+    this.context = this.connection.context;
+    this.tree = this.context.state.tree;
+    this.writer = call.port.writer;
+  }
+
+  /** Reads `path` through the session first, which gives the view the consistency of a read. */
+  static async at(call: Call, path: string): Promise<TreeView> {
+    await call.session.call(Op.exists, { path, watch: false });
+    return new TreeView(call);
+  }
+
+  /** True once a response holds enough text: one path can be as long as a request. */
+  get isFull(): boolean {
+    return this.textBytes > TEXT_BYTES_MAX;
+  }
+
+  /** Counts text that goes into the response. */
+  keep(text: string): string {
+    this.textBytes += text.length;
+    return text;
+  }
+
+  shouldPause(): boolean {
+    if (++this.steps < STEPS_PER_CLOCK_READ) return false;
+    this.steps = 0;
+    return performance.now() > this.sliceEndMs;
+  }
+
+  async pause(): Promise<void> {
+    lastTurn = lastTurn.then(() => setImmediate());
+    await lastTurn;
+    if (this.call.socket.destroyed || this.connection.phase !== 'ready') {
+      throw failureOf(Err.connectionLoss);
+    }
+    this.readable.clear();
+    this.sliceEndMs = performance.now() + SLICE_MS;
+  }
+
+  /** Throws unless the znode exists and is readable. */
+  find(path: string): Row {
+    const bytes = utf8Encode(path);
+    const row = this.tree.find(bytes, 0, bytes.length);
+    if (row === 0) throw failureOf(Err.noNode);
+    if (!this.mayRead(row)) throw failureOf(Err.noAuth);
+    return row;
+  }
+
+  mayRead(row: Row): boolean {
+    const id = this.tree.acl(row);
+    const known = this.readable.get(id);
+    if (known !== undefined) return known;
+    const acl = this.context.state.acls.get(id);
+    const isReadable = this.connection.mayRead(acl);
+    this.steps += acl.entries.length;
+    this.readable.set(id, isReadable);
+    return isReadable;
+  }
+
+  /** True if the caller could discover the znode by listing children from `top` down. */
+  mayList(row: Row, top: Row = this.tree.root): boolean {
+    for (let at = row; at !== top; this.steps++) {
+      at = this.tree.parent(at);
+      if (at <= 0 || !this.mayRead(at)) return false;
+    }
+    return true;
+  }
+
+  /** Like `mayList`, for a path that need not exist. */
+  mayListPath(path: string): boolean {
+    const bytes = utf8Encode(path);
+    this.steps += bytes.length;
+    let row = this.tree.root;
+    for (let slash = 0; this.mayRead(row); ) {
+      const next = bytes.indexOf(SLASH, slash + 1);
+      if (next < 0) return true;
+      // Each lookup hashes the whole prefix, which is quadratic in a very deep path.
+      if (next > PREFIX_BYTES_MAX) return false;
+      row = this.tree.find(bytes, 0, next);
+      if (row === 0) return true;
+      slash = next;
+    }
+    return false;
+  }
+
+  name(row: Row): string {
+    this.writer.clear();
+    this.tree.writeName(row, this.writer);
+    return this.text();
+  }
+
+  path(row: Row): string {
+    this.writer.clear();
+    this.tree.writePath(row, this.writer);
+    return this.text();
+  }
+
+  data(row: Row): string {
+    this.writer.clear();
+    this.tree.writeData(row, this.writer);
+    return this.text();
+  }
+
+  stat(row: Row): RecordOf<'Stat'> {
+    this.writer.clear();
+    this.tree.writeStat(row, this.writer);
+    return decodeRecord(new Reader(this.writer.written()), 'Stat');
+  }
+
+  private text(): string {
+    const length = this.writer.at;
+    this.steps += length >> 6;
+    return utf8Decode(this.writer.bytes, 0, length);
+  }
+}

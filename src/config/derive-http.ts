@@ -1,0 +1,101 @@
+import { isLoopbackHost } from '../protocol/server-line.ts';
+import { type Derivation, noteDerived, report } from './derivation.ts';
+import { withoutBrackets } from './derive-network.ts';
+import { deriveTls } from './derive-tls.ts';
+import type { AdminConfig, HttpAddress, HttpConfig, HttpsConfig } from './http-config.ts';
+import { DEFAULT_METRICS, PROMETHEUS_METRICS } from './keys/http.ts';
+import type { Problem } from './problem.ts';
+
+const [ENABLE, ADDRESS, PORT] = ['admin.enableServer', 'admin.serverAddress', 'admin.serverPort'];
+const DEFAULT_PORT = 2180;
+const ZOOKEEPER_PORT = 8080;
+
+export function deriveHttp(d: Derivation): HttpConfig {
+  return {
+    admin: d.settings.boolean(ENABLE) ? deriveAdmin(d) : null,
+    metrics: deriveMetrics(d),
+    idleTimeoutMs: d.settings.number('admin.idleTimeout'),
+  };
+}
+
+function deriveAdmin(d: Derivation): AdminConfig | null {
+  const { settings } = d;
+  const has = (key: string): boolean => settings.get(key) !== undefined;
+  const isExplicit = [ENABLE, ADDRESS, PORT].some(has);
+  const host = withoutBrackets(settings.text(ADDRESS)) ?? (isExplicit ? '0.0.0.0' : '127.0.0.1');
+  // A server on a random client port is usually one of many on its host.
+  const implicitPort = settings.get('clientPort')?.value === 0 ? 0 : DEFAULT_PORT;
+  const port = has(PORT) ? settings.number(PORT) : isExplicit ? ZOOKEEPER_PORT : implicitPort;
+  if (!has(ADDRESS)) noteDerived(d, ADDRESS, host);
+  if (!has(PORT)) noteDerived(d, PORT, `${port}`);
+  const tlsKey = ['admin.forceHttps', 'admin.portUnification'].find((key) => settings.boolean(key));
+  const tls = tlsKey === undefined ? null : deriveHttps(d, tlsKey);
+  if (typeof tls === 'string') {
+    report(d, 'warning', tlsKey ?? ENABLE, `the HTTP port stays closed: ${tls}`);
+    return null;
+  }
+  if (!isExplicit && usesDefaultPort(d)) return null;
+  const hosts = has('quoll.http.allowedHosts') ? settings.words('quoll.http.allowedHosts') : [];
+  const commandPath = (settings.text('admin.commandURL') ?? '').split('/').filter(Boolean);
+  return {
+    host,
+    port,
+    isExplicit,
+    tls,
+    hasApi: has('quoll.http.api') ? settings.boolean('quoll.http.api') : isLoopbackHost(host),
+    allowedHosts: hosts.map((name) => name.toLowerCase().replace(/:\d+$/, '')),
+    commandPath: commandPath.map((part) => `/${part}`).join(''),
+    snapshotEnabled: settings.boolean('admin.snapshot.enabled'),
+    snapshotIntervalMs: settings.number('admin.rateLimiterIntervalInMS'),
+    configText: [...settings.all()]
+      .filter(({ key, source }) => key.status === 'honoured' && source.kind === 'file')
+      .map(({ key, name, text }) => `${name}=${key.type.kind === 'secret' ? '(hidden)' : text}\n`)
+      .join(''),
+  };
+}
+
+/** Peer ports are bound later than the HTTP port, which must not take one of them. */
+function usesDefaultPort({ settings }: Derivation): boolean {
+  const mention = new RegExp(`(^|[:;])${DEFAULT_PORT}\\b`);
+  return [...settings.all()].some(
+    ({ name, text }) => /^(server|gossip)\.|port$/i.test(name) && mention.test(text),
+  );
+}
+
+/** ZooKeeper's AdminServer uses the quorum's stores. A string says why HTTPS is unavailable. */
+function deriveHttps(d: Derivation, enabledBy: string): HttpsConfig | string {
+  const { settings } = d;
+  const prefix = settings.text('ssl.quorum.keyStore.location') === undefined ? 'ssl' : 'ssl.quorum';
+  const problems: Problem[] = [];
+  const tls = deriveTls({ ...d, problems }, prefix, enabledBy);
+  if (tls === null) return 'set ssl.quorum.keyStore.location or ssl.keyStore.location';
+  const error = problems.find(({ severity, key }) => severity === 'error' && key !== enabledBy);
+  if (error !== undefined) return `${error.key}: ${error.message}`;
+  const needsCertificate = settings.boolean('admin.needClientAuth');
+  if (needsCertificate && tls.trustStore === null) return `set ${prefix}.trustStore.location`;
+  const identifiesClients =
+    tls.trustStore !== null &&
+    tls.trustStore.path === settings.text('ssl.trustStore.location') &&
+    settings.text('ssl.clientAuth') !== 'none';
+  return {
+    ...tls,
+    clientAuth: needsCertificate ? 'need' : identifiesClients ? 'want' : 'none',
+    acceptsPlaintext: !settings.boolean('admin.forceHttps'),
+    identifiesClients,
+  };
+}
+
+function deriveMetrics(d: Derivation): HttpAddress | null {
+  const { settings } = d;
+  const provider = settings.text('metricsProvider.className') ?? DEFAULT_METRICS;
+  if (provider !== DEFAULT_METRICS && provider !== PROMETHEUS_METRICS) {
+    const message = 'has no effect: Quoll cannot load Java classes; scrape /metrics instead';
+    report(d, 'warning', 'metricsProvider.className', message);
+  }
+  const hasPort = settings.get('metricsProvider.httpPort') !== undefined;
+  if (provider !== PROMETHEUS_METRICS && !hasPort) return null;
+  return {
+    host: withoutBrackets(settings.text('metricsProvider.httpHost')) ?? '0.0.0.0',
+    port: settings.number('metricsProvider.httpPort'),
+  };
+}

@@ -1,0 +1,35 @@
+import type { TlsConfig } from '../security/tls/config.ts';
+
+export interface HttpAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface HttpsConfig extends TlsConfig {
+  readonly acceptsPlaintext: boolean;
+  /** The trust store is the client port's, so a verified certificate is an `x509` identity. */
+  readonly identifiesClients: boolean;
+}
+
+export interface AdminConfig extends HttpAddress {
+  /** The configuration enables the AdminServer, or names its address or port. */
+  readonly isExplicit: boolean;
+  readonly tls: HttpsConfig | null;
+  /** Serves the JSON API and the console. */
+  readonly hasApi: boolean;
+  readonly allowedHosts: readonly string[];
+  /** Without a trailing slash. */
+  readonly commandPath: string;
+  readonly snapshotEnabled: boolean;
+  readonly snapshotIntervalMs: number;
+  /** The effective lines of the configuration file, without secrets. */
+  readonly configText: string;
+}
+
+export interface HttpConfig {
+  readonly admin: AdminConfig | null;
+  /** A second port that serves only `/metrics`. */
+  readonly metrics: HttpAddress | null;
+  /** 0: no timeout. */
+  readonly idleTimeoutMs: number;
+}
