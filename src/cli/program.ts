@@ -13,6 +13,8 @@ Examples:
   quoll config /etc/quoll/zoo.cfg    show effective values and their sources
   quoll members                      list members and their status
   quoll check /var/lib/quoll         check a stopped server's data for corruption
+  quoll serve zoo.cfg --take-over    replace a stopped ZooKeeper, keeping its sessions
+  quoll backup FILE --data-dir DIR   back up a running server
   quoll rescue DIR --into NEW        recover from permanent quorum loss
 
 Connect with any ZooKeeper client, for example: zkCli.sh -server 127.0.0.1:2181

@@ -1,5 +1,6 @@
-// Compiles and starts a Java class of test/security that is driven through `Peer`.
+// Compiles and starts a Java class, named relative to test/security, that is driven through `Peer`.
 import { execFile } from 'node:child_process';
+import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { Peer } from '../interop/lib/peer.mjs';
 import { projectRoot } from './builds.mjs';
@@ -17,8 +18,8 @@ export async function startJavaPeer(name, directory, jars, properties) {
   await promisify(execFile)('javac', [...options, '-cp', jars, ...sources]);
   const all = { 'java.net.preferIPv4Stack': true, 'zookeeper.fips-mode': false, ...properties };
   const flags = [...quickStart, '-Xmx400m', ...assignments(all).map((one) => `-D${one}`)];
-  const logPath = `${directory}/${name}.log`;
-  const peer = Peer.start(['java', ...flags, '-cp', `${directory}:${jars}`, name, logPath]);
+  const logPath = `${directory}/${basename(name)}.log`;
+  const peer = Peer.start(['java', ...flags, '-cp', `${directory}:${jars}`, basename(name), logPath]);
   process.once('exit', () => peer.process.kill('SIGKILL'));
   return peer;
 }

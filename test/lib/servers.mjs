@@ -87,10 +87,10 @@ function defaultJvmFlags(configPath) {
   ];
 }
 
-async function commandLine(kind, configPath, { binary = 'dist/quoll.cjs', jvmFlags }) {
+async function commandLine(kind, configPath, { binary = 'dist/quoll.cjs', jvmFlags, args = [] }) {
   if (kind === 'quoll' || kind === 'released') {
     const program = kind === 'quoll' ? resolve(projectRoot, binary) : buildRelease().binary;
-    return [process.execPath, program, 'serve', configPath];
+    return [process.execPath, program, 'serve', configPath, ...args];
   }
   const zookeeper = /^zookeeper(?:-(.+))?$/.exec(kind);
   if (zookeeper === null) {

@@ -1,0 +1,43 @@
+// Measures the pause when three ZooKeeper servers are taken over under writes.
+// Usage: node bench/take-over.mjs [--znodes 1000000] [--zookeeper 3.9.5] [--cold] [--keep]
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { connect } from '../dist/client.js';
+import { projectRoot } from '../test/lib/servers.mjs';
+import { keepWriting, TakeOver } from '../test/lib/take-over.mjs';
+import { fill } from './fill.mjs';
+import { describeMachine, machineFacts } from './machine.mjs';
+
+const { values } = parseArgs({
+  options: {
+    znodes: { type: 'string', default: '1000000' },
+    zookeeper: { type: 'string', default: '3.9.5' },
+    cold: { type: 'boolean' },
+    keep: { type: 'boolean' },
+  },
+});
+const znodes = Number(values.znodes);
+const directory = `${projectRoot}/.tmp/bench-take-over`;
+console.log(describeMachine(machineFacts(true)));
+const site = await TakeOver.create(directory, {
+  kind: `zookeeper-${values.zookeeper}`,
+  jvm: [`-Xmx${400 + Math.ceil(znodes / 1500)}m`, '-XX:+UseSerialGC'],
+  settings: () => ({ maxSessionTimeout: 600_000 }),
+});
+await fill(site.machines[0].port, znodes);
+if (!values.cold) await site.preload();
+const client = await connect(site.servers(), { sessionTimeoutMs: 600_000, requestTimeoutMs: 600_000 });
+await client.create('/writes');
+const writer = keepWriting(client, '/writes');
+await writer.progress();
+const pauseMs = await site.cutOver();
+await writer.progress();
+const acknowledged = await writer.stop();
+const names = new Set(await client.getChildren('/writes'));
+assert(acknowledged.every((name) => names.has(name)));
+assert((await client.getAllChildrenNumber('/')) > znodes);
+await client.close();
+await site.stop();
+if (!values.keep) rmSync(directory, { recursive: true });
+console.log(`${znodes} znodes, ${values.cold ? 'not ' : ''}preloaded: ${pauseMs} ms from SIGTERM until all three serve`);
