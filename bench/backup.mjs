@@ -30,7 +30,8 @@ const parents = Math.ceil(Number(values.znodes) / 1000);
 let writes = 0;
 let isDone = false;
 const writers = Array.from({ length: IN_FLIGHT }, async () => {
-  for (; !isDone; writes++) await client.setData(`/parent-${writes % parents}/child-${1 + (writes % 999)}`, DATA);
+  for (; !isDone; writes++)
+    await client.setData(`/parent-${writes % parents}/child-${1 + (writes % 999)}`, DATA);
 });
 
 async function measure(task) {
@@ -44,10 +45,20 @@ await pauseMs(BASELINE_MS);
 const ratios = [];
 let before = await measure(pauseMs(BASELINE_MS));
 while (ratios.length < Number(values.runs)) {
-  const during = await measure(quoll(['backup', `${ensemble.directory}/backup`, '--force', '--data-dir', source.dataDirectory]));
+  const during = await measure(
+    quoll([
+      'backup',
+      `${ensemble.directory}/backup`,
+      '--force',
+      '--data-dir',
+      source.dataDirectory,
+    ]),
+  );
   const after = await measure(pauseMs(BASELINE_MS));
   ratios.push((2 * during.rate) / (before.rate + after.rate));
-  console.log(`writes/s: ${before.rate} before, ${during.rate} during ${during.seconds.toFixed(1)} s of backup, ${after.rate} after`);
+  console.log(
+    `writes/s: ${before.rate} before, ${during.rate} during ${during.seconds.toFixed(1)} s of backup, ${after.rate} after`,
+  );
   before = after;
 }
 isDone = true;
@@ -55,4 +66,6 @@ await Promise.all(writers);
 await client.close();
 await ensemble.stopAll();
 ensemble.removeFiles();
-console.log(`Rate during a backup / rate around it: ${median(ratios).toFixed(2)} (goal: at least 0.8)`);
+console.log(
+  `Rate during a backup / rate around it: ${median(ratios).toFixed(2)} (goal: at least 0.8)`,
+);

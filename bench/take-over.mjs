@@ -27,7 +27,10 @@ const site = await TakeOver.create(directory, {
 });
 await fill(site.machines[0].port, znodes);
 if (!values.cold) await site.preload();
-const client = await connect(site.servers(), { sessionTimeoutMs: 600_000, requestTimeoutMs: 600_000 });
+const client = await connect(site.servers(), {
+  sessionTimeoutMs: 600_000,
+  requestTimeoutMs: 600_000,
+});
 await client.create('/writes');
 const writer = keepWriting(client, '/writes');
 await writer.progress();
@@ -40,4 +43,6 @@ assert((await client.getAllChildrenNumber('/')) > znodes);
 await client.close();
 await site.stop();
 if (!values.keep) rmSync(directory, { recursive: true });
-console.log(`${znodes} znodes, ${values.cold ? 'not ' : ''}preloaded: ${pauseMs} ms from SIGTERM until all three serve`);
+console.log(
+  `${znodes} znodes, ${values.cold ? 'not ' : ''}preloaded: ${pauseMs} ms from SIGTERM until all three serve`,
+);

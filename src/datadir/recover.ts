@@ -35,6 +35,8 @@ export interface RecoverOptions {
   /** Holds until the log says otherwise. */
   readonly firstConfiguration: Configuration;
   readonly levelSupported?: number;
+  /** The state that this process has just written as a snapshot, which saves reading it back. */
+  readonly written?: State | undefined;
   readonly prepare?: (blank: State) => void;
   /** It is one of an ensemble, whose other voters bring back what its log has lost. */
   readonly isMember?: boolean;
@@ -55,11 +57,13 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     ...(levelSupported === undefined ? {} : { levelSupported }),
   };
   const base = await storage.loadSnapshot(async (snapshot) => {
+    const anchor = { slot: snapshot.slot, hash: snapshot.hash.slice() };
+    if (options.written?.slot === snapshot.slot) return { state: options.written, ...anchor };
     const loader = new StateLoader(treeOptions);
     for await (const slice of snapshot.slices) loader.accept(slice);
     const state = loader.finish();
     state.applied(snapshot.slot);
-    return { state, slot: snapshot.slot, hash: snapshot.hash.slice() };
+    return { state, ...anchor };
   });
   const state = base?.state ?? new State(treeOptions);
   if (base === null) options.prepare?.(state);

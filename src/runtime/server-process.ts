@@ -4,6 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Expiring } from '../replica/leadership.ts';
+import type { State } from '../state/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { ClientListener } from './client-listener.ts';
@@ -89,7 +90,8 @@ export class ServerProcess implements RunningServer {
     return this.io.http?.url ?? null;
   }
 
-  async start(): Promise<void> {
+  /** `written` is the state of the newest snapshot, if it is still in memory. */
+  async start(written?: State): Promise<void> {
     const { role, config, io, status, directory } = this;
     const hasData = await isFormatted(io.disk, `${config.dataDir}/quoll`);
     if (!hasData) status.enter('bootstrapping');
@@ -98,7 +100,7 @@ export class ServerProcess implements RunningServer {
     let storage = await directory.open(clusterId);
     this.storage = storage;
     try {
-      const recovered = await directory.recover(storage);
+      const recovered = await directory.recover(storage, written);
       status.enter('bootstrapping');
       let bootstrapped = await role.bootstrap(storage, recovered);
       // Bootstrap has installed the snapshot of a peer.

@@ -87,7 +87,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
       status,
       listener,
     );
-    await server.start();
+    await server.start(offer?.state ?? undefined);
     io.audit?.start();
     return server;
   } catch (error) {

@@ -19,7 +19,14 @@ export async function startJavaPeer(name, directory, jars, properties) {
   const all = { 'java.net.preferIPv4Stack': true, 'zookeeper.fips-mode': false, ...properties };
   const flags = [...quickStart, '-Xmx400m', ...assignments(all).map((one) => `-D${one}`)];
   const logPath = `${directory}/${basename(name)}.log`;
-  const peer = Peer.start(['java', ...flags, '-cp', `${directory}:${jars}`, basename(name), logPath]);
+  const peer = Peer.start([
+    'java',
+    ...flags,
+    '-cp',
+    `${directory}:${jars}`,
+    basename(name),
+    logPath,
+  ]);
   process.once('exit', () => peer.process.kill('SIGKILL'));
   return peer;
 }

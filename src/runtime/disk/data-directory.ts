@@ -2,6 +2,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { type Recovered, recover } from '../../datadir/recover.ts';
 import { type Disk, DiskError, isDiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
+import type { State } from '../../state/state.ts';
 import { openStorage, type Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import type { ServerRole } from '../roles/role.ts';
@@ -48,11 +49,12 @@ export class DataDirectory {
     });
   }
 
-  async recover(storage: Storage): Promise<Recovered> {
+  async recover(storage: Storage, written?: State): Promise<Recovered> {
     const { config, io, role } = this;
     const { clock, secrets, logger, hooks, prepare, levelSupported } = io;
     const recovered = await recover({
       storage,
+      written,
       clock,
       secrets,
       serverId: role.serverId,

@@ -25,7 +25,7 @@ const EPOCH = 2 ** 32;
 /** The existing data with which a server starts. */
 export interface Offer {
   readonly seed: Seed;
-  /** Null if the state is in the data directory, or the seed is spent. */
+  /** Null if the state is only in the data directory, or that of a peer has been chosen. */
   state: State | null;
 }
 
@@ -58,8 +58,6 @@ export async function bootstrapFromOffer(
   } else if (!role.isReplicated) {
     await bootstrapStandalone(config, io, role, offer);
   }
-  // The server loads the snapshot next, and must not hold the tree twice.
-  offer.state = null;
 }
 
 async function bootstrapStandalone(
@@ -88,14 +86,16 @@ async function bootstrapMember(
   config: ServerConfig,
   io: Io,
   role: MemberRole,
-  { seed, state }: Offer,
+  offer: Offer,
 ): Promise<void> {
+  const { seed, state } = offer;
   const { disk, logger } = io;
   const zxid = `0x${seed.zxid.toString(16)}`;
   logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
   role.seed = seed;
   const result = await abortable(io.stopped, role.negotiate());
   if (result.kind === 'enter') {
+    offer.state = null;
     logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
     await (state === null
       ? discardSeed(disk, config.dataDir)

@@ -1,4 +1,3 @@
-import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Client } from '../../client/client.ts';
 import { openClient } from '../../client/open.ts';
@@ -210,7 +209,7 @@ export class Migration {
 }
 
 /** Numbers of disk operations: every one in a full run, else a sample. The caller ends the loop. */
-export function* crashPoints(): Generator<number> {
-  const step = sampleOf(2) === 2 ? 1 : 29;
+export function* crashPoints(isFull: boolean): Generator<number> {
+  const step = isFull ? 1 : 29;
   for (let operation = 1; ; operation += step) yield operation;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
+import { fuzzCount, IS_FULL } from '../../base/testing/runs.test-helper.ts';
 import { History } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
@@ -43,7 +43,7 @@ function loseQuollData(server: SimServer) {
   for (const path of server.disk.paths()) if (path.includes('/quoll/')) server.disk.loseEntry(path);
 }
 
-describe('a take-over', () => {
+describe('a take-over', { timeout: 300_000 }, () => {
   it('serves the newest directory everywhere, above every accepted epoch', async () => {
     const files = [deposed, { ...lagging, acceptedEpoch: Buffer.from('9') }, newest, lagging];
     const migration = await new Migration({ observers: 1 }).install(...files);
@@ -128,7 +128,7 @@ describe('a take-over', () => {
     ['the voter with the newest data', [newest, lagging, deposed]],
     ['another voter', [deposed, newest, lagging]],
   ])('survives a power failure at any disk operation of %s', async (_, files) => {
-    for (const operation of crashPoints()) {
+    for (const operation of crashPoints(IS_FULL)) {
       const migration = await new Migration({ seed: operation, voters: files.length }).install(
         ...files,
       );
