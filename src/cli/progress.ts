@@ -21,7 +21,7 @@ export async function withProgress<T>(
   try {
     return await work(({ step, done, total }) => {
       const atMs = performance.now();
-      if (step === shown.step && atMs - shown.atMs < REDRAW_MS) return;
+      if (step === shown.step && (step === '' || atMs - shown.atMs < REDRAW_MS)) return;
       shown = { step, atMs };
       const percent = total > 0 ? `${Math.min(100, Math.floor((100 * done) / total))}% ` : '';
       // A line that wraps could not be erased.
@@ -31,6 +31,6 @@ export async function withProgress<T>(
       );
     });
   } finally {
-    stream.write(ERASE_LINE);
+    if (shown.step !== '') stream.write(ERASE_LINE);
   }
 }

@@ -9,6 +9,7 @@ import {
 } from '../../datadir/log/record.ts';
 import { visitZooKeeperLog } from '../../datadir/log/zookeeper-records.ts';
 import { unusable } from '../../datadir/offline.ts';
+import type { OnProgress } from '../../datadir/progress.ts';
 import { StoredLog } from '../../datadir/stored-log.ts';
 import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
 import { isFormatted } from '../../storage/superblock.ts';
@@ -17,6 +18,7 @@ import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { parseLogPosition, parseZxid } from '../log-position.ts';
 import { formatRecord, type RecordFormat } from '../log-records.ts';
 import { offlineIo } from '../offline.ts';
+import { withProgress } from '../progress.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
 const OUTPUT_CHARS = 16_384;
@@ -53,17 +55,28 @@ export function registerLog(program: Command, { terminal }: CommandContext): voi
     .option('--data', 'include the data that was written')
     .option('--json', 'print one JSON object per line')
     .addHelpText('after', HELP)
-    .action((source: string, options: LogArguments) => runLog(source, options, terminal));
+    .action((source: string, options: LogArguments) =>
+      withProgress((onProgress) => runLog(source, options, terminal, onProgress)),
+    );
 }
 
-async function runLog(source: string, options: LogArguments, terminal: Terminal): Promise<void> {
+async function runLog(
+  source: string,
+  options: LogArguments,
+  terminal: Terminal,
+  onProgress: OnProgress,
+): Promise<void> {
   let output = '';
   const flush = (): void => {
+    // Erases the status line.
+    onProgress({ step: '', done: 0, total: 0 });
     terminal.out(output);
     output = '';
   };
   await visit(source, options.dataLogDir, {
     fromZxid: firstZxidOf(options),
+    // A pager or filter at the end of a pipe writes to the same terminal.
+    onProgress: process.stdout.isTTY ? onProgress : () => {},
     onRecord: (record) => {
       if (matches(record, options)) output += formatRecord(record, options);
       if (output.length >= OUTPUT_CHARS) flush();

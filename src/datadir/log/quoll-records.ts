@@ -23,6 +23,7 @@ type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause'>;
 
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
 export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Promise<void> {
+  visitor.onProgress({ step: 'loading a snapshot', done: 0, total: 0 });
   const earlier = log.bases.filter(({ zxid }) => zxid < visitor.fromZxid).reverse();
   const { base, state } = await log.load([...earlier, ...log.bases.slice(earlier.length)]);
   for (const warning of log.warnings) visitor.onWarning(warning);
@@ -31,6 +32,7 @@ export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Pro
   }
   const batch = new Reader();
   for await (const entries of log.entries(base)) {
+    visitor.onProgress({ step: `replaying zxid ${zxidText(state.zxid)}`, done: 0, total: 0 });
     for (const entry of entries) {
       openEntry(batch, entry);
       while (batch.remaining > 0) {

@@ -1,5 +1,6 @@
 import { Op } from '../../protocol/constants.ts';
 import type { Identity } from '../../state/identities.ts';
+import type { OnProgress } from '../progress.ts';
 
 /** One operation in Quoll's or ZooKeeper's log. Those of one transaction share a zxid. */
 export interface LogRecord {
@@ -34,6 +35,7 @@ export interface LogFilter {
 export interface RecordVisitor {
   /** Files that end before this zxid need not be read. */
   readonly fromZxid: number;
+  readonly onProgress: OnProgress;
   onRecord(record: LogRecord): void;
   onWarning(warning: string): void;
 }

@@ -24,7 +24,12 @@ export async function visitZooKeeperLog(
     visitTransaction(transaction, visitor);
   };
   for (const { path } of logsFrom(logs, visitor.fromZxid)) {
-    await withFile(disk, path, (file) => new LogCursor().readToEnd(file, { onTransaction }));
+    await withFile(disk, path, async (file) => {
+      const total = await file.size();
+      const onBlock = (done: number): void =>
+        visitor.onProgress({ step: `reading ${path}`, done, total });
+      await new LogCursor().readToEnd(file, { onTransaction, onBlock });
+    });
   }
 }
 

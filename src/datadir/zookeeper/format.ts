@@ -18,10 +18,6 @@ export const ZXIDS_PER_EPOCH = 4_294_967_296;
 /** Quoll has 2^21 epochs; this leaves room for about 100,000 elections. */
 export const EPOCH_MAX = 2_000_000;
 
-const ADLER_MODULUS = 65_521;
-/** Both sums stay below 2^31 for this many bytes. */
-const ADLER_RUN_BYTES = 3_800;
-
 export interface FilePosition {
   readonly file: string;
   /** -1 for the whole file. In a compressed snapshot, an offset in the decompressed stream. */
@@ -55,21 +51,6 @@ export function zxidText(zxid: number): string {
 /** A session id or digest as ZooKeeper prints it. */
 export function longText(high: number, low: number): string {
   return `0x${((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)).toString(16)}`;
-}
-
-/** Continues from `seed`, which is 1 at the start. */
-export function adler32(bytes: Uint8Array, from: number, to: number, seed = 1): number {
-  let a = seed & 0xffff;
-  let b = seed >>> 16;
-  for (let at = from; at < to; ) {
-    for (const end = Math.min(to, at + ADLER_RUN_BYTES); at < end; at++) {
-      a = (a + (bytes[at] as number)) | 0;
-      b = (b + a) | 0;
-    }
-    a %= ADLER_MODULUS;
-    b %= ADLER_MODULUS;
-  }
-  return ((b << 16) | a) >>> 0;
 }
 
 export function readFileHeader(reader: Reader, magic: number): void {

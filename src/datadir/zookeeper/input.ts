@@ -1,11 +1,15 @@
 import { viewOf } from '../../base/bytes.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import type { DiskFile } from '../../io/disk.ts';
-import { adler32, RECORD_BYTES_MAX } from './format.ts';
+import { adler32 } from './adler32.ts';
+import { RECORD_BYTES_MAX } from './format.ts';
 
 /** Reads start small, because most polls of a live log find little. */
 const BLOCK_BYTES_MIN = 16_384;
 const BLOCK_BYTES_MAX = 1_048_576;
+
+/** zlib uses the same words. */
+export const TRUNCATED = 'unexpected end of file';
 
 /** Fills the start of `target` and returns the number of bytes; 0 at the end. */
 export type ByteSource = (target: Uint8Array) => Promise<number>;
@@ -55,7 +59,7 @@ export class Input {
   async require(count: number): Promise<Reader> {
     if (count < 0 || count > RECORD_BYTES_MAX)
       throw new DecodeError(`invalid record length ${count}`);
-    if (!(await this.fill(count))) throw new DecodeError('unexpected end of file');
+    if (!(await this.fill(count))) throw new DecodeError(TRUNCATED);
     return this.reader;
   }
 
@@ -76,8 +80,8 @@ export class ChecksummedInput extends Input {
 
   /** Adler-32 of everything consumed so far. */
   checksum(): number {
-    const { bytes, at } = this.reader;
-    this.sum = adler32(bytes, this.summedTo, at, this.sum);
+    const { view, at } = this.reader;
+    this.sum = adler32(view, this.summedTo, at, this.sum);
     this.summedTo = at;
     return this.sum;
   }

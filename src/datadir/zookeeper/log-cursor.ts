@@ -1,7 +1,7 @@
 import { DecodeError, Reader } from '../../base/reader.ts';
 import type { DiskFile } from '../../io/disk.ts';
+import { adler32 } from './adler32.ts';
 import {
-  adler32,
   corruption,
   END_OF_ENTRY,
   FILE_HEADER_BYTES,
@@ -20,8 +20,8 @@ const SEARCH_BYTES_MAX = 4 * RECORD_BYTES_MAX;
 
 export interface LogVisitor {
   onTransaction(transaction: Transaction): void;
-  /** Awaited before each block is read. */
-  onBlock?(offset: number): void | Promise<void>;
+  /** Called after each block. */
+  onBlock?(offset: number): void;
 }
 
 /** What follows the last valid entry: only zeros, part of an entry, or evidence of lost entries. */
@@ -59,7 +59,7 @@ export class LogCursor {
       }
       for (let needed = ENTRY_HEADER_BYTES; needed > 0 && (await input.fill(needed)); ) {
         needed = this.readBuffered(input.reader, visitor);
-        await visitor.onBlock?.(this.offset);
+        visitor.onBlock?.(this.offset);
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
@@ -114,10 +114,10 @@ function isTerminated({ bytes, at }: Reader, size: number): boolean {
   return bytes[at + size - 1] === END_OF_ENTRY;
 }
 
-function checksumMatches({ bytes, view, at }: Reader, size: number): boolean {
+function checksumMatches({ view, at }: Reader, size: number): boolean {
   return (
     view.getInt32(at) === 0 &&
-    view.getUint32(at + 4) === adler32(bytes, at + ENTRY_HEADER_BYTES, at + size - 1)
+    view.getUint32(at + 4) === adler32(view, at + ENTRY_HEADER_BYTES, at + size - 1)
   );
 }
 
@@ -150,7 +150,11 @@ function skipZeros(reader: Reader): boolean {
   const { view } = reader;
   const last = reader.end - ENTRY_HEADER_BYTES;
   let { at } = reader;
-  while (at <= last && (view.getInt32(at + 4) | view.getInt32(at + 8)) === 0) at += 5;
+  let word = at + 4;
+  while (word <= last + 4 && (view.getInt32(word) | view.getInt32(word + 4)) === 0) word += 8;
+  // The field may begin in the last three zeros.
+  at = Math.max(at, word - 7);
+  while (at <= last && view.getInt32(at + 4) === 0) at++;
   reader.at = at;
   return at <= last;
 }

@@ -1,9 +1,10 @@
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { viewOf } from '../../base/bytes.ts';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { StorageError } from '../../storage/errors.ts';
-import { adler32 } from './format.ts';
+import { adler32 } from './adler32.ts';
 import { contents, type Files, read, sample, snappy } from './reader.test-helper.ts';
 
 const RUNS = { numRuns: fuzzCount(600), seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1) };
@@ -48,7 +49,7 @@ it.each([
 it('builds a valid state or fails cleanly when corrupt records have correct checksums', async () => {
   const property = fc.asyncProperty(edits, fc.noBias(fc.nat()), async (changes, index) => {
     const snapshot = mutate(history.snapshot().subarray(0, -33), changes);
-    snapshot.writeUInt32BE(adler32(snapshot, 0, snapshot.length - 13), snapshot.length - 9);
+    snapshot.writeUInt32BE(adler32(viewOf(snapshot), 0, snapshot.length - 13), snapshot.length - 9);
     const logged = sample();
     const entry = logged.entries[index % logged.entries.length];
     entry?.bytes.set(mutate(entry.bytes, changes));

@@ -1,10 +1,11 @@
 import { deflateSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { viewOf } from '../../base/bytes.ts';
 import { CommandKind } from '../../state/command.ts';
 import { openingBody } from '../../state/testing/commands.ts';
 import { Harness } from '../../state/testing/harness.ts';
+import { adler32 } from './adler32.ts';
 import { sessionPassword } from './conversion.ts';
-import { adler32 } from './format.ts';
 import {
   contents,
   DIRECTORY,
@@ -24,10 +25,12 @@ describe('reading a stopped ZooKeeper', () => {
   const zxids = history.entries.map(({ zxid }) => zxid);
 
   it('computes the checksum and session password that Java does', () => {
-    expect(adler32(Buffer.from('Wikipedia'), 0, 9)).toBe(0x11e60398);
-    const ones = Buffer.alloc(100_000, 255);
-    const deflated = deflateSync(ones);
-    expect(adler32(ones, 0, ones.length)).toBe(deflated.readUInt32BE(deflated.length - 4));
+    expect(adler32(viewOf(Buffer.from('Wikipedia')), 0, 9)).toBe(0x11e60398);
+    for (const bytes of [Buffer.alloc(100_000, 255), Buffer.alloc(100_003, history.log())]) {
+      expect(adler32(viewOf(bytes), 0, bytes.length)).toBe(
+        deflateSync(bytes).subarray(-4).readUInt32BE(),
+      );
+    }
     expect(Buffer.from(sessionPassword(0x01000011, 0x94de0000 | 0)).toString('hex')).toBe(
       '409287d7cdf6b3b11e0f594c5eacca0e',
     );
@@ -142,6 +145,27 @@ describe('reading a stopped ZooKeeper', () => {
     );
   });
 
+  it('does not replace the snapshot that starts an epoch by older data without proof', async () => {
+    const cut = { 'snapshot.200000000': history.snapshot(2 ** 33).subarray(0, 200) };
+    await expect(read(cut)).rejects.toThrow('older files cannot replace it');
+    expect((await read({ ...history.files(), ...cut })).verifiedZxid).toBe(history.zxid);
+  });
+
+  it.each(['snapshot.100000009', 'snapshot.200000000'])(
+    'ignores %s if the server stopped while a new leader sent it',
+    async (name) => {
+      const files = {
+        ...history.files({ upTo: 0x1_0000_0004 }),
+        [name]: history.snapshot().subarray(0, 200),
+      };
+      await expect(read(files)).rejects.toThrow(name);
+      expect(await read({ ...files, acceptedEpoch: Buffer.from('2') })).toMatchObject({
+        zxid: 0x1_0000_0004,
+        currentEpoch: 1,
+      });
+    },
+  );
+
   it('refuses a digest mismatch unless told to ignore it', async () => {
     const other = new History();
     other.create('/other');
@@ -157,7 +181,7 @@ describe('reading a stopped ZooKeeper', () => {
     guarded.create('/secret', '', { acl: [{ perms: 1, scheme: 'ip', id: '10.0.0.1' }] });
     const bytes = Buffer.from(guarded.snapshot().subarray(0, -33));
     bytes.writeInt32BE(99, bytes.indexOf('/secret') + 15);
-    bytes.writeUInt32BE(adler32(bytes, 0, bytes.length - 13), bytes.length - 9);
+    bytes.writeUInt32BE(adler32(viewOf(bytes), 0, bytes.length - 13), bytes.length - 9);
     await expect(read({ 'snapshot.100000001': bytes })).rejects.toThrow('the ACL of "/secret"');
     const { state } = await read({ 'snapshot.0': bytes, [LOG]: guarded.log() });
     expect(state.acls.get(state.tree.acl(rowOf(state, '/secret'))).entries[0]?.id).toBe('10.0.0.1');

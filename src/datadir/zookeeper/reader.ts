@@ -18,7 +18,7 @@ import {
   type ZooKeeperFile,
 } from './directory.ts';
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
-import { fileSource } from './input.ts';
+import { fileSource, TRUNCATED } from './input.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import { Replay } from './replay.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
@@ -207,10 +207,25 @@ export class ZooKeeperReader {
         this.readLog(load, file, log === logs.at(-1) ? pass : 'final'),
       );
     }
-    if (pass === 'final') replay.checkComplete();
+    if (pass === 'final') {
+      if (await this.stoppedWhileSyncing(load)) replay.snapshots = replay.snapshots.slice(0, -1);
+      replay.checkComplete();
+    }
     if (replay.isFuzzy) return;
     if (replay.mismatch !== null && !ignoreDigest) throw replay.mismatch;
     checkAcls(replay.builder, replay.snapshot?.path ?? this.directories.snapshots);
+  }
+
+  /**
+   * A follower writes acceptedEpoch, then the leader's snapshot, then currentEpoch. It has
+   * acknowledged nothing that is only in a snapshot which it did not finish in between.
+   */
+  private async stoppedWhileSyncing({ replay, skipped: [newest] }: Load): Promise<boolean> {
+    if (newest === undefined || !newest.what.endsWith(TRUNCATED)) return false;
+    const snapshot = replay.snapshots.at(-1);
+    if (snapshot?.path !== newest.file || snapshot.zxid <= replay.zxid) return false;
+    const currentEpoch = await this.epoch('currentEpoch', epochOf(replay.zxid));
+    return (await this.epoch('acceptedEpoch', 0)) > currentEpoch;
   }
 
   /** A new leader's snapshot can drop proposals that remain in the old log. */

@@ -69,6 +69,17 @@ export class Replay {
   /** Throws if the directory shows that transactions exist after the end of the log. */
   checkComplete(): void {
     const { snapshot } = this;
+    // Its name does not say where the previous epoch ended, so only a later digest can replace it.
+    const provenZxid = Math.max(snapshot?.zxid ?? 0, this.verifiedZxid ?? 0);
+    const unproven = this.snapshots.find(
+      ({ zxid }) => zxid % ZXIDS_PER_EPOCH === 0 && zxid > provenZxid,
+    );
+    if (unproven !== undefined) {
+      throw corruption(
+        { file: unproven.path, offset: -1 },
+        'the snapshot may contain transactions that are in no log',
+      );
+    }
     const ahead =
       this.isFuzzy && snapshot !== null
         ? { path: snapshot.path, zxid: snapshot.highestZxid }

@@ -2,7 +2,8 @@ import { Writer } from '../../base/writer.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
-import { adler32, DIGEST_VERSION, FILE_VERSION, OPEN_ACL_ID, SNAPSHOT_MAGIC } from './format.ts';
+import { adler32 } from './adler32.ts';
+import { DIGEST_VERSION, FILE_VERSION, OPEN_ACL_ID, SNAPSHOT_MAGIC } from './format.ts';
 
 const BLOCK_BYTES = 1_048_576;
 
@@ -24,7 +25,7 @@ export function* snapshotBlocks(state: State): Generator<SnapshotBlock> {
     writeZnode(writer, state, row);
     znodes++;
     if (writer.at < BLOCK_BYTES) continue;
-    checksum = adler32(writer.bytes, 0, writer.at, checksum);
+    checksum = adler32(writer.view, 0, writer.at, checksum);
     yield { bytes: writer.written(), znodes };
     writer.clear();
   }
@@ -38,7 +39,7 @@ export function* snapshotBlocks(state: State): Generator<SnapshotBlock> {
 }
 
 function writeSeal(writer: Writer, earlierBlocks: number): void {
-  writer.i64(adler32(writer.bytes, 0, writer.at, earlierBlocks));
+  writer.i64(adler32(writer.view, 0, writer.at, earlierBlocks));
   writer.ustring('/');
 }
 

@@ -1,3 +1,4 @@
+import { viewOf } from '../../../base/bytes.ts';
 import { Reader } from '../../../base/reader.ts';
 import { utf8Encode } from '../../../base/utf8.ts';
 import { Writer } from '../../../base/writer.ts';
@@ -6,8 +7,8 @@ import { Op, Perm } from '../../../protocol/constants.ts';
 import { type AclEntry, encodeAcl } from '../../../state/acl.ts';
 import { State } from '../../../state/state.ts';
 import { createWhole, writeAll } from '../../../storage/files.ts';
+import { adler32 } from '../adler32.ts';
 import {
-  adler32,
   DIGEST_VERSION,
   END_OF_ENTRY,
   epochOf,
@@ -110,7 +111,7 @@ export class History {
     writer.i64(0);
     for (const { zxid, bytes } of this.entries) {
       if (zxid < from || zxid > to) continue;
-      writer.i64(adler32(bytes, 0, bytes.length));
+      writer.i64(adler32(viewOf(bytes), 0, bytes.length));
       writer.buffer(bytes);
       writer.u8(END_OF_ENTRY);
     }
