@@ -8,10 +8,10 @@ export const sessionTimeoutMs = 600_000;
 /** The largest TTL, about 34 years. */
 const longTtlMs = 2 ** 40 - 1;
 
-function privateAcl() {
+function privateAcl(address) {
   const digest = `alice:${createHash('sha1').update(owner).digest('base64')}`;
   const fields = new Fields().int(2).int(31).text('digest').text(digest);
-  return fields.int(1).text('ip').text('192.0.2.0/24').done();
+  return fields.int(1).text('ip').text(address).done();
 }
 
 /** Returns the reply. `data` may be null, which ZooKeeper distinguishes from empty. */
@@ -31,14 +31,14 @@ async function bodyOf(request) {
   return new Reader(body);
 }
 
-function znodesUnder(root) {
+function znodesUnder(root, acl) {
   const quota = `/zookeeper/quota${root}`;
   return [
     [root],
     [`${root}/null`, { data: null }],
     [`${root}/binary`, { data: Array.from({ length: 256 }, (_, byte) => byte) }],
     [`${root}/größe-名前`, { data: 'unicode' }],
-    [`${root}/private`, { data: 'classified', acl: privateAcl() }],
+    [`${root}/private`, { data: 'classified', acl }],
     [`${root}/changed`],
     [`${root}/ephemeral`, { flags: Flag.ephemeral }],
     [`${root}/ttl-long`, { ttlMs: longTtlMs }],
@@ -58,15 +58,20 @@ function znodesUnder(root) {
 }
 
 /** Fills `root` and returns the session that owns its ephemeral znode, left open. */
-export async function populate(port, root) {
+export async function populate(port, root, isExtended = true) {
+  // ZooKeeper 3.4 accepts no address ranges, TTL znodes or containers.
+  const acl = privateAcl(isExtended ? '192.0.2.0/24' : '192.0.2.1');
   const connection = await Connection.open(port, null, 0, sessionTimeoutMs);
-  for (const [path, options] of znodesUnder(root)) await bodyOf(create(connection, path, options));
+  for (const [path, options] of znodesUnder(root, acl)) {
+    if (isExtended || !/\/(ttl|container)/.test(path))
+      await bodyOf(create(connection, path, options));
+  }
   const parts = [
     { kind: 'set', path: `${root}/changed`, data: 'second', version: 0 },
     { kind: 'delete', path: `${root}/queue/item-0000000001`, version: 0 },
   ];
   await bodyOf(connection.write({ kind: 'multi', parts }));
-  const setAcl = new Fields().text(`${root}/changed`).raw(privateAcl()).int(0);
+  const setAcl = new Fields().text(`${root}/changed`).raw(acl).int(0);
   await bodyOf(connection.call(OpCode.setAcl, setAcl.done()));
   connection.drop();
   return { id: String(connection.sessionId), password: connection.password.toString('hex') };

@@ -143,6 +143,31 @@ describe('quoll log', () => {
     },
   );
 
+  it('reads across segments and snapshots while the server writes', async () => {
+    const { root, into } = await site();
+    const run = await TestRun.start(['snapCount=20', 'quoll.purge=false'], { directory: root });
+    const zk = await connect(`127.0.0.1:${run.server.port}`);
+    const paths = Array.from({ length: 100 }, (_, i) => `/n${i}`);
+    const reads = [];
+    for (const [i, path] of paths.entries()) {
+      await zk.create(path, Buffer.alloc(60_000, 1));
+      if (i % 33 === 0) reads.push(records(into, '--path', '/'));
+    }
+    for (const [i, seen] of (await Promise.all(reads)).entries()) {
+      expect(seen.map(({ path }) => path)).toEqual(
+        paths.slice(0, Math.max(seen.length, 33 * i + 1)),
+      );
+    }
+    const { stat } = await zk.getData('/n98');
+    await zk.close();
+    await run.server.close();
+    expect(readdirSync(`${into}/quoll/log`).length).toBeGreaterThan(2);
+    expect(await records(into, '--path', '/', '--since', String(stat.czxid))).toMatchObject([
+      { path: '/n98' },
+      { path: '/n99' },
+    ]);
+  });
+
   it('shows who changed what on a running Quoll', async () => {
     const { root, config, into } = await site();
     await quoll('import', config, '--into', into);

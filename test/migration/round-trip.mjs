@@ -1,0 +1,204 @@
+// Real ZooKeepers write data directories under load. Each is imported, served and changed by Quoll,
+// exported, and served by ZooKeeper again, with equal trees and a session that survives.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { Ensemble } from '../lib/ensemble.mjs';
+import {
+  fourLetterWord,
+  freePort,
+  projectRoot,
+  startServer,
+  writeConfig,
+} from '../lib/servers.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { Connection, Flag } from '../lib/wire.mjs';
+import { create, populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.mjs';
+
+// Short-lived JVMs start faster without the optimizing compiler.
+process.env.JDK_JAVA_OPTIONS = '-XX:TieredStopAtLevel=1';
+
+const SETTINGS = { maxSessionTimeout: sessionTimeoutMs, forceSync: 'no', preAllocSize: 256 };
+const CASES = [
+  { from: '3.4.14', back: '3.8', isExtended: false },
+  { from: '3.5.10', back: '3.9.5' },
+  { from: '3.8', back: '3.9.5', codec: 'gz' },
+  { from: '3.9.5', back: '3.8', codec: 'snappy' },
+];
+
+async function quoll(...args) {
+  const program = join(projectRoot, 'dist/quoll.cjs');
+  return (await promisify(execFile)(process.execPath, [program, ...args])).stdout;
+}
+
+async function start(t, kind, directory, settings = {}) {
+  const port = await freePort();
+  const server = await startServer(
+    kind,
+    writeConfig(directory, port, { ...SETTINGS, ...settings }),
+    port,
+  );
+  t.after(() => server.kill('SIGKILL'));
+  return server;
+}
+
+/** Pipelined writes, some failing, that delete and recreate subtrees while snapshots are taken. */
+async function churn(port, root) {
+  const connection = await Connection.open(port);
+  const add = (path, flags = 0) => ({ kind: 'create', path, data: path, flags });
+  const remove = (path) => ({ kind: 'delete', path, version: -1 });
+  const writes = [add(root), add(`${root}/closed`, Flag.ephemeral)];
+  for (let i = 0; i < 150; i++) {
+    const path = `${root}/${i % 7}`;
+    writes.push(
+      { kind: 'multi', parts: [remove(`${path}/child`), { kind: 'check', path, version: 1 }] },
+      remove(path),
+      { kind: 'multi', parts: [add(path), add(`${path}/child`)] },
+      { kind: 'set', path, data: String(i), version: 0 },
+      add(`${root}/item-`, Flag.sequential),
+    );
+  }
+  await Promise.all(writes.map((write) => connection.write(write)));
+  await connection.closeSession();
+}
+
+/** Every kind of znode; returns an open session once the short TTL znode has expired. */
+async function fill(port, root, isExtended = true) {
+  const session = await populate(port, root, isExtended);
+  const connection = await Connection.open(port);
+  await connection.sync();
+  await eventually('the TTL expires', async () => !(await connection.getData(`${root}/ttl-short`)));
+  await connection.closeSession();
+  return session;
+}
+
+/** Without /zookeeper/config, which each server writes itself and ZooKeeper 3.4 lacks. */
+async function treeOf(port) {
+  const { '/zookeeper/config': _config, '/zookeeper': _parent, ...tree } = await syncedTree(port);
+  return tree;
+}
+
+async function assertServes(port, tree, session) {
+  assert.deepEqual(await treeOf(port), tree);
+  const connection = await resume(port, session);
+  assert.equal(String(connection.sessionId), session.id);
+  connection.drop();
+}
+
+/** Imported sequence counters and containers work, and new znodes of every kind are added. */
+async function useQuoll(port, isExtended = true) {
+  const connection = await Connection.open(port);
+  const { body } = await create(connection, '/early/queue/item-', { flags: Flag.sequential });
+  assert.match(String(body), /item-0000000002$/);
+  if (isExtended) {
+    await connection.write({ kind: 'delete', path: '/early/container/child', version: -1 });
+    await eventually(
+      'the container goes',
+      async () => !(await connection.getData('/early/container')),
+    );
+  }
+  await connection.closeSession();
+  await fill(port, '/quoll');
+  return treeOf(port);
+}
+
+/** Removes snapshots, newest first, and imports from each fuzzy one that remains. */
+async function importOlderSnapshots(source, verdict) {
+  const directory = join(source, 'data/version-2');
+  const zxidOf = (name) => Number.parseInt(name.split('.')[1], 16);
+  const names = readdirSync(directory).sort((a, b) => zxidOf(b) - zxidOf(a));
+  assert(names.length > 1, 'ZooKeeper took no snapshot under load');
+  for (const name of names) {
+    rmSync(join(directory, name));
+    assert.match(await quoll('import', join(source, 'zoo.cfg'), '--dry-run'), verdict);
+  }
+}
+
+async function standalone(t, { from, back, codec, isExtended = true }) {
+  const root = join(projectRoot, '.tmp/migration', from);
+  rmSync(root, { recursive: true, force: true });
+  const [source, middle, replayed, target] = ['source', 'quoll', 'replayed', 'target'].map((name) =>
+    join(root, name),
+  );
+  const config = join(source, 'zoo.cfg');
+  const settings = {
+    dataLogDir: join(source, 'logs'),
+    snapCount: 300,
+    'snapshot.compression.method': codec ?? '',
+  };
+  const zookeeper = await start(t, `zookeeper-${from}`, source, settings);
+  const session = await fill(zookeeper.port, '/early', isExtended);
+  await churn(zookeeper.port, '/churn');
+  const before = await treeOf(zookeeper.port);
+  await zookeeper.stop(0);
+
+  const report = await quoll('import', config, '--into', join(middle, 'data'));
+  assert.match(report, new RegExp(`snapshot\\.[0-9a-f]{2,}${codec ? `\\.${codec}` : ''}\n`));
+  assert.match(await quoll('log', config, '--path', '/early/queue'), /delete \S+0001 cause=multi/);
+  await importOlderSnapshots(source, codec ? /verified at zxid/ : /not verified/);
+  await quoll('import', config, '--into', join(replayed, 'data'));
+  await assertServes((await start(t, 'quoll', replayed)).port, before, session);
+  const server = await start(t, 'quoll', middle);
+  await assertServes(server.port, before, session);
+  const after = await useQuoll(server.port, isExtended);
+
+  const exportIt = () => quoll('export', join(middle, 'data'), '--into', join(target, 'data'));
+  await assert.rejects(exportIt(), /locked/);
+  if (codec) await assert.rejects(start(t, `zookeeper-${back}`, target), /exited: code 1/);
+  await server.stop(0);
+  await exportIt();
+  const returned = await start(t, `zookeeper-${back}`, target);
+  await assertServes(returned.port, after, session);
+  assert.match(await fourLetterWord(returned.port, 'mntr'), /digest_mismatches_count\t0/);
+  await returned.stop();
+  assert.match(await quoll('import', join(target, 'data'), '--dry-run'), /verified at zxid/);
+  t.after(() => rmSync(root, { recursive: true, force: true, maxRetries: 3 }));
+}
+
+async function replicated(t) {
+  const settings = { ...SETTINGS, snapCount: 300 };
+  const ensemble = await Ensemble.create('round-trip', { size: 3, kind: 'zookeeper', settings });
+  t.after(() => ensemble.stopAll());
+  const dataOf = (id) => ensemble.member(id).dataDirectory;
+  const convertAll = async (command) => {
+    await Promise.all(ensemble.runningIds.map((id) => ensemble.kill(id)));
+    for (const data of ensemble.ids.map(dataOf)) {
+      renameSync(data, `${data}-${command}`);
+      await quoll(command, `${data}-${command}`, '--into', data);
+    }
+  };
+  await ensemble.startAll();
+  const session = await fill(ensemble.port(1), '/early');
+  await ensemble.kill(await ensemble.leader());
+  const current = await ensemble.leader();
+  await churn(ensemble.port(current), '/churn');
+  const before = await treeOf(ensemble.port(current));
+
+  await convertAll('import');
+  await Promise.all(ensemble.ids.map((id) => ensemble.start(id, { kind: 'quoll' })));
+  for (const id of ensemble.ids) await assertServes(ensemble.port(id), before, session);
+  const leader = await ensemble.leader();
+  const after = await useQuoll(ensemble.port(leader));
+  assert.match(
+    await quoll('log', dataOf(leader), '--path', '/quoll'),
+    /deleteContainer \/quoll\/ttl-short/,
+  );
+
+  await convertAll('export');
+  for (const id of ensemble.ids.filter((id) => id !== leader)) {
+    rmSync(join(dataOf(id), 'version-2'), { recursive: true });
+    cpSync(join(dataOf(leader), 'version-2'), join(dataOf(id), 'version-2'), { recursive: true });
+  }
+  await ensemble.startAll();
+  for (const id of ensemble.ids) await assertServes(ensemble.port(id), after, session);
+  t.after(() => ensemble.removeFiles());
+}
+
+describe('import and export', { concurrency: 2 }, () => {
+  test('an ensemble whose former leader lags', replicated);
+  for (const one of CASES)
+    test(`ZooKeeper ${one.from} to Quoll to ZooKeeper ${one.back}`, (t) => standalone(t, one));
+});
