@@ -1,0 +1,64 @@
+import type { VNode } from 'preact';
+import type { Contender, Lock, Locks } from '../../admin/http/api-types.ts';
+import { formatCount, formatTime, printable } from '../format.ts';
+import { useApi } from '../resource.ts';
+import { linkTo } from '../route.ts';
+import { Badge, Button, Card, Loaded, Note, PageHeader, SessionLink, Table } from '../ui/parts.tsx';
+
+function LockCard({ path, holders, waiters, waiterCount }: Lock): VNode {
+  const row = ({ name, label, session, sinceMs }: Contender, state: VNode): VNode => (
+    <tr key={name}>
+      <td>{state}</td>
+      <td>
+        <b>{printable(label)}</b>
+        <small class="mono">{printable(name)}</small>
+      </td>
+      <td>
+        <SessionLink id={session} />
+      </td>
+      <td class="muted">{formatTime(sinceMs)}</td>
+    </tr>
+  );
+  return (
+    <Card title={printable(path)} actions={<a href={linkTo('tree', path)}>Show in tree</a>}>
+      <Table columns={['State', 'Owner', 'Session', 'Requested']}>
+        {holders.map((holder) => row(holder, <Badge tone="good">holding</Badge>))}
+        {waiters.map((waiter, index) =>
+          row(waiter, <Badge tone="neutral">waiting #{index + 1}</Badge>),
+        )}
+      </Table>
+      {waiterCount > waiters.length && (
+        <Note>{formatCount(waiterCount - waiters.length)} more waiting.</Note>
+      )}
+    </Card>
+  );
+}
+
+export function LocksPage(): VNode {
+  const locks = useApi<Locks>('locks', {}, { everyMs: 10_000 });
+  return (
+    <>
+      <PageHeader
+        title="Locks"
+        summary="Locks and leader elections, inferred from ephemeral sequential znodes."
+      >
+        <Button onClick={locks.reload}>Refresh</Button>
+      </PageHeader>
+      <Loaded from={locks}>
+        {({ items, truncated }) => (
+          <div class="stack locks">
+            {items.map((lock) => (
+              <LockCard key={lock.path} {...lock} />
+            ))}
+            {items.length === 0 && (
+              <div class="card">
+                <Note>No locks found.</Note>
+              </div>
+            )}
+            {truncated && <Note>The scan reached its limit, so this list is incomplete.</Note>}
+          </div>
+        )}
+      </Loaded>
+    </>
+  );
+}

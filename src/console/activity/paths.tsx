@@ -1,0 +1,83 @@
+import type { VNode } from 'preact';
+import type { Busiest, Largest } from '../../admin/http/api-types.ts';
+import { formatBytes, formatCount } from '../format.ts';
+import { useApi } from '../resource.ts';
+import { Button, Card, Loaded, Note, PageHeader, PathLink } from '../ui/parts.tsx';
+
+interface Ranked {
+  path: string;
+  value: number;
+  label: string;
+}
+
+function Ranking({ rows, empty }: { rows: Ranked[]; empty: string }): VNode {
+  const shown = rows.filter(({ value }) => value > 0);
+  if (shown.length === 0) return <Note>{empty}</Note>;
+  const max = Math.max(...shown.map(({ value }) => value));
+  return (
+    <ol class="ranking">
+      {shown.map(({ path, value, label }) => (
+        <li key={path} style={{ '--share': `${(100 * value) / max}%` }}>
+          <PathLink path={path} />
+          <span>{label}</span>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function byRequests({ items }: Busiest): VNode {
+  const rows = items.map(({ path, readsPerSecond: reads, writesPerSecond: writes }) => ({
+    path,
+    value: reads + writes,
+    label: `${formatCount(reads)} reads/s · ${formatCount(writes)} writes/s`,
+  }));
+  return <Ranking rows={rows} empty="No requests during the last sample." />;
+}
+
+function byData(largest: Largest): VNode {
+  const rows = largest.byData.map(({ path, dataBytes: value }) => ({
+    path,
+    value,
+    label: formatBytes(value),
+  }));
+  return <Ranking rows={rows} empty="No znode has data." />;
+}
+
+function byChildren(largest: Largest): VNode {
+  const rows = largest.byChildren.map(({ path, children: value }) => ({
+    path,
+    value,
+    label: formatCount(value),
+  }));
+  return <Ranking rows={rows} empty="No znode has children." />;
+}
+
+export function PathsPage(): VNode {
+  const busiest = useApi<Busiest>('busiest', {}, { everyMs: 3000 });
+  const largest = useApi<Largest>('largest', { path: '/' });
+  return (
+    <>
+      <PageHeader
+        title="Top paths"
+        summary="The busiest paths on this server, and the largest in the tree."
+      >
+        <Button onClick={largest.reload}>Scan again</Button>
+      </PageHeader>
+      <Card title="Most requests">
+        <Loaded from={busiest}>{byRequests}</Loaded>
+      </Card>
+      {largest.value?.truncated && (
+        <p class="alert warning">The scan reached its limit, so larger znodes may exist.</p>
+      )}
+      <div class="columns">
+        <Card title="Most data">
+          <Loaded from={largest}>{byData}</Loaded>
+        </Card>
+        <Card title="Most children">
+          <Loaded from={largest}>{byChildren}</Loaded>
+        </Card>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,101 @@
+import type { VNode } from 'preact';
+import type { SessionDetail, SessionSummary } from '../../admin/http/api-types.ts';
+import { formatCount, formatDuration, formatTime, printable } from '../format.ts';
+import { useApi } from '../resource.ts';
+import { usePages } from '../ui/paging.tsx';
+import {
+  Card,
+  Facts,
+  Loaded,
+  Note,
+  PageHeader,
+  PathLink,
+  SessionLink,
+  Table,
+} from '../ui/parts.tsx';
+
+const REFRESH = { everyMs: 3000 };
+
+function Detail({ connection, timeoutMs, ephemerals, watches, truncated }: SessionDetail): VNode {
+  const facts = {
+    Timeout: formatDuration(timeoutMs),
+    ...(connection && {
+      Requests: formatCount(connection.requests),
+      Connected: formatTime(connection.establishedMs),
+    }),
+  };
+  return (
+    <>
+      <Facts kind="facts" of={facts} />
+      <Table columns={['Ephemeral znodes']}>
+        {ephemerals.map((path) => (
+          <tr key={path}>
+            <td>
+              <PathLink path={path} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+      {ephemerals.length === 0 && <Note>No ephemeral znodes that you may list.</Note>}
+      <Table columns={['Watches', 'Mode']}>
+        {watches.map(({ path, modes }) => (
+          <tr key={path}>
+            <td>
+              <PathLink path={path} />
+            </td>
+            <td>{modes.join(', ')}</td>
+          </tr>
+        ))}
+      </Table>
+      {watches.length === 0 && <Note>No watches on this server that you may list.</Note>}
+      {truncated && <Note>These lists are truncated.</Note>}
+    </>
+  );
+}
+
+function SelectedSession({ id }: { id: string }): VNode {
+  const session = useApi<SessionDetail>('session', { id }, REFRESH);
+  return (
+    <Card title={`Session ${printable(id)}`}>
+      <Loaded from={session}>{(detail) => <Detail {...detail} />}</Loaded>
+    </Card>
+  );
+}
+
+export function SessionsPage({ id }: { id: string | null }): VNode {
+  const { page, pager } = usePages<SessionSummary>('sessions', {}, REFRESH);
+  const row = (session: SessionSummary): VNode => (
+    <tr key={session.id} aria-current={session.id === id}>
+      <td>
+        <SessionLink id={session.id} />
+      </td>
+      <td class="muted">{session.connection?.address ?? 'not on this server'}</td>
+      <td>{formatCount(session.ephemeralCount)}</td>
+      <td>{session.connection === null ? '–' : formatCount(session.connection.watches)}</td>
+    </tr>
+  );
+  return (
+    <>
+      <PageHeader
+        title="Sessions"
+        summary="Select a session to see its ephemeral znodes and watches."
+      />
+      <div class="columns">
+        <Card title="All sessions" actions={pager}>
+          <Loaded from={page}>
+            {({ items }) =>
+              items.length === 0 ? (
+                <Note>No sessions.</Note>
+              ) : (
+                <Table columns={['Session', 'Client', 'Ephemerals', 'Watches']}>
+                  {items.map(row)}
+                </Table>
+              )
+            }
+          </Loaded>
+        </Card>
+        {id !== null && <SelectedSession id={id} />}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,102 @@
+import type { ApiFailure, Page } from '../admin/http/api-types.ts';
+import { encodeText, toBase64 } from './data.ts';
+
+export type Query = Record<string, string | number | null>;
+
+export class ApiError extends Error {
+  readonly code: string;
+
+  constructor({ code, error }: ApiFailure) {
+    super(error);
+    this.code = code;
+  }
+}
+
+export function hasCode(error: Error | null, code: string): boolean {
+  return error instanceof ApiError && error.code === code;
+}
+
+const TIMEOUT_MS = 30_000;
+
+/** Kept in memory only, so that the password is gone when the page closes. */
+let credentials: Record<string, string> = {};
+
+export function setCredentials(userAndPassword: string | null): void {
+  credentials =
+    userAndPassword === null
+      ? {}
+      : { authorization: `Basic ${toBase64(encodeText(userAndPassword))}` };
+}
+
+async function request(route: string, query: Query, init: RequestInit): Promise<Response> {
+  // Relative, so that a reverse proxy can serve the console under a prefix.
+  const url = new URL(`api/v1/${route}`, location.href);
+  for (const [key, value] of Object.entries(query)) {
+    if (value !== null && value !== '') url.searchParams.set(key, String(value));
+  }
+  const headers = { ...credentials, ...init.headers };
+  const response = await fetch(url, { ...init, headers }).catch(() => {
+    const outcome =
+      init.method === undefined ? '' : ' The change may or may not have been applied.';
+    throw new ApiError({ code: 'unreachable', error: `The server does not respond.${outcome}` });
+  });
+  if (response.ok) return response;
+  const fallback = { code: 'http', error: `The request failed with HTTP ${response.status}.` };
+  throw new ApiError({ ...fallback, ...(await response.json().catch(() => null)) });
+}
+
+export function withTimeout(signal: AbortSignal, ms: number): AbortSignal {
+  return AbortSignal.any([signal, AbortSignal.timeout(ms)]);
+}
+
+export async function get<T>(route: string, query: Query, signal: AbortSignal): Promise<T> {
+  return (await request(route, query, { signal: withTimeout(signal, TIMEOUT_MS) })).json();
+}
+
+/** Collects up to `limit` items. The server bounds each scan, so its pages may be short or empty. */
+export async function getPage<T>(
+  route: string,
+  query: Query,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Page<T>> {
+  const items: T[] = [];
+  let cursor = query.cursor ?? null;
+  for (;;) {
+    const page: Page<T> = await get(
+      route,
+      { ...query, cursor, limit: limit - items.length },
+      signal,
+    );
+    items.push(...page.items);
+    if (page.next === null || items.length >= limit) return { items, next: page.next };
+    cursor = page.next;
+  }
+}
+
+export async function write(
+  method: 'POST' | 'PUT' | 'DELETE',
+  route: string,
+  query: Query,
+  body?: object,
+): Promise<void> {
+  await request(route, query, {
+    method,
+    headers: { 'content-type': 'application/json' },
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  });
+}
+
+/**
+ * Calls `onActivity` when the watch is registered and whenever its stream delivers something.
+ * Uses fetch because EventSource cannot send an Authorization header.
+ */
+export async function watch(
+  path: string,
+  onActivity: () => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const reader = (await request('watch', { path }, { signal })).body!.getReader();
+  while (!(await reader.read()).done) onActivity();
+}

@@ -1,0 +1,63 @@
+import type { Ensemble, Member } from '../../admin/http/api-types.ts';
+import { plural } from '../format.ts';
+import type { Tone } from '../ui/parts.tsx';
+
+export interface Health {
+  tone: Tone;
+  title: string;
+  detail: string;
+}
+
+export const MEMBER_TONES: Record<Member['health'], Tone> = {
+  alive: 'good',
+  suspect: 'warning',
+  dead: 'bad',
+  left: 'neutral',
+  unknown: 'neutral',
+};
+
+export function isVoter({ role }: Member): boolean {
+  return role !== 'observer' && role !== 'dynamic-observer';
+}
+
+export function nameOf({ role, serverId, id }: Member): string {
+  if (role === 'standalone') return 'Server';
+  return serverId === null ? `Observer ${id.slice(-4)}` : `Server ${serverId}`;
+}
+
+export function healthOf({ members, serving, leaderId, acceptsWrites, phase }: Ensemble): Health {
+  const isStandalone = members.some(({ role }) => role === 'standalone');
+  const voters = members.filter(isVoter);
+  const alive = voters.filter(({ health }) => health === 'alive').length;
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const count = `${alive} of ${plural(voters.length, 'voter')} alive.`;
+  if (!isStandalone && voters.length > 0 && leaderId === null) {
+    return { tone: 'bad', title: 'No leader', detail: `${count} An election needs ${quorum}.` };
+  }
+  if (!serving) return { tone: 'bad', title: 'Not serving', detail: `Server phase: ${phase}.` };
+  if (!acceptsWrites) {
+    return {
+      tone: 'bad',
+      title: 'Read-only',
+      detail: 'This server rejects writes. Check its log and free disk space.',
+    };
+  }
+  if (isStandalone)
+    return { tone: 'good', title: 'Healthy', detail: 'Standalone server, without replication.' };
+  const unknown = voters.filter(({ health }) => health === 'unknown').length;
+  if (unknown > 0 && alive + unknown === voters.length) {
+    return {
+      tone: 'neutral',
+      title: 'Serving',
+      detail: `This server does not know the health of ${plural(unknown, 'voter')}.`,
+    };
+  }
+  const margin =
+    alive > quorum
+      ? `The ensemble tolerates ${plural(alive - quorum, 'failure')}.`
+      : 'One more failure stops writes.';
+  const detail = `${count} ${margin}`;
+  return alive === voters.length
+    ? { tone: 'good', title: 'Healthy', detail }
+    : { tone: 'warning', title: 'Degraded', detail };
+}

@@ -1,0 +1,58 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Ensemble, Stats } from '../../admin/http/api-types.ts';
+import { get, hasCode, withTimeout } from '../api.ts';
+import { useApi, useResource } from '../resource.ts';
+import { type Health, healthOf } from './health.ts';
+import { type Sample, sampleBetween } from './samples.ts';
+
+const HISTORY_MS = 300_000;
+const UNREACHABLE_AFTER_MS = 5000;
+const REFRESH = { everyMs: 1000 };
+
+export interface Monitor {
+  ensemble: Ensemble | null;
+  /** True if the last request for `ensemble` failed. */
+  isStale: boolean;
+  health: Health;
+  stats: Stats | null;
+  samples: Sample[];
+}
+
+function useSamples(stats: Stats | null): Sample[] {
+  const [samples, setSamples] = useState<Sample[]>([]);
+  const previous = useRef<Stats | null>(null);
+  useEffect(() => {
+    if (stats !== null && previous.current !== null) {
+      const kept = samples.filter(
+        ({ timeMs }) => timeMs < stats.timeMs && timeMs > stats.timeMs - HISTORY_MS,
+      );
+      setSamples([...kept, sampleBetween(previous.current, stats)]);
+    }
+    previous.current = stats;
+  }, [stats]);
+  return samples;
+}
+
+function describe(ensemble: Ensemble | null, error: Error | null): Health {
+  if (error !== null) {
+    return {
+      tone: 'bad',
+      title: hasCode(error, 'unreachable') ? 'Unreachable' : 'Unavailable',
+      detail: error.message,
+    };
+  }
+  return ensemble === null
+    ? { tone: 'neutral', title: 'Connecting', detail: 'Loading…' }
+    : healthOf(ensemble);
+}
+
+export function useMonitor(): Monitor {
+  const { value: ensemble, error } = useResource(
+    'ensemble',
+    (signal) => get<Ensemble>('ensemble', {}, withTimeout(signal, UNREACHABLE_AFTER_MS)),
+    REFRESH,
+  );
+  const stats = useApi<Stats>('stats', {}, REFRESH).value;
+  const samples = useSamples(stats);
+  return { ensemble, isStale: error !== null, health: describe(ensemble, error), stats, samples };
+}

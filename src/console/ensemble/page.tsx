@@ -1,0 +1,98 @@
+import type { VNode } from 'preact';
+import type { Member, Stats } from '../../admin/http/api-types.ts';
+import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../format.ts';
+import { Badge, Card, Facts, PageHeader, Table } from '../ui/parts.tsx';
+import { Chart, type ChartSpec } from './chart.tsx';
+import { MEMBER_TONES, nameOf } from './health.ts';
+import type { Monitor } from './monitor.ts';
+import { Topology } from './topology.tsx';
+
+const CHARTS: ChartSpec[] = [
+  {
+    title: 'Requests per second',
+    series: [
+      ['Writes', 'writes'],
+      ['Reads', 'reads'],
+    ],
+    format: formatShort,
+  },
+  {
+    title: 'Mean latency',
+    series: [
+      ['Writes', 'writeMs'],
+      ['Reads', 'readMs'],
+    ],
+    format: formatDuration,
+  },
+  { title: 'Log fsync', series: [['Mean', 'fsyncMs']], format: formatDuration },
+  {
+    title: 'Memory',
+    series: [
+      ['Tree', 'tree'],
+      ['Resident', 'resident'],
+    ],
+    format: formatBytes,
+  },
+];
+
+function Totals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): VNode {
+  const totals = {
+    Znodes: formatCount(stats.znodes),
+    Sessions: formatCount(stats.sessions),
+    Connections: formatCount(stats.connections),
+    Watches: formatCount(stats.watches),
+    'On disk': formatBytes(stats.diskBytes),
+    Uptime: formatDuration(uptimeMs),
+  };
+  return <Facts kind="tiles" of={totals} />;
+}
+
+function MemberRow({ member }: { member: Member }): VNode {
+  return (
+    <tr>
+      <td>
+        <b>{nameOf(member)}</b> {member.isSelf && <span class="tag">this server</span>}
+        <small class="mono">{member.clientAddress}</small>
+      </td>
+      <td class={`role ${member.role}`}>{member.role.replace('-', ' ')}</td>
+      <td>
+        <Badge tone={MEMBER_TONES[member.health]}>{member.health}</Badge>
+      </td>
+      <td>{member.lagSlots === null ? '–' : plural(member.lagSlots, 'slot')}</td>
+      <td class="muted">{member.version ?? '–'}</td>
+    </tr>
+  );
+}
+
+export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Monitor): VNode {
+  return (
+    <>
+      <PageHeader title="Ensemble" summary={health.detail}>
+        <Badge tone={health.tone}>{health.title}</Badge>
+      </PageHeader>
+      {ensemble !== null && (
+        <div class={isStale ? 'stack stale' : 'stack'}>
+          {stats !== null && <Totals stats={stats} uptimeMs={ensemble.uptimeMs} />}
+          <div class="columns overview">
+            <Card
+              title="Replication"
+              actions={stats && <small class="mono">zxid {stats.zxid}</small>}
+            >
+              <Topology members={ensemble.members} />
+            </Card>
+            <Card title="Members">
+              <Table columns={['Member', 'Role', 'Health', 'Lag', 'Version']}>
+                {ensemble.members.map((member) => (
+                  <MemberRow key={member.id} member={member} />
+                ))}
+              </Table>
+            </Card>
+            {CHARTS.map((spec) => (
+              <Chart key={spec.title} spec={spec} samples={samples} />
+            ))}
+          </div>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,69 @@
+import { render, type VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { LocksPage } from './activity/locks.tsx';
+import { PathsPage } from './activity/paths.tsx';
+import { SessionsPage } from './activity/sessions.tsx';
+import { useMonitor } from './ensemble/monitor.ts';
+import { EnsemblePage } from './ensemble/page.tsx';
+import { Login } from './login.tsx';
+import { useRoute } from './route.ts';
+import { TreePage } from './tree/page.tsx';
+import { Icon } from './ui/icon.tsx';
+import { Badge } from './ui/parts.tsx';
+import { ThemeButton } from './ui/theme.tsx';
+
+const PAGES = [
+  ['ensemble', 'Ensemble'],
+  ['tree', 'Tree'],
+  ['sessions', 'Sessions'],
+  ['locks', 'Locks'],
+  ['paths', 'Top paths'],
+] as const;
+
+function App(): VNode {
+  const route = useRoute();
+  const [page, title] = PAGES.find(([name]) => name === route.page) ?? PAGES[0];
+  const [user, setUser] = useState<string | null>(null);
+  // Runs on every page, so that the charts keep their history.
+  const monitor = useMonitor();
+  const { health } = monitor;
+  useEffect(() => {
+    document.title = `${title} · Quoll`;
+  }, [title]);
+  return (
+    <>
+      <aside>
+        <div class="brand">
+          <img src="console/icon.svg" alt="" />
+          Quoll<small>{monitor.ensemble?.version}</small>
+        </div>
+        <nav aria-label="Pages">
+          {PAGES.map(([name, label]) => (
+            <a key={name} href={`#${name}`} aria-current={name === page ? 'page' : undefined}>
+              <Icon name={name} />
+              {label}
+            </a>
+          ))}
+        </nav>
+        <Login user={user} onChange={setUser} />
+        <ThemeButton />
+        <footer>
+          <span role="status">
+            <Badge tone={health.tone}>{health.title}</Badge>
+          </span>
+          <small class="mono">{location.host}</small>
+        </footer>
+      </aside>
+      {/* The key discards everything that was loaded with the previous user's permissions. */}
+      <main key={`user:${user ?? ''}`}>
+        {page === 'ensemble' && <EnsemblePage {...monitor} />}
+        {page === 'tree' && <TreePage path={route.selection ?? '/'} />}
+        {page === 'sessions' && <SessionsPage id={route.selection} />}
+        {page === 'locks' && <LocksPage />}
+        {page === 'paths' && <PathsPage />}
+      </main>
+    </>
+  );
+}
+
+render(<App />, document.getElementById('app')!);

@@ -1,0 +1,82 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { get, type Query } from './api.ts';
+
+export interface Resource<T> {
+  /** The last successful result for the current key. */
+  value: T | null;
+  error: Error | null;
+  reload: () => void;
+}
+
+export interface Refresh {
+  /** The pause between loads. Without it, the resource loads once. */
+  everyMs?: number;
+  /** A change reloads the resource while its value stays on screen. */
+  revision?: number;
+}
+
+/** Runs one load at a time. A reload during a load follows it, so a slow load still completes. */
+function startLoading(
+  load: () => Promise<void>,
+  signal: AbortSignal,
+  everyMs?: number,
+): () => void {
+  let timer: number | undefined;
+  let isLoading = false;
+  let isDue = true;
+  const runIfDue = (): void => {
+    if (!isDue || isLoading || signal.aborted || document.hidden) return;
+    clearTimeout(timer);
+    isDue = false;
+    isLoading = true;
+    void load().then(() => {
+      isLoading = false;
+      if (everyMs !== undefined) timer = setTimeout(reload, everyMs);
+      runIfDue();
+    });
+  };
+  const reload = (): void => {
+    isDue = true;
+    runIfDue();
+  };
+  document.addEventListener('visibilitychange', runIfDue, { signal });
+  runIfDue();
+  return reload;
+}
+
+/** Loads whenever `key` changes. A hidden tab sends no requests. */
+export function useResource<T>(
+  key: string,
+  load: (signal: AbortSignal) => Promise<T>,
+  { everyMs, revision }: Refresh,
+): Resource<T> {
+  const empty = { key, value: null as T | null, error: null as Error | null };
+  const [state, setState] = useState(empty);
+  const reload = useRef<(() => void) | null>(null);
+  useEffect(() => reload.current?.(), [revision]);
+  useEffect(() => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    let value: T | null = null;
+    const update = async (): Promise<void> => {
+      let error: Error | null = null;
+      try {
+        value = await load(signal);
+      } catch (failure) {
+        error = failure as Error;
+      }
+      if (!signal.aborted) setState({ key, value, error });
+    };
+    reload.current = startLoading(update, signal, everyMs);
+    return () => controller.abort();
+  }, [key, everyMs]);
+  return { ...(state.key === key ? state : empty), reload: () => reload.current?.() };
+}
+
+export function useApi<T>(route: string, query: Query, refresh: Refresh = {}): Resource<T> {
+  return useResource(
+    JSON.stringify([route, query]),
+    (signal) => get<T>(route, query, signal),
+    refresh,
+  );
+}

@@ -1,0 +1,75 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { decodeText, fromBase64, hexDump, indentJson, type JsonToken } from '../data.ts';
+import { formatBytes } from '../format.ts';
+import { Button, Card, Note } from '../ui/parts.tsx';
+
+const VIEWS = ['Text', 'JSON', 'Hex'] as const;
+type View = (typeof VIEWS)[number];
+
+const HIGHLIGHTED_TOKENS_MAX = 5000;
+/** Laying out a megabyte of text on each update would make the page unresponsive. */
+const PREVIEW_BYTES = 64_000;
+
+function highlight(tokens: JsonToken[]): ComponentChildren {
+  if (tokens.length > HIGHLIGHTED_TOKENS_MAX) return tokens.map(({ text }) => text).join('');
+  return tokens.map(({ kind, text }, index) => (
+    <span key={index} class={kind}>
+      {text}
+    </span>
+  ));
+}
+
+function present(
+  bytes: Uint8Array,
+  chosen: View | null,
+): { view: View; content: ComponentChildren } {
+  const text = new TextDecoder().decode(bytes);
+  const json = indentJson(text);
+  const view = chosen ?? (decodeText(bytes) === null ? 'Hex' : json === null ? 'Text' : 'JSON');
+  if (view === 'JSON') return { view, content: json && highlight(json) };
+  return { view, content: view === 'Hex' ? hexDump(bytes) : text };
+}
+
+export function DataCard({
+  data,
+  onEdit,
+}: {
+  data: string | null;
+  onEdit: (asHex: boolean) => void;
+}): VNode {
+  const [chosen, setChosen] = useState<View | null>(null);
+  const [showsAll, setShowsAll] = useState(false);
+  const bytes = useMemo(() => fromBase64(data ?? ''), [data]);
+  const isPreview = bytes.length > PREVIEW_BYTES && !showsAll && chosen !== 'JSON';
+  const { view, content } = useMemo(
+    () => present(isPreview ? bytes.subarray(0, PREVIEW_BYTES) : bytes, chosen),
+    [bytes, chosen, isPreview],
+  );
+  const actions = (
+    <>
+      {isPreview && (
+        <Button onClick={() => setShowsAll(true)}>Show all {formatBytes(bytes.length)}</Button>
+      )}
+      <div class="segments">
+        {VIEWS.map((name) => (
+          <Button key={name} pressed={name === view} onClick={() => setChosen(name)}>
+            {name}
+          </Button>
+        ))}
+      </div>
+      <Button onClick={() => onEdit(view === 'Hex')}>Edit data</Button>
+    </>
+  );
+  return (
+    <Card title="Data" actions={actions}>
+      {content ? (
+        <pre class={view.toLowerCase()}>{content}</pre>
+      ) : (
+        <Note>
+          {bytes.length === 0 ? 'This znode has no data.' : 'The data is not valid JSON.'}
+        </Note>
+      )}
+    </Card>
+  );
+}

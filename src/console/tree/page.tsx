@@ -1,0 +1,40 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { linkTo } from '../route.ts';
+import { Badge, PageHeader } from '../ui/parts.tsx';
+import { Detail } from './detail.tsx';
+import { useWatch } from './live.ts';
+import { Outline } from './outline.tsx';
+import { SearchBox, SearchResults } from './search.tsx';
+
+export function TreePage({ path }: { path: string }): VNode {
+  const [revision, setRevision] = useState(0);
+  const [search, setSearch] = useState('');
+  const onChange = (): void => setRevision((previous) => previous + 1);
+  const isLive = useWatch(path, onChange);
+  const onSearch = (text: string): void => {
+    const isPath = text.startsWith('/');
+    if (isPath) location.hash = linkTo('tree', text.replace(/(.)\/$/, '$1'));
+    setSearch(isPath ? '' : text);
+  };
+  return (
+    <>
+      <PageHeader title="Tree" summary="Browse and edit znodes.">
+        <Badge tone={isLive ? 'good' : 'neutral'}>{isLive ? 'Live' : 'Not watching'}</Badge>
+      </PageHeader>
+      <div class="tree">
+        <nav class="card browser" aria-label="Znodes">
+          <SearchBox label="Search names, or enter a /path" onSearch={onSearch} />
+          <div class="scroll">
+            {search === '' ? (
+              <Outline selected={path} revision={revision} />
+            ) : (
+              <SearchResults text={search} />
+            )}
+          </div>
+        </nav>
+        <Detail key={path} path={path} revision={revision} onChange={onChange} />
+      </div>
+    </>
+  );
+}

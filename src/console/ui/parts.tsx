@@ -1,0 +1,135 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { hasCode } from '../api.ts';
+import { printable } from '../format.ts';
+import type { Resource } from '../resource.ts';
+import { linkTo } from '../route.ts';
+
+export type Tone = 'good' | 'warning' | 'bad' | 'neutral';
+
+export interface Parent {
+  children?: ComponentChildren;
+}
+
+export function PageHeader(props: Parent & { title: string; summary: string }): VNode {
+  return (
+    <header class="page-header">
+      <div>
+        <h1>{props.title}</h1>
+        <p class="muted">{props.summary}</p>
+      </div>
+      {props.children}
+    </header>
+  );
+}
+
+export function Card(props: Parent & { title: string; actions?: ComponentChildren }): VNode {
+  return (
+    <section class="card" aria-label={props.title}>
+      <header>
+        <h2>{props.title}</h2>
+        <div class="actions">{props.actions}</div>
+      </header>
+      {props.children}
+    </section>
+  );
+}
+
+export function Button(
+  props: Parent & { onClick: () => void; disabled?: boolean; pressed?: boolean },
+): VNode {
+  return (
+    <button
+      type="button"
+      onClick={props.onClick}
+      disabled={props.disabled}
+      aria-pressed={props.pressed}
+    >
+      {props.children}
+    </button>
+  );
+}
+
+export function Badge({ tone, children }: Parent & { tone: Tone }): VNode {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+export function Note({ children }: Parent): VNode {
+  return <p class="note">{children}</p>;
+}
+
+export function Table({ columns, children }: Parent & { columns: string[] }): VNode {
+  return (
+    <div class="table">
+      <table>
+        <thead>
+          <tr>
+            {columns.map((name) => (
+              <th key={name}>{name}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+export function Facts(props: {
+  kind: 'tiles' | 'facts';
+  of: Record<string, ComponentChildren>;
+}): VNode {
+  return (
+    <dl class={props.kind}>
+      {Object.entries(props.of).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+export function PathLink({ path }: { path: string }): VNode {
+  return (
+    <a class="mono" href={linkTo('tree', path)}>
+      {printable(path)}
+    </a>
+  );
+}
+
+export function SessionLink({ id }: { id: string }): VNode {
+  return (
+    <a class="mono" href={linkTo('sessions', id)}>
+      {id}
+    </a>
+  );
+}
+
+const ADVICE = Object.entries({
+  badVersion:
+    'Another client changed this znode, so your change was not applied. Cancel to see the current version.',
+  noAuth: 'Permission denied. Log in as a user who has access.',
+  noNode: 'This znode does not exist.',
+  nodeExists: 'A znode with this name already exists.',
+  notEmpty: 'This znode has children. Delete them first.',
+});
+
+export function Failure({ error }: { error: Error | null }): VNode | null {
+  if (error === null) return null;
+  const advice = ADVICE.find(([code]) => hasCode(error, code))?.[1];
+  return (
+    <p class="alert bad" role="alert" title={error.message}>
+      {advice ?? error.message}
+    </p>
+  );
+}
+
+export function Loaded<T>(props: {
+  from: Resource<T>;
+  children: (value: T) => ComponentChildren;
+}): ComponentChildren {
+  const { value, error } = props.from;
+  if (error !== null) return <Failure error={error} />;
+  return value === null ? <Note>Loading…</Note> : props.children(value);
+}

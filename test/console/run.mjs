@@ -1,0 +1,252 @@
+// Drives the built console in Chromium against a real ensemble.
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { after, afterEach, before, test } from 'node:test';
+import { parseArgs } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { connect, Mutex, Perm } from '../../dist/client.js';
+import { projectRoot } from '../lib/servers.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { launchBrowser, openPage } from './browser.mjs';
+import { createEnsemble, populate, startTraffic } from './site.mjs';
+
+const { values: options } = parseArgs({
+  options: { children: { type: 'string', default: '5000' }, screenshots: { type: 'string' } },
+});
+const jobCount = Number(options.children);
+const { ensemble, urls } = await createEnsemble(2);
+let browser, page, problems, response, zk, serverId, stopTraffic;
+
+const button = (name, scope = page) => scope.getByRole('button', { name, exact: true });
+const link = (name) => page.getByRole('link', { name, exact: true }).first();
+const card = (name) => page.getByRole('region', { name });
+const dialog = () => page.getByRole('dialog');
+const see = (text, scope = page) => scope.getByText(text).first().waitFor();
+const stored = async (path) => Buffer.from((await zk.getData(path)).data);
+
+async function enter(label, text) {
+  await page.getByLabel(label).fill(text);
+  await page.keyboard.press('Enter');
+}
+
+async function submit(action) {
+  await button(action, dialog()).click();
+  await page.locator('dialog').waitFor({ state: 'detached' });
+}
+
+async function openZnode(path) {
+  await link('Tree').click();
+  await enter('Search names', path);
+}
+
+async function screenshot(name, colorScheme = 'light') {
+  if (options.screenshots === undefined) return;
+  await page.emulateMedia({ colorScheme });
+  await page.screenshot({ path: `${options.screenshots}/${name}.png`, animations: 'disabled' });
+}
+
+before(async () => {
+  browser = await launchBrowser();
+  await ensemble.startAll();
+  [serverId] = await ensemble.followers();
+  zk = await connect(`127.0.0.1:${ensemble.port(serverId)}`, { sessionTimeoutMs: 40_000 });
+  await populate(zk, jobCount);
+  stopTraffic = startTraffic(zk);
+  ({ page, problems, response } = await openPage(browser, urls.get(serverId)));
+});
+
+afterEach(() => assert.deepEqual(problems.splice(0), []));
+
+after(async () => {
+  await Promise.allSettled([stopTraffic?.(), zk?.close(), browser?.close()]);
+  await ensemble.stopAll();
+  ensemble.removeFiles();
+});
+
+test('is under 200 kB compressed and has a strict content security policy', () => {
+  const folder = `${projectRoot}/dist/console`;
+  const files = readdirSync(folder).map((name) => gzipSync(readFileSync(`${folder}/${name}`)));
+  assert.ok(Buffer.concat(files).length < 200_000);
+  const policy = response.headers()['content-security-policy'];
+  assert.match(policy, /default-src 'self'.*frame-ancestors 'none'/);
+  assert.doesNotMatch(policy, /unsafe|\*/);
+});
+
+test('browses by keyboard, and shows JSON, text and hex', async () => {
+  await link('Tree').press('Enter');
+  await link('config').waitFor();
+  await link('/').press('ArrowDown');
+  await page.keyboard.press('ArrowRight');
+  await link('checkout').waitFor();
+  for (const key of ['ArrowDown', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
+  await see('"replicas": 6');
+  await screenshot('tree');
+  await button('Text').press('Space');
+  await see('"replicas":6');
+  await button('Hex').press('Space');
+  await see('00000000 7b 22 72 65');
+});
+
+test('pages, filters and searches a large parent', async () => {
+  await link('jobs').click();
+  const jobs = page.locator('a[title^="/jobs/"]');
+  await jobs.first().waitFor();
+  const first = await jobs.allTextContents();
+  await button('Next').click();
+  await see('Page 2');
+  await jobs.first().waitFor();
+  assert.equal(new Set([...first, ...(await jobs.allTextContents())]).size, 200);
+  await screenshot('children', 'dark');
+  const last = `job-${jobCount - 1}`;
+  await enter('Filter children', last);
+  await eventually('one child matches', async () => String(await jobs.allTextContents()) === last);
+  await enter('Search names', last.toUpperCase());
+  await link(`/jobs/${last}`).waitFor();
+});
+
+test('updates live, and does not overwrite a concurrent change', async () => {
+  await openZnode('/config/banner');
+  await see('first', card('Data'));
+  await see(/^Live$/);
+  await button('Edit data').click();
+  await dialog().getByRole('textbox').fill('mine');
+  await zk.setData('/config/banner', 'theirs\r\n');
+  await see('theirs');
+  await button('Save').click();
+  await see('Another client changed');
+  await screenshot('conflict');
+  assert.equal(await dialog().getByRole('textbox').inputValue(), 'mine');
+  assert.equal(String(await stored('/config/banner')), 'theirs\r\n');
+  await submit('Cancel');
+  await button('Edit data').click();
+  await dialog().getByRole('textbox').fill('grüße\n');
+  await submit('Save');
+  assert.equal(String(await stored('/config/banner')), 'grüße\r\n');
+});
+
+test('edits binary data as hex', async () => {
+  await zk.create('/binary', Buffer.of(0xff, 0));
+  await openZnode('/binary');
+  await see('ff 00');
+  await button('Edit data').click();
+  await page.getByLabel('Data (hex)').fill('ff 00 80');
+  await submit('Save');
+  assert.deepEqual(await stored('/binary'), Buffer.of(0xff, 0, 0x80));
+});
+
+test('creates and deletes a znode, and shows markup as text', async () => {
+  const markup = '<img src=x> ?a=%20&b+#';
+  await openZnode('/services');
+  await link('/services').waitFor();
+  await button('New child').click();
+  await dialog().getByLabel('Name').fill(`${markup}\u202e`);
+  await dialog().getByLabel('Data').fill(markup);
+  await submit('Create');
+  await see(markup, card('Data'));
+  await link(`${markup}\\u{202e}`).waitFor();
+  assert.equal(await page.locator('main img').count(), 0);
+  assert.equal(String(await stored(`/services/${markup}\u202e`)), markup);
+  await button('Delete').click();
+  await submit('Delete');
+  assert.deepEqual(await zk.getChildren('/services'), ['api']);
+});
+
+test('needs a login for a protected znode, and edits its ACL', async () => {
+  await zk.addAuth('digest', 'alice:pässword');
+  await zk.create('/private', 'classified', { acl: [{ scheme: 'auth', id: '', perms: Perm.all }] });
+  await openZnode('/private');
+  await see('Permission denied');
+  await button('Log in').click();
+  await page.getByLabel('User').fill('alice');
+  await enter('Password', 'pässword');
+  await see('classified');
+  await button('Edit ACL').click();
+  await page.getByLabel('write').uncheck();
+  await screenshot('acl', 'dark');
+  await submit('Save');
+  await assert.rejects(zk.setData('/private', ''), { name: 'NoAuthError' });
+  await button('Log out alice').click();
+  await see('Permission denied');
+  assert.equal(await page.getByText('classified').count(), 0);
+});
+
+test('shows who holds a lock, who waits, and their session', async () => {
+  await zk.watch('/config/banner');
+  const held = await new Mutex(zk, '/locks/report', { data: 'worker-1' }).acquire();
+  const waiting = new Mutex(zk, '/locks/report', { data: 'worker-2' }).acquire();
+  await eventually(
+    'both contend',
+    async () => (await zk.getChildren('/locks/report')).length === 2,
+  );
+  await link('Locks').click();
+  await page.getByRole('row', { name: /holding worker-1/ }).waitFor();
+  await screenshot('locks');
+  await page
+    .getByRole('row', { name: /waiting #1 worker-2/ })
+    .getByRole('link')
+    .click();
+  await link('/services/api/api-1').waitFor();
+  await link('/config/banner').waitFor();
+  await screenshot('sessions');
+  await held.release();
+  await (await waiting).release();
+});
+
+test('ranks the busiest and the largest paths', async () => {
+  await link('Top paths').click();
+  const top = (name) => card(name).getByRole('listitem').first();
+  await see('/config/checkout', top('Most requests'));
+  await see('/config/model', top('Most data'));
+  await see('/jobs', top('Most children'));
+  await screenshot('paths', 'dark');
+});
+
+test('shows the members and charts', async () => {
+  await link('Ensemble').click();
+  await see('3 of 3 voters alive. The ensemble tolerates 1 failure.');
+  await page
+    .getByRole('row', { name: /dynamic observer alive/ })
+    .nth(1)
+    .waitFor();
+  await see(/Reads [1-9]/, card('Requests per second'));
+  for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MB)/, card(name));
+  await screenshot('ensemble');
+  await screenshot('ensemble-dark', 'dark');
+});
+
+test('fits a phone, and remembers the theme', async () => {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: size.height });
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await screenshot('phone');
+  await page.setViewportSize(size);
+  await button('Theme: system').click();
+  await button('Theme: light').click();
+  await page.reload();
+  await button('Theme: dark').waitFor();
+  assert.equal(await page.evaluate(() => getComputedStyle(document.body).colorScheme), 'dark');
+});
+
+test('follows a failover, the loss of quorum and a restart of its server', async () => {
+  await stopTraffic();
+  await zk.close();
+  const leader = await ensemble.leader();
+  // An election during the earlier tests may have made the page's server the leader.
+  const [viewed, other] = await ensemble.followers();
+  await page.goto(urls.get(viewed));
+  const member = (id, state) =>
+    page.getByRole('row', { name: new RegExp(`Server ${id} .*${state}`) }).waitFor();
+  await member(leader, 'leader alive');
+  await ensemble.kill(leader);
+  await member(`[${viewed}${other}]`, 'leader alive');
+  await member(leader, '(suspect|dead)');
+  await see('2 of 3 voters alive. One more failure stops writes.');
+  await screenshot('failover');
+  await ensemble.kill(other);
+  await see('No leader');
+  await screenshot('no-leader');
+  await ensemble.kill(viewed);
+  await see('Unreachable');
+  await ensemble.startAll([1, 2, 3]);
+  await see('Healthy');
+});
