@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
+import { buildConsole } from './build-console.mjs';
 
 const entries = {
   server: 'src/entry/embedded.ts',
@@ -35,6 +36,7 @@ const hash = writeProgram(program);
 const launched = { QUOLL_PROGRAM_HASH: JSON.stringify(hash) };
 write('quoll', await bundle('src/cli/launch.ts', launched, 'cjs'), 'cjs');
 chmodSync('dist/quoll.cjs', 0o755);
+await buildConsole();
 
 async function bundle(input, define, format = 'esm') {
   const { output } = await build({

@@ -23,7 +23,8 @@ export function launchBrowser() {
 
 /** `problems` collects script errors, policy violations and requests to other origins. */
 export async function openPage(browser, url) {
-  const page = await browser.newPage({ viewport: { width: 1360, height: 980 } });
+  const page = await browser.newPage({ viewport: { width: 1360, height: 962 } });
+  page.setDefaultTimeout(20_000);
   const problems = [];
   page.on('pageerror', (error) => problems.push(error.stack));
   page.on('console', (message) => {

@@ -55,7 +55,11 @@ before(async () => {
   ({ page, problems, response } = await openPage(browser, urls.get(serverId)));
 });
 
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+afterEach(async () => {
+  // A dialog left open by a failed test would block the others.
+  await page.keyboard.press('Escape');
+  assert.deepEqual(problems.splice(0), []);
+});
 
 after(async () => {
   await Promise.allSettled([stopTraffic?.(), zk?.close(), browser?.close()]);

@@ -27,6 +27,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   datadir: [...ENGINE, 'cluster'],
   admin: [...ENGINE, 'server', 'cluster', 'datadir'],
   runtime: SERVER,
+  console: ['admin'],
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'client'],
   sim: SERVER,
@@ -51,7 +52,7 @@ interface Source {
 function walk(directory: string): string[] {
   return readdirSync(directory).flatMap((name) => {
     const path = join(directory, name);
-    return statSync(path).isDirectory() ? walk(path) : path.endsWith('.ts') ? [path] : [];
+    return statSync(path).isDirectory() ? walk(path) : /\.tsx?$/.test(path) ? [path] : [];
   });
 }
 
@@ -136,6 +137,7 @@ describe('style', () => {
 
   it.each([
     'admin',
+    'console',
     'datadir',
     'entry',
     'runtime',
@@ -216,7 +218,7 @@ describe('style', () => {
   });
 
   it('has no file that nothing imports', () => {
-    const roots = /^(cli\/(main|launch)|entry\/.*|sim\/(bugs\/)?main)\.ts$/;
+    const roots = /^(cli\/(main|launch)|entry\/.*|sim\/(bugs\/)?main|console\/main)\.tsx?$/;
     const targets = new Set(
       sources.flatMap((source) =>
         [...source.text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) =>

@@ -19,7 +19,7 @@ const AXIS: uPlot.Axis = {
   grid: { stroke: '#80838d22', width: 1 },
 };
 const HEIGHT = 136;
-const SPAN_MIN_MS = 30_000;
+const SPAN_MIN_MS = 15_000;
 
 function gradient({ ctx }: uPlot, index: number): CanvasGradient {
   const fill = ctx.createLinearGradient(0, 0, 0, ctx.canvas.height * 0.8);

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { Member, Stats } from '../../admin/http/api-types.ts';
 import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../format.ts';
-import { Badge, Card, Facts, PageHeader, Table } from '../ui/parts.tsx';
+import { Badge, Card, Facts, Note, PageHeader, Table } from '../ui/parts.tsx';
 import { Chart, type ChartSpec } from './chart.tsx';
 import { MEMBER_TONES, nameOf } from './health.ts';
 import type { Monitor } from './monitor.ts';
@@ -86,6 +86,12 @@ export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Moni
                   <MemberRow key={member.id} member={member} />
                 ))}
               </Table>
+              {ensemble.mode === 'standalone' && (
+                <Note>
+                  To try replication on this machine, stop this server and run{' '}
+                  <code>quoll ensemble --size 3</code>.
+                </Note>
+              )}
             </Card>
             {CHARTS.map((spec) => (
               <Chart key={spec.title} spec={spec} samples={samples} />
