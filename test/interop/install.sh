@@ -6,6 +6,7 @@ export DEBIAN_FRONTEND=noninteractive
 
 missing=''
 for package in \
+  chromium \
   gcc \
   krb5-admin-server \
   krb5-kdc \

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Page } from '../../admin/http/api-types.ts';
-import { getPage, type Query } from '../api.ts';
+import { getPage, hasCode, type Query } from '../api.ts';
 import { type Refresh, type Resource, useResource } from '../resource.ts';
 import { Button } from './parts.tsx';
 
@@ -22,6 +22,10 @@ export function usePages<T>(
     (signal) => getPage<T>(route, { ...query, cursor }, PAGE_SIZE, signal),
     refresh,
   );
+  useEffect(() => {
+    // Cursors do not survive a restart of the server.
+    if (hasCode(page.error, 'staleCursor')) setPosition({ key, cursors: [] });
+  }, [page.error]);
   const next = page.value?.next ?? null;
   if (next === null && cursor === null) return { page, pager: null };
   const forward = (): void => {
