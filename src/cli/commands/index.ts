@@ -7,6 +7,7 @@ import { registerConfig } from './config.ts';
 import { registerCutover } from './cutover.ts';
 import { registerEnsemble } from './ensemble.ts';
 import { registerExport } from './export.ts';
+import { registerFourLetterWord } from './four-letter-word.ts';
 import { registerImport } from './import.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
@@ -33,6 +34,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerImport,
   registerExport,
   registerLog,
+  registerFourLetterWord,
   registerConfig,
   registerVersion,
 ];

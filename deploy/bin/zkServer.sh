@@ -1,0 +1,158 @@
+#!/usr/bin/env bash
+# Runs Quoll with the commands, variables, output and exit codes of ZooKeeper's zkServer.sh.
+
+ZOOBINDIR=$(cd "$(dirname "$0")" && pwd)
+
+fail() {
+  echo "$1" >&2
+  exit "${2:-1}"
+}
+
+usage() {
+  fail "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd} [config]" 2
+}
+
+find_program() {
+  local built
+  built="$(dirname "$(readlink -f "$0")")/../../dist/quoll.cjs"
+  [[ -z $QUOLL_BIN && -x $built ]] && QUOLL_BIN=$built
+  command -v "${QUOLL_BIN:=quoll}" >/dev/null || fail "cannot run $QUOLL_BIN; install Quoll or set QUOLL_BIN"
+}
+
+find_config() {
+  config=${1:-${ZOOCFG:-zoo.cfg}}
+  [[ $config == */* ]] || config="$ZOOCFGDIR/$config"
+  echo "Using config: $config" >&2
+  [[ -f $config ]] || fail "$config does not exist; set ZOOCFGDIR or use --config" 2
+  serve=("$QUOLL_BIN" serve "$config")
+  [[ -z $ZOO_DATADIR_AUTOCREATE_DISABLE ]] || serve+=(-Ddatadir.autocreate=false)
+}
+
+# Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.
+read_settings() {
+  IFS=$'\x1f' read -r data_dir port address secure_port secure_address < <(
+    "$QUOLL_BIN" config "$config" --json | node -p '
+      const { settings } = JSON.parse(fs.readFileSync(0));
+      const valueOf = (name) => settings.find(({ key }) => key === name)?.value;
+      process.argv.slice(1).map(valueOf).join("\x1f")
+    ' dataDir clientPort clientPortAddress secureClientPort secureClientPortAddress
+  ) || fail "cannot read $config" 2
+  pid_file=${ZOOPIDFILE:-$data_dir/zookeeper_server.pid}
+}
+
+# After a crash or a reboot, the pid can belong to another program. Zombies have no command line.
+is_server() {
+  [[ $1 =~ ^[1-9][0-9]*$ ]] || return 1
+  if [[ -d /proc/self ]]; then tr '\0' ' ' <"/proc/$1/cmdline"; else ps -ww -o args= -p "$1"; fi 2>/dev/null |
+    grep -q -E 'quoll.* serve |org\.apache\.zookeeper\.server'
+}
+
+choose_endpoint() {
+  is_tls=false
+  if ! [[ $port =~ ^[0-9]+$ ]]; then
+    is_tls=true port=$secure_port address=$secure_address
+    local flags flag
+    read -r -d '' -a flags <<<"$CLIENT_JVMFLAGS $JVMFLAGS"
+    for flag in "${flags[@]}"; do
+      case ${flag#-Dzookeeper.ssl.} in
+        trustStore.location=*) export QUOLL_TLS_CA=${flag#*=} ;;
+        trustStore.password=*) export QUOLL_TLS_CA_PASSWORD=${flag#*=} ;;
+        keyStore.location=*) export QUOLL_TLS_CERT=${flag#*=} ;;
+        keyStore.password=*) export QUOLL_TLS_PASSWORD=${flag#*=} ;;
+      esac
+    done
+    export QUOLL_TLS=true
+  else
+    unset "${!QUOLL_TLS@}"
+  fi
+  case $address in '' | *' '* | 0.0.0.0 | ::) address=localhost ;; esac
+  endpoint=$address:$port
+  [[ $address != *:* || $address == \[* ]] || endpoint=[$address]:$port
+}
+
+start() {
+  local pid log_dir=${ZOO_LOG_DIR:-$ZOOBINDIR/../logs}
+  local output="$log_dir/zookeeper-$USER-server-$HOSTNAME.out"
+  printf 'Starting zookeeper ... '
+  pid=$(cat "$pid_file" 2>/dev/null)
+  if is_server "$pid"; then
+    echo "already running as process $pid."
+    exit 1
+  fi
+  "$QUOLL_BIN" config "$config" >/dev/null || start_failed "$config is invalid"
+  if [[ -n $ZOO_DATADIR_AUTOCREATE_DISABLE && ! -d $data_dir ]]; then
+    start_failed "data directory $data_dir does not exist"
+  fi
+  { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && : >"$pid_file"; } ||
+    start_failed 'set ZOO_LOG_DIR and ZOOPIDFILE to writable paths'
+  nohup "${serve[@]}" >>"$output" 2>&1 </dev/null &
+  printf %s $! >"$pid_file"
+  sleep 1
+  if ! kill -0 $! 2>/dev/null; then
+    rm -f "$pid_file"
+    start_failed "$(tail -n 5 "$output")"
+  fi
+  echo STARTED
+}
+
+start_failed() {
+  echo 'FAILED TO START'
+  fail "$1"
+}
+
+stop() {
+  local pid deadline=$((SECONDS + 60))
+  printf 'Stopping zookeeper ... '
+  if [[ ! -f $pid_file ]]; then
+    echo "no zookeeper to stop (could not find file $pid_file)"
+    return
+  fi
+  pid=$(cat "$pid_file") || exit 1
+  if is_server "$pid"; then kill "$pid" || exit 1; fi
+  while is_server "$pid"; do
+    ((SECONDS < deadline)) || fail "process $pid is still running after 60 seconds"
+    sleep 0.1
+  done
+  rm -f "$pid_file"
+  echo STOPPED
+}
+
+restart() {
+  "$QUOLL_BIN" config "$config" >/dev/null || fail "$config is invalid; the server was not stopped"
+  stop
+  start
+}
+
+status() {
+  choose_endpoint
+  echo "Client port found: $port. Client address: $address. Client SSL: $is_tls."
+  "$QUOLL_BIN" 4lw srvr --server "$endpoint" | grep '^Mode' && return
+  echo 'Error contacting service. It is probably not running.'
+  exit 1
+}
+
+if [[ $1 == --config ]]; then
+  ZOOCFGDIR=$2
+  shift 2 || usage
+fi
+if [[ -z ${ZOOCFGDIR:=$ZOO_CONF_DIR} ]]; then
+  ZOOCFGDIR=$ZOOBINDIR/../conf
+  [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf
+fi
+# These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
+set -a
+for file in environment zookeeper-env.sh java.env; do
+  # shellcheck disable=SC1090
+  [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
+done
+set +a
+find_program
+
+case $1 in
+  start | stop | status) find_config "$2" && read_settings && "$1" ;;
+  restart) find_config "$2" && read_settings && restart ;;
+  start-foreground) find_config "$2" && exec "${serve[@]}" ;;
+  print-cmd) find_config "$2" && printf '%q ' "${serve[@]}" && echo ;;
+  version) echo "Quoll, version $("$QUOLL_BIN" version)" ;;
+  *) usage ;;
+esac

@@ -1,0 +1,33 @@
+# From the repository root: docker build -f deploy/docker/Dockerfile -t quoll:local .
+ARG NODE_IMAGE=node:22-bookworm-slim
+
+FROM ${NODE_IMAGE} AS build
+WORKDIR /opt/quoll
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts
+COPY tsconfig.json ./
+COPY src src
+COPY tools tools
+RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
+
+FROM ${NODE_IMAGE}
+# Kerberos needs GSSAPI. Health checks written for the ZooKeeper image use nc.
+# Group 0 may write because OpenShift runs images with an arbitrary uid in that group.
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
+  && rm -rf /var/lib/apt/lists/* \
+  && install -d -o 1000 -g 0 -m 0770 /conf /data /datalog /logs \
+  && ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll
+WORKDIR /opt/quoll
+COPY --from=build /opt/quoll/node_modules node_modules
+COPY --from=build /opt/quoll/dist dist
+COPY package.json LICENSE ./
+COPY deploy/bin bin
+COPY deploy/docker/entrypoint.sh /docker-entrypoint.sh
+ENV PATH=/opt/quoll/bin:$PATH ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
+# The uid of the ZooKeeper image, so that its volumes stay writable.
+USER 1000:1000
+VOLUME ["/data", "/datalog"]
+EXPOSE 2181 2888 3888 3888/udp 8080
+ENTRYPOINT ["/docker-entrypoint.sh"]
+CMD ["zkServer.sh", "start-foreground"]

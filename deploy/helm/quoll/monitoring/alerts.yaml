@@ -1,0 +1,103 @@
+# Each ensemble must have its own job label. ZooKeeper exports some of the same metric names, so
+# rules on those require quoll_serving too.
+groups:
+  - name: quoll
+    rules:
+      - alert: QuollUnavailable
+        expr: max by (job) (quoll_serving or on (job, instance) up * 0) == 0 and on (job) last_over_time(quoll_serving[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No server of {{ $labels.job }} is serving"
+          description: Start enough voters for a quorum and check the network between them.
+      - alert: QuollNoLeader
+        expr: max by (job) (quoll_is_leader) == 0 and on (job) quorum_size
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has no leader"
+          description: Writes fail. Run quoll status to see which voters are missing.
+      - alert: QuollServerDown
+        expr: up == 0 and on (job) last_over_time(quoll_serving[1d])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+          description: Check that the server is running and its HTTP port is reachable.
+      - alert: QuollNotServing
+        expr: quoll_serving == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running but not serving clients"
+          description: Its log says what it is waiting for.
+      - alert: QuollVoterOutOfSync
+        expr: synced_followers < quorum_size - 1 and on (job, instance) quoll_serving
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A voter of {{ $labels.job }} is down or lagging"
+          description: The ensemble tolerates fewer failures. Run quoll status before you restart any server.
+      - alert: QuollFrequentElections
+        expr: increase(looking_count[15m]) > 5 and on (job, instance) quoll_serving
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing its leader"
+          description: Check for packet loss, CPU throttling and slow disks.
+      - alert: QuollMembershipMismatch
+        expr: quoll_membership_mismatch == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server lines of {{ $labels.instance }} differ from the membership"
+          description: Finish the rolling restart. The leader's log has the reason.
+      - alert: QuollWritesRefused
+        expr: quoll_writes_refused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes because its disk is full"
+          description: Free disk space or enlarge the volume.
+      - alert: QuollDiskSpaceLow
+        expr: 0 <= quoll_disk_free_bytes < 2 * quoll_tree_bytes + 256 * 2^20
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has little disk space left for snapshots"
+          description: Free disk space or enlarge the volume.
+      - alert: QuollTreeNearLimit
+        expr: quoll_tree_bytes / quoll_tree_limit_bytes > 0.85
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tree on {{ $labels.instance }} is near its memory limit"
+          description: Delete znodes, or add memory and raise quoll.maxTreeBytes.
+      - alert: QuollSlowFsync
+        expr: rate(fsynctime_sum[5m]) / rate(fsynctime_count[5m]) > 100 and on (job, instance) quoll_serving
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "fsync on {{ $labels.instance }} takes over 100 ms on average"
+          description: Move the transaction log to a faster or less busy disk.
+      - alert: QuollSnapshotsFailing
+        expr: increase(snapshot_error_count[30m]) > 0 and on (job, instance) quoll_serving
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} failed to write a snapshot"
+          description: The transaction log grows until a snapshot succeeds. The server log has the error.
+      - alert: QuollFileDescriptorsLow
+        expr: open_file_descriptor_count / (max_file_descriptor_count > 0) > 0.85 and on (job, instance) quoll_serving
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its limit of open files"
+          description: Raise the limit, or find the client that leaks connections.
+      - alert: QuollCertificateExpiring
+        expr: quoll_client_tls_expiry_timestamp_seconds - time() < 7 * 86400 or quoll_quorum_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within seven days"
+          description: Replace the key store. The server reloads it without a restart.

@@ -1,0 +1,99 @@
+image:
+  # Required. No image is published: build deploy/docker/Dockerfile and push it to your registry.
+  repository: ""
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Voters. Change this with helm upgrade; kubectl scale does not change the membership.
+replicaCount: 3
+
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# zoo.cfg keys for voters and observers. $(NAME) expands to a variable from extraEnv.
+config:
+  4lw.commands.whitelist: srvr,mbrs,hlth,ruok,mntr
+
+ports:
+  client: 2181
+  tls: 2281
+  quorum: 2888
+  gossip: 3888
+  http: 8080
+
+peerEncryption:
+  enabled: true
+  # A Secret with the entry gossip.keys. If empty, the chart generates one and reuses it.
+  # Set it with Argo CD or helm template, which would generate another key at each run.
+  existingSecret: ""
+
+clientTls:
+  # A Secret with the two entries below. Setting it opens ports.tls.
+  existingSecret: ""
+  keyStore: tls-combined.pem
+  trustStore: ca.crt
+  # Also keeps ports.client open.
+  allowPlaintext: false
+
+persistence:
+  size: 10Gi
+  # Empty selects the default class.
+  storageClass: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+podDisruptionBudget:
+  enabled: true
+
+# The tree may use half of the memory limit.
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 1Gi}
+nodeSelector: {}
+tolerations: []
+# If empty, pods prefer different nodes and zones.
+affinity: {}
+
+# Read replicas without persistent volumes, behind their own Service.
+observers:
+  replicaCount: 0
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+    limits: {memory: 1Gi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+monitoring:
+  # These two need the Prometheus Operator.
+  podMonitor: false
+  prometheusRule: false
+  # A ConfigMap for Grafana's dashboard sidecar.
+  dashboard: false
+  labels: {}
+
+# The remaining values apply to voters and observers.
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+startupProbe: {periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 300}
+livenessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12}
+readinessProbe: {periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 3}

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { parse } from 'yaml';
+import { fourLetterWord, freePort } from '../lib/servers.mjs';
+import { containerEnv, entrypoint, startContainer, withClient } from './container.mjs';
+import { deployPath, makeDirectory, quoll, run, start, stop, until } from './programs.mjs';
+
+export async function variables() {
+  const root = makeDirectory('with space');
+  const enter = (env, ...command) => run([entrypoint, ...command], containerEnv(root, env));
+  for (const [name, value] of [
+    ['ZOO_MY_ID', 'one'],
+    ['ZOO_MY_ID', '2147483648'],
+    ['ZOO_SERVERS', 'zoo1:2888:3888'],
+    ['ZOO_CFG_EXTRA', 'a=b c'],
+    ['QUOLL_POD_NAME', 'pod'],
+  ]) {
+    await assert.rejects(enter({ [name]: value }, 'true'), { code: 2, stderr: new RegExp(name) });
+    assert.deepEqual(readdirSync(root), []);
+  }
+  const given = [
+    ['ZOO_TICK_TIME', 'tickTime', '500'],
+    ['ZOO_INIT_LIMIT', 'initLimit', '7'],
+    ['ZOO_SYNC_LIMIT', 'syncLimit', '4'],
+    ['ZOO_AUTOPURGE_PURGEINTERVAL', 'autopurge.purgeInterval', '2'],
+    ['ZOO_AUTOPURGE_SNAPRETAINCOUNT', 'autopurge.snapRetainCount', '9'],
+    ['ZOO_MAX_CLIENT_CNXNS', 'maxClientCnxns', '0'],
+    ['ZOO_STANDALONE_ENABLED', 'standaloneEnabled', 'false'],
+    ['ZOO_ADMINSERVER_ENABLED', 'admin.enableServer', 'false'],
+    ['ZOO_4LW_COMMANDS_WHITELIST', '4lw.commands.whitelist', '*'],
+  ];
+  const env = Object.fromEntries(given.map(([name, , value]) => [name, value]));
+  await enter({ ...env, ZOO_MY_ID: '1\r', ZOO_CFG_EXTRA: 'maxCnxns=4 maxCnxns=5 \r\n' }, 'true');
+  // Existing files win over the variables.
+  const json = await enter({ ZOO_MY_ID: '2' }, quoll, 'config', `${root}/conf/zoo.cfg`, '--json');
+  const actual = new Map(JSON.parse(json).settings.map(({ key, value }) => [key, value]));
+  const lines = readFileSync(`${root}/conf/zoo.cfg`, 'utf8').split('\n');
+  for (const [, key, value] of given) assert(lines.includes(`${key}=${value}`), key);
+  assert.equal(actual.get('maxCnxns'), '5');
+  assert.equal(actual.get('clientPort'), '2181');
+  assert.equal(actual.get('dataLogDir'), `${root}/datalog`);
+  assert.equal(readFileSync(`${root}/data/myid`, 'utf8'), '1\n');
+}
+
+export async function compose() {
+  let text = readFileSync(deployPath('docker/compose.yaml'), 'utf8');
+  const port = await freePort();
+  text = text.replace(/zoo(\d)/g, '127.0.3.$1').replace(/\b2181\b/g, port);
+  text = text.replaceAll('2888:3888', `${await freePort()}:${await freePort()}`);
+  const services = Object.values(parse(text, { merge: true }).services);
+  const QUOLL_CFG = `admin.serverPort=${await freePort()}`;
+  const servers = services.map(({ hostname: ip, environment }) =>
+    startContainer({ name: ip, ip, root: makeDirectory(ip) }, { ...environment, QUOLL_CFG }),
+  );
+  const check = () => run(services[0].healthcheck.test.slice(1), servers[0].env).catch(() => '');
+  assert.match(await until('the health check passes', check), /^Mode: (leader|follower)$/m);
+  await withClient(`127.0.3.2:${port}`, (zk) => zk.create('/composed', ''));
+  assert.match(await run(['zkCli.sh', '-server', `127.0.3.3:${port}`, 'ls', '/']), /composed/);
+  assert.deepEqual(await Promise.all(servers.map((server) => stop(server))), [0, 0, 0]);
+}
+
+export async function zkServer() {
+  const root = makeDirectory('zk server');
+  const port = await freePort();
+  const config = `\ufeffdataDir = ${root}/data \r\nserver.1=127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${port}\r\nadmin.enableServer=false\r\n`;
+  writeFileSync(`${root}/zoo.cfg`, config);
+  writeFileSync(`${root}/bad.cfg`, `${config}tickTime=soon`);
+  writeFileSync(
+    `${root}/java.env`,
+    'SERVER_JVMFLAGS="-Xmx1g -Dzookeeper.4lw.commands.whitelist=ruok"',
+  );
+  const script = (...args) =>
+    run(['zkServer.sh', '--config', root, ...args], { ZOO_LOG_DIR: root });
+  const word = (name) => run([quoll, '4lw', name, '--server', `127.0.0.1:${port}`]);
+  const pidFile = `${root}/data/zookeeper_server.pid`;
+
+  await assert.rejects(script('begin'), { code: 2, stderr: /Usage/ });
+  await assert.rejects(script('start', 'bad.cfg'), {
+    stdout: /FAILED TO START/,
+    stderr: /tickTime/,
+  });
+  assert.match(await script('print-cmd'), /quoll.cjs serve .*zk\\ server\/zoo.cfg/);
+  try {
+    assert.equal(await script('start'), 'Starting zookeeper ... STARTED\n');
+    await assert.rejects(script('start'), { code: 1, stdout: /already running as process \d+/ });
+    await assert.rejects(script('restart', 'bad.cfg'), { stdout: '', stderr: /tickTime/ });
+    assert.match(await script('restart'), /STOPPED\n.*STARTED\n/);
+    await until('it serves', async () => /Mode/.test(await fourLetterWord(port, 'srvr')));
+    assert.equal(
+      await script('status'),
+      `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\nMode: standalone\n`,
+    );
+    assert.equal(await word('ruok'), 'imok\n');
+    await assert.rejects(word('mntr'), { code: 1, stderr: /whitelist/ });
+    await assert.rejects(word('status'), { code: 2 });
+  } finally {
+    // An invalid setting must not prevent a stop.
+    await script('stop', 'bad.cfg');
+  }
+  await assert.rejects(script('status'), { code: 1, stdout: /probably not running/ });
+
+  const unrelated = start('unrelated', ['sleep', '600']);
+  writeFileSync(pidFile, `${unrelated.pid}`);
+  await script('stop');
+  assert.equal(existsSync(pidFile), false);
+  assert.equal(unrelated.signalCode, null, 'a process that reuses the pid keeps running');
+}
