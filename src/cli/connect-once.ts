@@ -1,5 +1,6 @@
 import type { Client } from '../client/client.ts';
-import { connectClient, type World } from '../client/open.ts';
+import { parseConnectString } from '../client/connect-string.ts';
+import { type ClientOptions, connectClient, type World } from '../client/open.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import type { Connection } from './connection/load.ts';
 
@@ -12,15 +13,20 @@ export class ConnectError extends Error {
   override readonly name = 'ConnectError';
 }
 
-/** Opens a session on one server, and reports the first failed attempt instead of retrying. */
-export async function connectOnce(server: string, connection: Connection): Promise<Client> {
+/** Opens a session. Tries each server of the connect string once, unless `retry` is set. */
+export async function connectOnce(
+  server: string,
+  connection: Connection,
+  { retry = false, ...overrides }: ClientOptions & { readonly retry?: boolean } = {},
+): Promise<Client> {
+  const attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
   const abort = new AbortController();
   let attempts = 0;
   let reason = 'the server closed the connection without granting a session';
   const network: World['network'] = {
     connect: (peer, open, failed) => {
       // The abort has no effect once the client has a session.
-      if (++attempts > 1) queueMicrotask(() => abort.abort(new ConnectError(reason)));
+      if (++attempts > attemptsMax) queueMicrotask(() => abort.abort(new ConnectError(reason)));
       return connection.network.connect(peer, open, (error) => {
         reason = `cannot reach ${server}: ${error.message}`;
         failed(error);
@@ -34,6 +40,7 @@ export async function connectOnce(server: string, connection: Connection): Promi
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     connectTimeoutMs: TIMEOUT_MS,
     requestTimeoutMs: TIMEOUT_MS,
+    ...overrides,
   };
   const seed = Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
   const client = await connectClient(server, options, {

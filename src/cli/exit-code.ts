@@ -21,6 +21,11 @@ export class InvocationError extends Error {
   override readonly name = 'InvocationError';
 }
 
+/** An expected failure, whose message needs no stack trace. */
+export class CommandError extends Error {
+  override readonly name = 'CommandError';
+}
+
 export interface Failure {
   readonly code: number;
   /** What happened and what to do about it. */
@@ -30,6 +35,7 @@ export interface Failure {
 /** Puts an error that ended a command into words for whoever has to deal with it. */
 export function explain(error: unknown): Failure {
   if (!(error instanceof Error)) return { code: ExitCode.unexpected, message: String(error) };
+  if (error instanceof CommandError) return { code: ExitCode.unexpected, message: error.message };
   if (error instanceof StorageError || isDiskError(error, 'ELOCKED')) {
     return { code: ExitCode.dataDirectory, message: error.message };
   }

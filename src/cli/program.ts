@@ -2,6 +2,8 @@ import { Command, CommanderError } from 'commander';
 import type { CommandContext } from './command.ts';
 import { COMMANDS } from './commands/index.ts';
 import { ExitCode, explain } from './exit-code.ts';
+import { translateShellArguments } from './shell/start-options.ts';
+import type { Stdio } from './stdio.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 import { VERSION } from './version.ts';
 
@@ -11,6 +13,7 @@ Examples:
   quoll serve /etc/quoll/zoo.cfg     run with an existing ZooKeeper configuration
   quoll ensemble                     run three local servers to try failover
   quoll config /etc/quoll/zoo.cfg    show effective values and their sources
+  quoll shell                        browse and edit znodes with zkCli's commands
   quoll members                      list members and their status
   quoll check /var/lib/quoll         check a stopped server's data for corruption
   quoll serve zoo.cfg --take-over    replace a stopped ZooKeeper, keeping its sessions
@@ -22,16 +25,21 @@ Exit codes: 0 success, 1 unexpected error, 2 invalid arguments or configuration,
 error, 14 cannot bind the quorum port, 20 state diverged from the majority.`;
 
 /** Runs one command line; the result is the exit code. */
-export async function runCommandLine(args: readonly string[], terminal: Terminal): Promise<number> {
+export async function runCommandLine(
+  args: readonly string[],
+  terminal: Terminal,
+  stdio: Stdio = process,
+): Promise<number> {
   let code: number = ExitCode.ok;
   const program = createProgram({
     terminal,
+    stdio,
     setExitCode: (result) => {
       code = result;
     },
   });
   try {
-    await program.parseAsync(args, { from: 'user' });
+    await program.parseAsync(translateShellArguments(program, args), { from: 'user' });
     return code;
   } catch (error) {
     // Commander has printed its own errors, and throws for --help and --version too.

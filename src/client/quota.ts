@@ -63,11 +63,11 @@ export async function setQuota(
   options: CallOptions | undefined,
 ): Promise<void> {
   const node = quotaNode(chroot, path);
-  const text = print(checkOptions('setQuota', limits, QUOTA_RULES));
+  const text = printQuota(checkOptions('setQuota', limits, QUOTA_RULES));
   const limitsNode = `${node}/${LIMITS}`;
   const parents = nodesDownTo(node).map((parent) => create(engine, parent, '', options));
   const made = [...parents, create(engine, limitsNode, text, options)];
-  const stats = create(engine, `${node}/${STATS}`, print({}), options);
+  const stats = create(engine, `${node}/${STATS}`, printQuota({}), options);
   const isNew = (await Promise.all([...made, stats])).at(-2);
   if (isNew) return;
   const call = absoluteCall(Op.setData, limitsNode, readStat);
@@ -140,7 +140,7 @@ function absoluteCall(op: number, path: string, decode: Decode): Call {
 }
 
 /** As ZooKeeper's shell writes it, with the odd `=` before the first semicolon. */
-function print({ count, bytes, hardCount, hardBytes }: QuotaLimits): string {
+export function printQuota({ count, bytes, hardCount, hardBytes }: QuotaLimits): string {
   const soft = `count=${count ?? NONE},bytes=${bytes ?? NONE}`;
   return `${soft}=;byteHardLimit=${hardBytes ?? NONE};countHardLimit=${hardCount ?? NONE}`;
 }

@@ -16,7 +16,9 @@ import { registerReplace } from './replace.ts';
 import { registerRescue } from './rescue.ts';
 import { registerRestore } from './restore.ts';
 import { registerServe } from './serve.ts';
+import { registerShell } from './shell.ts';
 import { registerVersion } from './version.ts';
+import { registerZnodes } from './znodes.ts';
 
 /** In the order of `quoll --help`. After a change, run `npm run generate`. */
 export const COMMANDS: readonly ((program: Command, context: CommandContext) => void)[] = [
@@ -37,4 +39,6 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerFourLetterWord,
   registerConfig,
   registerVersion,
+  registerShell,
+  registerZnodes,
 ];

@@ -1,0 +1,96 @@
+import { PassThrough } from 'node:stream';
+import { afterAll, expect, it } from 'vitest';
+import { connect } from '../../entry/client.ts';
+import { startEnsemble, startServer } from '../../entry/testing.ts';
+import { complete } from '../shell/completion.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+import { Kept } from '../terminal.test-helper.ts';
+
+const server = await startServer();
+const zk = await connect(server.connectString);
+await zk.create('/a', 'kept');
+const START = ['shell', '-server', server.connectString];
+const script = (input: string | Buffer, ...args: string[]) =>
+  runWithStdio([...START, ...args], { input });
+
+afterAll(async () => {
+  await zk.close();
+  await server.close();
+});
+
+it("passes a trailing command its own options, after zkCli's", async () => {
+  const { code, out } = await script(
+    '',
+    '-timeout',
+    '9000',
+    '-waitforconnection',
+    'get',
+    '-b',
+    '/a',
+  );
+  expect([code, out.split('\n').at(-2)]).toEqual([0, btoa('kept')]);
+});
+
+it.each(['utf8', 'utf16le'] as const)('reads a %s script with a BOM and CRLF', async (encoding) => {
+  const text = `\ufeff# setup\r\n \r\ncreate /${encoding} "é b"\r\nget /${encoding}`;
+  expect(await script(Buffer.from(text, encoding))).toMatchObject({
+    code: 0,
+    err: `Created /${encoding}\n`,
+    out: expect.stringMatching(/\né b\n$/),
+  });
+});
+
+it('exits with the code of the last command, or the first failure with --fail-fast', async () => {
+  expect((await script('get /none\nls /')).code).toBe(0);
+  expect((await script('get /none\nquit\nls /')).code).toBe(1);
+  expect((await script('constructor')).code).toBe(127);
+  expect((await script('get /none\nls /', '--fail-fast')).code).toBe(1);
+});
+
+it.each([
+  ['set -b /a ???', 'must be base64'],
+  ['set /a x -v', 'Missing argument'],
+  ['set /a x -v one', 'must be an int'],
+  ['set /a x -v 4294967296', 'version'],
+  ['delete -q /a', 'Unrecognized option: -q'],
+  ['delete /a 7', 'version No is not valid'],
+  ['deleteall /', 'refusing to delete the root'],
+])('rejects %s', async (line, message) => {
+  expect(await script(line)).toMatchObject({ code: 1, err: expect.stringContaining(message) });
+  expect((await zk.getData('/a', { as: 'string' })).data).toBe('kept');
+});
+
+it('runs no command after its session has expired', async () => {
+  const [input, kept] = [new PassThrough(), new Kept()];
+  const running = runWithStdio(START, { input, kept });
+  input.write('create -e /lock\n');
+  await expect.poll(() => kept.err, { timeout: 20_000 }).toContain('Created');
+  await server.expire((await zk.exists('/lock'))!.ephemeralOwner);
+  await expect.poll(() => kept.out, { timeout: 20_000 }).toContain('state:Expired');
+  input.end('delete /a\n');
+  expect((await running).code).toBe(1);
+  expect(await zk.exists('/a')).not.toBe(null);
+});
+
+it('completes a name with a space only inside quotes, and limits the candidates', async () => {
+  const names = ['x y', ...Array.from({ length: 300 }, (_, i) => `n${i}`), 'z'];
+  await Promise.all(names.map((name) => zk.create(`/a/${name}`)));
+  expect(await complete(zk, 'get /a/x')).toEqual([[], 'x']);
+  expect(await complete(zk, 'get "/a/x')).toEqual([['x y"'], 'x']);
+  const [all] = await complete(zk, 'ls /a/');
+  expect([all.length, all.at(-1)]).toEqual([200, 'z']);
+});
+
+it('removes and adds a server with reconfig', async ({ onTestFinished }) => {
+  const ensemble = await startEnsemble(3, { config: { reconfigEnabled: true, skipACL: 'yes' } });
+  onTestFinished(() => ensemble.close());
+  const leader = await ensemble.connectStringOf('leader');
+  const id = ((await ensemble.leader()) % 3) + 1;
+  const run = (input: string) => runWithStdio(['shell', '-server', leader], { input });
+  const line = (await run('config')).out
+    .match(`server.${id}=.*`)![0]
+    .replace('participant', 'observer');
+  expect((await run(`reconfig -v fff -remove ${id}`)).err).toContain('version No is not valid');
+  expect((await run(`reconfig -remove ${id}`)).out.match(/^server\./gm)).toHaveLength(2);
+  expect((await run(`reconfig -add ${line}`)).out).toContain(line);
+});

@@ -1,0 +1,104 @@
+import type { Command } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { connectOnce } from '../connect-once.ts';
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import {
+  integerParser,
+  maxRequestOption,
+  REPLY_BYTES_MAX,
+  serversOption,
+} from '../connection/servers.ts';
+import { ExitCode } from '../exit-code.ts';
+import { runInteractive } from '../shell/interactive.ts';
+import { scriptLines } from '../shell/script.ts';
+import { Shell } from '../shell/shell.ts';
+import { loadShellConnection } from '../shell/start-options.ts';
+import { Output } from '../stdio.ts';
+
+const HELP = `
+Also accepts zkCli's -server, -timeout, -waitforconnection and -client-configuration.
+
+Examples:
+  quoll shell --server zk1:2181               interactive; type help for the commands
+  quoll shell --server zk1:2181 ls -R /app    one command, after all options
+  quoll shell --fail-fast < setup.zk          a script
+
+The exit code is that of the last command: 0 success, 1 failed, 127 unknown command.
+Invalid options exit with 2.`;
+
+interface ShellArguments extends ConnectionArguments {
+  readonly server: string;
+  readonly timeout: number;
+  readonly maxRequestBytes: number;
+  readonly readOnly?: boolean;
+  readonly wait?: boolean;
+  readonly failFast?: boolean;
+  readonly clientConfiguration?: string;
+}
+
+export function registerShell(program: Command, context: CommandContext): void {
+  const command = program
+    .command('shell [command...]')
+    .helpGroup('Znode commands:')
+    .description('run zkCli commands, interactively or from a script')
+    .addOption(serversOption())
+    .option('--timeout <ms>', 'session timeout', integerParser(1), 30_000)
+    .option('--wait', 'retry the connection for up to --timeout')
+    .option('-r, --read-only', 'also accept a server that is in read-only mode')
+    .option('--fail-fast', 'stop a script at the first failed command')
+    .option('--client-configuration <file>', "TLS settings in a Java client's properties file")
+    .addOption(maxRequestOption());
+  addConnectionOptions(command)
+    .addHelpText('after', HELP)
+    .action(async (words: string[], args: ShellArguments) => {
+      context.setExitCode(await runShell(words, args, context));
+    });
+}
+
+async function runShell(
+  words: readonly string[],
+  args: ShellArguments,
+  { terminal, stdio = process }: CommandContext,
+): Promise<number> {
+  const connection = await loadShellConnection(args, args.clientConfiguration);
+  const options = {
+    sessionTimeoutMs: args.timeout,
+    connectTimeoutMs: args.timeout,
+    readOnly: args.readOnly ?? false,
+    retry: args.wait ?? false,
+    maxRequestBytes: args.maxRequestBytes,
+    maxFrameBytes: REPLY_BYTES_MAX,
+  };
+  const output = new Output(stdio.stdout);
+  const shell = new Shell(args.server, {
+    output,
+    terminal,
+    connect: (servers) => connectOnce(servers, connection, options),
+  });
+  const isInteractive = stdio.stdin.isTTY && output.isTerminal;
+  output.line(`Connecting to ${args.server}`);
+  if (words.length === 0) {
+    // Scripts filter zkCli's greeting by its text or its length.
+    output.line(
+      isInteractive
+        ? 'Type help for the commands. Tab completes, and Ctrl-D exits.'
+        : 'Welcome to ZooKeeper!\nJLine support is disabled',
+    );
+  }
+  try {
+    await shell.run(['connect']);
+    if (shell.zk === null) return shell.exitCode;
+    if (words.length > 0) await shell.run(words);
+    else if (isInteractive) await runInteractive(shell, stdio);
+    else {
+      // Twice the request size leaves space for base64.
+      for await (const line of scriptLines(stdio.stdin, 2 * args.maxRequestBytes)) {
+        await shell.runLine(line);
+        if (shell.hasQuit || (args.failFast && shell.exitCode !== ExitCode.ok)) break;
+      }
+    }
+    return shell.exitCode;
+  } finally {
+    await shell.close();
+  }
+}

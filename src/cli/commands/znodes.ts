@@ -1,0 +1,123 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { AclEntry } from '../../client/reply.ts';
+import type { CommandContext } from '../command.ts';
+import { integerParser, maxRequestOption } from '../connection/servers.ts';
+import { parseAcl } from '../znodes/acl.ts';
+import { get, list, showStat, watch } from '../znodes/read.ts';
+import { znodeAction } from '../znodes/run.ts';
+import { dataUsage, find, tree } from '../znodes/subtree.ts';
+import { create, remove, set } from '../znodes/write.ts';
+
+export function registerZnodes(program: Command, context: CommandContext): void {
+  registerReads(program, context);
+  registerWrites(program, context);
+  registerTraversals(program, context);
+}
+
+function examples(...lines: string[]): string {
+  return `\nExamples:\n  ${lines.join('\n  ')}\n\nExit codes: 0 success, 1 failed, 2 invalid arguments.`;
+}
+
+function registerReads(program: Command, context: CommandContext): void {
+  const lsCommand = program
+    .command('ls [path]')
+    .description('list the children of a znode')
+    .option('-l, --long', 'show size, children, version, ephemeral owner and modification time')
+    .addHelpText('after', examples('quoll ls -l /brokers/ids --server zk1:2181'));
+  znodeAction(lsCommand, context, list);
+
+  const getCommand = program
+    .command('get <path>')
+    .description('print the data of a znode')
+    .addOption(new Option('-x, --hex', 'print a hex dump').conflicts('json'))
+    .addHelpText('after', examples('quoll get /app/config > config.bin'));
+  znodeAction(getCommand, context, get);
+
+  const statCommand = program
+    .command('stat <path>')
+    .description('print the metadata of a znode')
+    .addHelpText('after', examples('quoll stat /app/config --json | jq .version'));
+  znodeAction(statCommand, context, showStat);
+
+  const watchCommand = program
+    .command('watch <path>')
+    .description('print changes to a znode as they happen')
+    .option('-r, --recursive', 'include its descendants')
+    .option('--count <n>', 'exit after this many events', integerParser(1))
+    .addHelpText('after', examples('quoll watch -r /app', 'quoll watch /app/config --count 1'));
+  znodeAction(watchCommand, context, watch);
+}
+
+function aclArgument(text: string): AclEntry[] {
+  return parseAcl(text, (problem) => {
+    throw new InvalidArgumentError(problem);
+  });
+}
+
+function registerWrites(program: Command, context: CommandContext): void {
+  const withData = (name: string): Command =>
+    program
+      .command(`${name} <path> [data]`)
+      .option('-f, --file <file>', 'read the data from a file; the default is standard input')
+      .addOption(maxRequestOption());
+  const ifVersion = (): Option =>
+    new Option('-v, --if-version <n>', 'require this data version').argParser(integerParser(0));
+
+  const createCommand = withData('create')
+    .description('create a znode and print its path')
+    .option('-p, --parents', 'create missing parents')
+    .option('-s, --sequential', 'append a sequence number')
+    .addOption(new Option('-c, --container', 'create a container').conflicts(['sequential', 'ttl']))
+    .option('-t, --ttl <ms>', 'create a TTL znode', integerParser(1, 2 ** 40 - 1))
+    .option('--acl <scheme:id:perms,...>', 'the default is world:anyone:cdrwa', aclArgument)
+    .addHelpText('after', examples('quoll create -p /app/config v1', "quoll create /locks ''"));
+  znodeAction(createCommand, context, create);
+
+  const setCommand = withData('set')
+    .description('replace the data of a znode')
+    .addOption(ifVersion())
+    .addHelpText(
+      'after',
+      examples('quoll set /app/config v2 --if-version 0', 'gzip < big.json | quoll set /app/big'),
+    );
+  znodeAction(setCommand, context, set);
+
+  const rmCommand = program
+    .command('rm <path>')
+    .description('delete a znode')
+    .option('-r, --recursive', 'delete its descendants too')
+    .option('-f, --force', 'succeed if it does not exist')
+    .addOption(ifVersion().conflicts('recursive'))
+    .addHelpText('after', examples('quoll rm -r /app'));
+  znodeAction(rmCommand, context, remove);
+}
+
+function registerTraversals(program: Command, context: CommandContext): void {
+  const depth = (): Option =>
+    new Option('-d, --depth <n>', 'levels to show below the path').argParser(integerParser(0));
+
+  const treeCommand = program
+    .command('tree [path]')
+    .description('print a subtree')
+    .addOption(depth())
+    .addHelpText('after', examples('quoll tree /brokers --depth 2'));
+  znodeAction(treeCommand, context, tree);
+
+  const findCommand = program
+    .command('find [path]')
+    .description('print the paths of znodes that match all conditions')
+    .addOption(depth())
+    .option('--name <pattern>', 'the name matches; * and ? are wildcards')
+    .option('--contains <text>', 'the data contains this text')
+    .option('--min-bytes <n>', 'the data has at least this size', integerParser(0))
+    .option('--ephemeral', 'the znode is ephemeral')
+    .addHelpText('after', examples("quoll find /app --name '*lock-*' --ephemeral"));
+  znodeAction(findCommand, context, find);
+
+  const duCommand = program
+    .command('du [path]')
+    .description('print data size and znode count by subtree')
+    .addOption(depth().default(1))
+    .addHelpText('after', examples('quoll du / --depth 2 | head'));
+  znodeAction(duCommand, context, dataUsage);
+}

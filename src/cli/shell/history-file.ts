@@ -1,0 +1,35 @@
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { printable } from '../../base/printable.ts';
+
+export const HISTORY_LINES_MAX = 1_000;
+/** A leading space, or a line that can hold credentials: addauth, and ACLs with a password. */
+const PRIVATE = /^\s|^$|addauth|\bdigest\b|\bauth:/i;
+
+function historyPath(): string {
+  const { QUOLL_HISTORY } = process.env;
+  return QUOLL_HISTORY ?? join(homedir(), '.quoll_history');
+}
+
+/** Newest first. Trims the file when it has grown to twice the limit. */
+export function loadHistory(): string[] {
+  try {
+    const lines = readFileSync(historyPath(), 'utf8').split(/\r?\n/).filter(Boolean);
+    const kept = lines.slice(-HISTORY_LINES_MAX);
+    if (lines.length > 2 * HISTORY_LINES_MAX) writeFileSync(historyPath(), `${kept.join('\n')}\n`);
+    return kept.map(printable).reverse();
+  } catch {
+    return [];
+  }
+}
+
+/** Appends, so that concurrent shells keep each other's lines. */
+export function saveHistory(line: string): void {
+  if (PRIVATE.test(line)) return;
+  try {
+    appendFileSync(historyPath(), `${line}\n`, { mode: 0o600 });
+  } catch {
+    // Containers often have no writable home directory. History then lasts until the shell exits.
+  }
+}

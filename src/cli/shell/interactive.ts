@@ -1,0 +1,55 @@
+import { type AsyncCompleter, clearScreenDown, createInterface, moveCursor } from 'node:readline';
+import type { Stdio } from '../stdio.ts';
+import { complete } from './completion.ts';
+import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history-file.ts';
+import type { Shell } from './shell.ts';
+
+/** Reads commands from a terminal, with line editing, until `quit` or Ctrl-D. */
+export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Promise<void> {
+  const completer: AsyncCompleter = (line, done) => {
+    complete(shell.zk, line).then((result) => done(null, result), done);
+  };
+  const editor = createInterface({
+    input: stdin,
+    output: stdout,
+    completer,
+    history: loadHistory(),
+    historySize: HISTORY_LINES_MAX,
+  });
+  let isRunning = false;
+  let isClosed = false;
+  const prompt = (): void => {
+    editor.setPrompt(shell.prompt);
+    if (!isClosed) editor.prompt(true);
+  };
+  const print = shell.printEvent;
+  shell.printEvent = (text) => {
+    if (isRunning) return print(text);
+    const { rows, cols } = editor.getCursorPos();
+    moveCursor(stdout, -cols, -rows);
+    clearScreenDown(stdout);
+    // Readline moves up by the rows of a wrapped line before it redraws.
+    print(text + '\n'.repeat(rows));
+    prompt();
+  };
+  editor.on('close', () => {
+    isClosed = true;
+  });
+  editor.on('SIGCONT', prompt);
+  editor.on('SIGINT', () => {
+    if (isRunning) process.kill(process.pid, 'SIGINT');
+    else if (editor.line === '') editor.close();
+    else for (const name of ['e', 'u']) editor.write(null, { ctrl: true, name });
+  });
+  prompt();
+  for await (const line of editor) {
+    saveHistory(line);
+    isRunning = true;
+    await shell.runLine(line);
+    if (shell.hasQuit) break;
+    isRunning = false;
+    prompt();
+  }
+  editor.close();
+  if (!shell.hasQuit) stdout.write('\n');
+}

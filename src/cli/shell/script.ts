@@ -1,0 +1,22 @@
+import { TextDecoder } from 'node:util';
+import { InvocationError } from '../exit-code.ts';
+
+/** Yields the lines of a script as they arrive. A byte order mark selects UTF-16. */
+export async function* scriptLines(
+  input: AsyncIterable<Buffer>,
+  lengthMax: number,
+): AsyncGenerator<string, void> {
+  let decoder: TextDecoder | undefined;
+  let rest = '';
+  for await (const chunk of input) {
+    const encoding = chunk[0] === 0xff ? 'utf-16le' : chunk[0] === 0xfe ? 'utf-16be' : 'utf-8';
+    decoder ??= new TextDecoder(encoding);
+    const lines = (rest + decoder.decode(chunk, { stream: true })).split(/[\r\n]/);
+    rest = lines.pop() ?? '';
+    yield* lines;
+    if (rest.length > lengthMax) {
+      throw new InvocationError(`a line of the script exceeds ${lengthMax} characters`);
+    }
+  }
+  yield rest + (decoder?.decode() ?? '');
+}

@@ -1,0 +1,183 @@
+import { versionText } from '../../admin/status.ts';
+import { BUILT_AT, VERSION } from '../../base/build.ts';
+import type { Client } from '../../client/client.ts';
+import type { SessionState } from '../../client/core/deliveries.ts';
+import { CommandError, ExitCode } from '../exit-code.ts';
+import { escapeForTerminal, type Output } from '../stdio.ts';
+import type { Terminal } from '../terminal.ts';
+import { CONFIG_COMMANDS } from './config-commands.ts';
+import { failureText } from './errors.ts';
+import { QUOTA_COMMANDS } from './quota-commands.ts';
+import { SESSION_COMMANDS } from './session-commands.ts';
+import { parseWords, splitWords } from './syntax.ts';
+import { eventText, Watches } from './watches.ts';
+import { ZNODE_COMMANDS } from './znode-commands.ts';
+
+const COMMANDS = new Map(
+  Object.entries({ ...ZNODE_COMMANDS, ...SESSION_COMMANDS, ...QUOTA_COMMANDS, ...CONFIG_COMMANDS }),
+);
+/** Commands of ZooKeeper 3.4 and 3.5. */
+const ALIASES = new Map([
+  ['rmr', ['deleteall']],
+  ['ls2', ['ls', '-s']],
+]);
+const USAGES = [
+  ...['connect host:port', 'history ', 'printwatches on|off', 'quit ', 'redo cmdno', 'version '],
+  ...[...COMMANDS].map(([name, { usage }]) => `${name} ${usage}`),
+].sort();
+const HELP = [
+  'ZooKeeper -server host:port -client-configuration properties-file cmd args',
+  ...USAGES,
+].join('\n\t');
+const COMMAND_NOT_FOUND = 127;
+const HISTORY_SHOWN = 11;
+
+export const COMMAND_NAMES: readonly string[] = USAGES.map((usage) => usage.replace(/ .*/, ''));
+
+export interface ShellHost {
+  readonly output: Output;
+  readonly terminal: Terminal;
+  connect(servers: string): Promise<Client>;
+}
+
+/** Interprets zkCli's command language. */
+export class Shell {
+  /** That of the last command. */
+  exitCode: number = ExitCode.ok;
+  hasQuit = false;
+  zk: Client | null = null;
+  /** Prints a watch event, which can arrive while the user is typing. */
+  printEvent: (text: string) => void;
+  private readonly host: ShellHost;
+  private readonly history: string[] = [];
+  private servers: string;
+  private printsWatches = true;
+  private watches: Watches = new Watches((text) => this.report(text));
+
+  constructor(servers: string, host: ShellHost) {
+    this.servers = servers;
+    this.host = host;
+    this.printEvent = (text) => host.output.line(text);
+  }
+
+  get prompt(): string {
+    const { state = 'closed', isReadOnly = false } = this.zk ?? {};
+    const connected = isReadOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
+    const name = state === 'connected' ? connected : state === 'closed' ? 'CLOSED' : 'CONNECTING';
+    return `[zk: ${this.servers}(${name}) ${this.history.length}] `;
+  }
+
+  async runLine(line: string): Promise<void> {
+    if (/^\s*(#|$)/.test(line)) return;
+    this.history.push(line);
+    await this.run(splitWords(line));
+  }
+
+  async run([name = '', ...words]: readonly string[]): Promise<void> {
+    if (name === 'quit' || name === 'exit') {
+      this.hasQuit = true;
+      return;
+    }
+    this.exitCode = ExitCode.ok;
+    try {
+      await this.dispatch(name, words);
+    } catch (error) {
+      this.exitCode = ExitCode.unexpected;
+      this.note(failureText(error));
+    }
+    await this.host.output.flush();
+  }
+
+  /** Ends the session without an event, so that the last line of output is the last result. */
+  async close(): Promise<void> {
+    this.printsWatches = false;
+    await this.zk?.close();
+  }
+
+  private async dispatch(name: string, words: readonly string[]): Promise<void> {
+    const { output } = this.host;
+    const [first] = words;
+    switch (name) {
+      case 'help':
+        return output.line(HELP);
+      case 'version':
+        return output.line(`ZooKeeper CLI version: ${versionText(VERSION, BUILT_AT)}`);
+      case 'connect':
+        return this.connect(first ?? this.servers);
+      case 'redo':
+        return this.redo(Number(first));
+      case 'history':
+        return output.line(
+          this.history
+            .map((line, i) => `${i} - ${line}`)
+            .slice(-HISTORY_SHOWN)
+            .join('\n'),
+        );
+      case 'printwatches':
+        if (first === undefined)
+          output.line(`printwatches is ${this.printsWatches ? 'on' : 'off'}`);
+        else this.printsWatches = first === 'on';
+        return;
+      default:
+        return this.request([...(ALIASES.get(name) ?? [name]), ...words]);
+    }
+  }
+
+  private async request([name = '', ...words]: readonly string[]): Promise<void> {
+    const { zk, watches, note } = this;
+    const { output } = this.host;
+    const command = COMMANDS.get(name);
+    if (command === undefined) {
+      this.exitCode = COMMAND_NOT_FOUND;
+      return note(`${HELP}\nCommand not found: Command not found ${name}`);
+    }
+    if (zk === null || zk.state === 'closed') {
+      this.exitCode = ExitCode.unexpected;
+      return output.line('Not connected');
+    }
+    const { operands, options } = parseWords(words, command.options ?? '');
+    if (operands.length < command.operandsMin) throw new CommandError(`${name} ${command.usage}`);
+    await command.run({ zk, path: operands[0] ?? '', operands, options, watches, output, note });
+  }
+
+  private redo(index: number): Promise<void> {
+    const current = this.history.length - 1;
+    const line = index < current ? this.history[index] : undefined;
+    if (line === undefined) throw new CommandError('Command index out of range');
+    const words = splitWords(line);
+    if (words[0] === 'redo') throw new CommandError('No redoing redos');
+    this.history[current] = line;
+    return this.run(words);
+  }
+
+  private async connect(servers: string): Promise<void> {
+    await this.zk?.close();
+    this.servers = servers;
+    const zk = await this.host.connect(servers);
+    this.zk = zk;
+    this.watches = new Watches((text) => this.report(text));
+    zk.onState(({ state }) => this.stateChanged(zk, state));
+    this.stateChanged(zk, zk.state);
+  }
+
+  private stateChanged(zk: Client, state: SessionState): void {
+    if (state === 'connecting') return;
+    const names = {
+      connected: zk.isReadOnly ? 'ConnectedReadOnly' : 'SyncConnected',
+      suspended: 'Disconnected',
+      lost: 'Expired',
+      closed: zk.closeReason === null ? 'Closed' : 'AuthFailed',
+    };
+    this.report(eventText(names[state]));
+    // A script must not continue in a new session as if it still had its ephemerals.
+    if (state === 'lost') void zk.close();
+  }
+
+  private report(event: string): void {
+    if (this.printsWatches) this.printEvent(event);
+  }
+
+  private readonly note = (text: string): void => {
+    this.host.terminal.err(`${escapeForTerminal(text)}\n`);
+  };
+}

@@ -1,0 +1,155 @@
+import { InvalidACLError } from '../../client/errors.ts';
+import type { NodeOptions } from '../../client/node-options.ts';
+import { CommandError } from '../exit-code.ts';
+import { parseAcl, permsText } from '../znodes/acl.ts';
+import { hexDump, statText } from '../znodes/format.ts';
+import { childPath, statOf, traverse } from '../znodes/traverse.ts';
+import { removeSubtree } from '../znodes/write.ts';
+import {
+  expectedVersion,
+  type Invocation,
+  printStatIfAsked,
+  type ShellCommands,
+  watchIfAsked,
+} from './command.ts';
+import { failureText, keeperMessage } from './errors.ts';
+import { parseInteger } from './syntax.ts';
+
+export const ZNODE_COMMANDS: ShellCommands = {
+  create: {
+    usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl]',
+    options: 's e c t:',
+    operandsMin: 1,
+    run: create,
+  },
+  delete: {
+    usage: '[-v version] path',
+    options: 'v:',
+    operandsMin: 1,
+    run: ({ zk, path, options, operands }) =>
+      zk.delete(path, expectedVersion(options.get('v') ?? operands[1])),
+  },
+  deleteall: {
+    usage: 'path [-b batch size]',
+    options: 'b:',
+    operandsMin: 1,
+    run: ({ zk, path }) => removeSubtree(zk, path),
+  },
+  get: { usage: '[-s] [-w] [-b] [-x] path', options: 's w b x', operandsMin: 1, run: get },
+  set: { usage: 'path data [-s] [-v version] [-b]', options: 's v: b', operandsMin: 2, run: set },
+  ls: { usage: '[-s] [-w] [-R] path', options: 's w R', operandsMin: 1, run: list },
+  stat: {
+    usage: '[-w] path',
+    options: 'w',
+    operandsMin: 1,
+    run: async (call) =>
+      call.output.line(statText(await statOf(call.zk, call.path, watchIfAsked(call, 'data')))),
+  },
+  getAcl: { usage: '[-s] path', options: 's', operandsMin: 1, run: getAcl },
+  setAcl: {
+    usage: '[-s] [-v version] [-R] path acl',
+    options: 's v: R',
+    operandsMin: 2,
+    run: setAcl,
+  },
+  getAllChildrenNumber: {
+    usage: 'path',
+    operandsMin: 1,
+    run: async ({ zk, path, output }) => output.line(`${await zk.getAllChildrenNumber(path)}`),
+  },
+};
+
+function createMode({ options }: Invocation): NodeOptions {
+  const sequential = options.has('s');
+  if (options.has('c') && (sequential || options.has('e'))) {
+    throw new CommandError(
+      '-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.',
+    );
+  }
+  const mode = options.has('e') ? 'ephemeral' : options.has('c') ? 'container' : 'persistent';
+  const ttl = options.get('t');
+  if (ttl === undefined) return { mode, sequential };
+  const ttlMs = parseInteger(ttl, '-t argument must be a long value');
+  if (mode === 'persistent') return { sequential, ttlMs };
+  const kind = mode === 'ephemeral' ? 'Ephemeral' : 'Container';
+  throw new CommandError(`TTLs cannot be used with ${kind} znodes`);
+}
+
+async function create(call: Invocation): Promise<void> {
+  const { zk, path, note } = call;
+  const [, data = null, aclText] = call.operands;
+  const acl = aclText === undefined ? zk.defaultAcl : parseAcl(aclText, note);
+  try {
+    note(`Created ${await zk.create(path, data, { ...createMode(call), acl })}`);
+  } catch (error) {
+    if (error instanceof InvalidACLError) note(keeperMessage(error));
+    throw error;
+  }
+}
+
+async function get(call: Invocation): Promise<void> {
+  const { zk, path, options, output } = call;
+  const { data, stat } = await zk.getData(path, { ...watchIfAsked(call, 'data'), as: 'nullable' });
+  const bytes = data === null ? Buffer.from('null') : Buffer.from(data);
+  if (options.has('x')) output.write(hexDump(bytes));
+  else output.write(options.has('b') ? bytes.toString('base64') : bytes);
+  output.write('\n');
+  printStatIfAsked(call, stat);
+}
+
+async function set(call: Invocation): Promise<void> {
+  const { zk, path, options } = call;
+  const [, text = ''] = call.operands;
+  // Buffer.from would skip invalid characters and store the rest.
+  if (options.has('b') && (!/^[A-Za-z\d+/]*={0,2}$/.test(text) || text.length % 4 === 1)) {
+    throw new CommandError('-b data must be base64');
+  }
+  const data = Buffer.from(text, options.has('b') ? 'base64' : 'utf8');
+  printStatIfAsked(call, await zk.setData(path, data, expectedVersion(options.get('v'))));
+}
+
+async function list(call: Invocation): Promise<void> {
+  const { zk, path, options, output } = call;
+  const read = watchIfAsked(call, 'children');
+  if (!options.has('R')) {
+    const { children, stat } = await zk.getChildrenWithStat(path, read);
+    output.line(`[${children.sort().join(', ')}]`);
+    return printStatIfAsked(call, stat);
+  }
+  await zk.getData(path, watchIfAsked(call, 'data'));
+  output.line(path);
+  const denied: Error[] = [];
+  for await (const visit of traverse(zk, path, { read, onDenied: (error) => denied.push(error) })) {
+    if (read.watch) call.watches.added('children', visit.path);
+    // zkCli prints all children of a znode before it descends into the first.
+    output.write(visit.children.map((name) => `${childPath(visit.path, name)}\n`).join(''));
+    if (!(await output.flush())) return;
+  }
+  throwAll(denied);
+}
+
+async function getAcl(call: Invocation): Promise<void> {
+  const { acl, stat } = await call.zk.getACL(call.path);
+  for (const { scheme, id, perms } of acl) {
+    call.output.line(`'${scheme},'${id.replace(/[\0\n\r,}%]/g, encodeURIComponent)}`);
+    call.output.line(`: ${permsText(perms)}`);
+  }
+  printStatIfAsked(call, stat);
+}
+
+async function setAcl(call: Invocation): Promise<void> {
+  const { zk, path, options, operands, note } = call;
+  const acl = parseAcl(operands[1] ?? '', note);
+  const version = expectedVersion(options.get('v'));
+  if (!options.has('R')) return printStatIfAsked(call, await zk.setACL(path, acl, version));
+  const failures: Error[] = [];
+  const collect = (error: Error): number => failures.push(error);
+  for await (const visit of traverse(zk, path, { onDenied: collect })) {
+    await zk.setACL(visit.path, acl, version).catch(collect);
+  }
+  throwAll(failures);
+}
+
+function throwAll(errors: readonly Error[]): void {
+  if (errors.length > 0) throw new CommandError([...new Set(errors.map(failureText))].join('\n'));
+}

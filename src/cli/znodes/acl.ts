@@ -1,0 +1,31 @@
+import type { AclEntry } from '../../client/reply.ts';
+import { Perm } from '../../protocol/constants.ts';
+
+const LETTERS = new Map<string, number>([
+  ['c', Perm.create],
+  ['d', Perm.delete],
+  ['r', Perm.read],
+  ['w', Perm.write],
+  ['a', Perm.admin],
+]);
+
+export function permsText(perms: number): string {
+  return [...LETTERS].map(([letter, bit]) => (perms & bit ? letter : '')).join('');
+}
+
+/** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */
+export function parseAcl(text: string, report: (problem: string) => void): AclEntry[] {
+  return text.split(',').flatMap((entry) => {
+    const [, scheme, id = '', letters = ''] = /^([^:]*):(.*):([^:]*)$/.exec(entry) ?? [];
+    if (scheme === undefined) {
+      report(`${entry} does not have the form scheme:id:perm`);
+      return [];
+    }
+    let perms = 0;
+    for (const letter of letters) {
+      if (!LETTERS.has(letter)) report(`Unknown perm type: ${letter}`);
+      perms |= LETTERS.get(letter) ?? 0;
+    }
+    return [{ scheme, id, perms }];
+  });
+}

@@ -1,0 +1,94 @@
+import { NoAuthError, NoNodeError } from '../../client/errors.ts';
+import { bytesText, columns } from '../terminal.ts';
+import { statJson } from './format.ts';
+import type { ZnodeRun } from './run.ts';
+import { traverse, type Visit } from './traverse.ts';
+
+function visitJson({ path, depth, stat }: Visit): object {
+  return { path, depth, stat: stat && statJson(stat) };
+}
+
+export async function tree(
+  { zk, path, json, output, fail }: ZnodeRun,
+  { depth }: { depth?: number },
+): Promise<void> {
+  const indents = ['', ''];
+  for await (const visit of traverse(zk, path, { depth, onDenied: fail })) {
+    if (json) output.json(visitJson(visit));
+    else if (visit.depth === 0) output.line(path);
+    else {
+      const indent = indents[visit.depth];
+      output.line(`${indent}${visit.isLastSibling ? '└── ' : '├── '}${visit.name}`);
+      indents[visit.depth + 1] = `${indent}${visit.isLastSibling ? '    ' : '│   '}`;
+    }
+    if (!(await output.flush())) return;
+  }
+}
+
+export interface FindArguments {
+  readonly depth?: number;
+  readonly name?: string;
+  readonly contains?: string;
+  readonly ephemeral?: boolean;
+  readonly minBytes?: number;
+}
+
+function globPattern(glob: string): RegExp {
+  const escaped = glob.replace(/[\\^$.+()[\]{}|]/g, '\\$&');
+  return new RegExp(`^${escaped.replaceAll('?', '.').replace(/\*+/g, '.*')}$`, 's');
+}
+
+export async function find(run: ZnodeRun, args: FindArguments): Promise<void> {
+  const { zk, path, json, output, fail } = run;
+  const { depth, contains, ephemeral, minBytes = 0 } = args;
+  const name = globPattern(args.name ?? '*');
+  const bytesMin = Math.max(minBytes, Buffer.byteLength(contains ?? ''));
+  for await (const visit of traverse(zk, path, { depth, onDenied: fail })) {
+    if (!name.test(visit.name) || (visit.stat?.dataLength ?? 0) < bytesMin) continue;
+    if (ephemeral && !visit.stat?.ephemeralOwner) continue;
+    if (contains && !(await hasText(run, visit.path, contains))) continue;
+    if (json) output.json(visitJson(visit));
+    else output.line(visit.path);
+    if (!(await output.flush())) return;
+  }
+}
+
+async function hasText({ zk, fail }: ZnodeRun, path: string, text: string): Promise<boolean> {
+  try {
+    return Buffer.from((await zk.getData(path)).data).includes(text);
+  } catch (error) {
+    if (error instanceof NoAuthError) fail(error);
+    else if (!(error instanceof NoNodeError)) throw error;
+    return false;
+  }
+}
+
+interface Usage {
+  readonly path: string;
+  bytes: number;
+  znodes: number;
+}
+
+export async function dataUsage(
+  { zk, path, json, output, fail }: ZnodeRun,
+  { depth }: { depth: number },
+): Promise<void> {
+  const totals: Usage[] = [];
+  const ancestors: Usage[] = [];
+  for await (const visit of traverse(zk, path, { onDenied: fail })) {
+    if (visit.depth <= depth) {
+      const usage = { path: visit.path, bytes: 0, znodes: 0 };
+      ancestors.length = visit.depth;
+      ancestors.push(usage);
+      totals.push(usage);
+    }
+    for (const usage of ancestors) {
+      usage.bytes += visit.stat?.dataLength ?? 0;
+      usage.znodes += 1;
+    }
+  }
+  totals.sort((a, b) => b.bytes - a.bytes);
+  if (json) return output.json(totals);
+  const rows = totals.map((usage) => [bytesText(usage.bytes), `${usage.znodes}`, usage.path]);
+  output.write(columns([['data', 'znodes', 'path'], ...rows]));
+}
