@@ -20,6 +20,7 @@ import {
   type ServerPhase,
   type ServerStatus,
   type StorageStatus,
+  type Volume,
   versionText,
 } from './status.ts';
 
@@ -29,6 +30,7 @@ const SAMPLE_INTERVAL_MS = 5_000;
 /** Bytes below a directory, sampled beside the loop. */
 export interface MeasuredDirectory {
   readonly bytes: number;
+  readonly volume?: Volume | null;
   sample(): Promise<void>;
 }
 
@@ -156,6 +158,11 @@ export class ProcessStatus implements ServerStatus {
 
   logDirBytes(): number {
     return this.logDir.bytes;
+  }
+
+  volume(): Volume | null {
+    const volumes = [this.dataDir, this.logDir].flatMap(({ volume }) => volume ?? []);
+    return volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null;
   }
 
   environment(): ReturnType<ProcessProbe['environment']> {

@@ -59,6 +59,8 @@ export interface EnsembleStatus {
   peerState(): string;
   /** How many voters there are. */
   voters(): number;
+  /** 0 means a majority, which is also the default. */
+  quorumSizes?(): { readonly electionSize: number; readonly writeSize: number };
   /** Null unless this server leads. */
   followers(): readonly FollowerStatus[] | null;
   /** How long it has been leading. */
@@ -126,6 +128,11 @@ export interface LoopDelay {
   reset(): void;
 }
 
+export interface Volume {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
 /** What storage and recovery have measured. */
 export interface StorageStatus {
   /** Writing a snapshot, in ms. */
@@ -175,6 +182,8 @@ export interface ServerStatus {
   /** Sizes of the files in the data directory and the log directory. */
   dataDirBytes(): number;
   logDirBytes(): number;
+  /** Of their volumes, the one with less free space. Null until it is measured. */
+  volume?(): Volume | null;
   /** `envi` from host.name on; the version goes in front. */
   environment(): readonly (readonly [key: string, value: string])[];
   /** -1 where the platform does not tell. */

@@ -8,6 +8,7 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   'envi',
   'gtmk',
   'hash',
+  'hlth',
   'isro',
   'mbrs',
   'mntr',

@@ -411,7 +411,7 @@ describe('values that depend on others', () => {
 
 describe('four-letter words', () => {
   it('always include srvr, and isro where read-only mode is on', () => {
-    expect(configOf().fourLetterWhitelist).toEqual(['mbrs', 'srvr']);
+    expect(configOf().fourLetterWhitelist).toEqual(['hlth', 'mbrs', 'srvr']);
     const readOnly = configOf('readonlymode.enabled=true', '4lw.commands.whitelist=srvr');
     expect(readOnly.fourLetterWhitelist).toEqual(['isro', 'srvr']);
     expect(configOf('4lw.commands.whitelist=ruok, mntr').fourLetterWhitelist).toEqual([
@@ -422,7 +422,7 @@ describe('four-letter words', () => {
   });
 
   it('are all there with *', () => {
-    expect(configOf('4lw.commands.whitelist=*').fourLetterWhitelist).toHaveLength(19);
+    expect(configOf('4lw.commands.whitelist=*').fourLetterWhitelist).toHaveLength(20);
     expect(warningsOf('4lw.commands.whitelist=*')).toEqual([]);
   });
 

@@ -18,7 +18,9 @@ export interface ServerKeys {
   readonly secureClientPortAddress?: string;
   /** Accepts TLS and plaintext on the client port. Default: false. */
   readonly 'client.portUnification'?: boolean;
-  /** Enabled four-letter words, or `*` for all. `srvr` is always enabled. Default: srvr,mbrs. */
+  /**
+   * Enabled four-letter words, or `*` for all. `srvr` is always enabled. Default: srvr,mbrs,hlth.
+   */
   readonly '4lw.commands.whitelist'?: string | readonly string[];
   /** Base time unit. Session timeouts are derived from it and rounded to it. Default: 3000. */
   readonly tickTime?: number;

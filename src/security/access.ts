@@ -98,6 +98,7 @@ export const ACCESS: AccessTable = {
     envi: 'whitelist',
     gtmk: 'whitelist',
     hash: 'whitelist',
+    hlth: 'whitelist',
     isro: 'whitelist',
     mbrs: 'whitelist',
     mntr: 'whitelist',

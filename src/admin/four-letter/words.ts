@@ -9,6 +9,7 @@ import {
 } from './configuration.ts';
 import { connectionLines, resetConnections } from './connections.ts';
 import { dumpText } from './dump.ts';
+import { healthText } from './health.ts';
 import { membersText } from './members.ts';
 import { monitorText } from './monitor.ts';
 import { readOnlyText, resetServer, serverText, statusText } from './status.ts';
@@ -45,6 +46,7 @@ const PROCESS_ANSWERS: Readonly<Record<string, ProcessAnswer>> = {
   ruok: () => 'imok',
   isro: readOnlyText,
   envi: environmentText,
+  hlth: healthText,
   mbrs: membersText,
 };
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';

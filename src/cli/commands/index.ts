@@ -17,6 +17,7 @@ import { registerRescue } from './rescue.ts';
 import { registerRestore } from './restore.ts';
 import { registerServe } from './serve.ts';
 import { registerShell } from './shell.ts';
+import { registerStatus } from './status.ts';
 import { registerVersion } from './version.ts';
 import { registerZnodes } from './znodes.ts';
 
@@ -25,6 +26,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerServe,
   registerEnsemble,
   registerReplace,
+  registerStatus,
   registerMembers,
   registerCheck,
   registerBackup,

@@ -57,7 +57,7 @@ export const clientPort: KeySection = {
     honoured(
       '4lw.commands.whitelist',
       list([...FOUR_LETTER_WORDS, '*']),
-      'srvr,mbrs',
+      'srvr,mbrs,hlth',
       'Enabled four-letter words, or `*` for all. `srvr` is always enabled.',
     ),
     accepted(

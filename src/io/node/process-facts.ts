@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, stat, statfs } from 'node:fs/promises';
 import { homedir, hostname, release, tmpdir, type, userInfo } from 'node:os';
 import { dirname } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -102,6 +102,7 @@ export class DirectorySize {
   private readonly directory: string;
   private sampling = false;
   bytes = 0;
+  volume: { readonly freeBytes: number; readonly totalBytes: number } | null = null;
 
   constructor(directory: string) {
     this.directory = directory;
@@ -114,6 +115,8 @@ export class DirectorySize {
     this.sampling = true;
     try {
       this.bytes = await directoryBytes(this.directory);
+      const { bavail, blocks, bsize } = await statfs(this.directory);
+      this.volume = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
     } catch {
       // The directory may be gone or unreadable; storage reports that, and does so better.
     } finally {

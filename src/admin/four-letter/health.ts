@@ -1,0 +1,45 @@
+import type { FollowerStatus, ServerPhase, ServerStatus, Volume } from '../status.ts';
+
+/** The answer to `hlth`. Other versions of `quoll status` read it, so only add fields. */
+export interface Health {
+  readonly version: string;
+  readonly phase: ServerPhase;
+  readonly serverId: number;
+  /** -1 without a TLS port. */
+  readonly securePort: number;
+  readonly usedBytes: number;
+  readonly volume: Volume | null;
+  readonly refusesWrites: boolean;
+  readonly ensemble: {
+    readonly membership: string;
+    /** 0 means a majority. */
+    readonly electionSize: number;
+    readonly writeSize: number;
+    readonly hasMismatch: boolean;
+    readonly followers: readonly FollowerStatus[] | null;
+  } | null;
+}
+
+/** `hlth`: one line of JSON. It is enabled by default, so it names no znode, client or file. */
+export function healthText(status: ServerStatus): string {
+  const { conf, ensemble } = status;
+  const { electionSize = 0, writeSize = 0 } = ensemble?.quorumSizes?.() ?? {};
+  const logBytes = conf.dataLogDir === conf.dataDir ? 0 : status.logDirBytes();
+  const health: Health = {
+    version: status.version,
+    phase: status.phase,
+    serverId: conf.serverId,
+    securePort: conf.secureClientPort,
+    usedBytes: status.dataDirBytes() + logBytes,
+    volume: status.volume?.() ?? null,
+    refusesWrites: status.storage.refusesWrites(),
+    ensemble: ensemble && {
+      membership: ensemble.membershipText(),
+      electionSize,
+      writeSize,
+      hasMismatch: ensemble.hasMembershipMismatch(),
+      followers: ensemble.followers(),
+    },
+  };
+  return `${JSON.stringify(health)}\n`;
+}

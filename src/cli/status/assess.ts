@@ -1,0 +1,177 @@
+import type { FollowerStatus } from '../../admin/status.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import { Quorums } from '../../paxos/quorum.ts';
+import { bytesText } from '../terminal.ts';
+import type { Member, Survey } from './survey.ts';
+import { failureTolerance } from './tolerance.ts';
+
+const LAG_MAX = 10_000;
+const FREE_SHARE_MIN = 0.1;
+const FREE_BYTES_MIN = 2 ** 30;
+
+/** Severity and advice by finding. A note does not affect the exit code. */
+const FINDINGS = {
+  'no-service': ['error', 'Check --server and the TLS options, and start the stopped servers.'],
+  'no-quorum': [
+    'error',
+    'Start or reconnect the missing voters. If their data is lost, see quoll rescue --help.',
+  ],
+  'no-writes': ['error', 'Free disk space. Writes resume without a restart.'],
+  'several-leaders': [
+    'warning',
+    'If this lasts, check that the servers have the same server lines and that --server names one ensemble.',
+  ],
+  'membership-unknown': [
+    'warning',
+    'Add conf (ZooKeeper) or hlth (Quoll) to 4lw.commands.whitelist, or pass credentials.',
+  ],
+  unreachable: ['warning', 'Start it, or check its log and the network.'],
+  'not-serving': [
+    'warning',
+    'If this lasts, check its log and that it can reach the quorum ports of the voters.',
+  ],
+  'writes-refused': ['warning', 'Free space in its dataDir and dataLogDir, or enlarge the volume.'],
+  'low-disk': ['warning', 'Free space or enlarge the volume.'],
+  lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
+  'membership-mismatch': [
+    'warning',
+    "Give all servers the same server lines and finish the rolling restart. The leader's log has the reason.",
+  ],
+  'not-inspected': [
+    'note',
+    'To check its disk, add an address that is reachable from here to --server.',
+  ],
+  'limited-checks': [
+    'note',
+    'Add hlth to 4lw.commands.whitelist, and upgrade servers that do not have it.',
+  ],
+  'mixed-versions': ['note', 'Finish the rolling upgrade.'],
+} as const;
+
+export interface Finding {
+  readonly code: keyof typeof FINDINGS;
+  readonly severity: 'error' | 'warning' | 'note';
+  readonly message: string;
+  readonly advice: string;
+}
+
+export interface Assessment {
+  readonly status: 'healthy' | 'degraded' | 'unavailable';
+  /** Null if the membership is unknown. */
+  readonly failuresTolerated: number | null;
+  readonly findings: readonly Finding[];
+}
+
+function finding(code: Finding['code'], message: string): Finding {
+  const [severity, advice] = FINDINGS[code];
+  return { code, severity, message, advice };
+}
+
+export function shortVersion({ version }: Member): string | null {
+  if (version === undefined) return null;
+  const quoll = /-quoll-([^,]+)/.exec(version);
+  return quoll ? `Quoll ${quoll[1]}` : `ZooKeeper ${version.replace(/[-,].*/, '')}`;
+}
+
+function isServing({ mode }: Member): boolean {
+  return mode !== undefined && mode !== 'read-only';
+}
+
+export function assess({ members, quorum }: Survey): Assessment {
+  const followers = members.flatMap(({ health }) => health?.ensemble?.followers ?? []);
+  const linkOf = (member: Member): FollowerStatus | undefined =>
+    followers.find(({ id }) => id === member.id);
+  const up = members.filter((member) => isUp(member, linkOf(member)));
+  const writable = up.filter(({ refusesWrites }) => !refusesWrites);
+  const idsOf = (some: Member[]): Set<number> => new Set(some.flatMap(({ id }) => id ?? []));
+  const isQuorum = (some: Member[]): boolean =>
+    quorum === null ? some.length > 0 : new Quorums(quorum).isWriteQuorum(idsOf(some));
+
+  const findings = members.flatMap((member) => [...memberFindings(member, linkOf(member))]);
+  findings.push(...ensembleFindings({ members, quorum }));
+  if (quorum !== null && !isQuorum(up)) {
+    const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
+    findings.unshift(
+      finding(
+        'no-quorum',
+        `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`,
+      ),
+    );
+  } else if (up.length === 0) {
+    findings.unshift(finding('no-service', 'no server is serving requests'));
+  } else if (!isQuorum(writable)) {
+    findings.unshift(finding('no-writes', 'too few servers have disk space to accept writes'));
+  }
+
+  const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
+  const status = has('error') ? 'unavailable' : has('warning') ? 'degraded' : 'healthy';
+  const isStandalone = members.some(({ mode }) => mode === 'standalone');
+  const tolerance = quorum && Math.max(0, failureTolerance(quorum, idsOf(writable)));
+  return { status, failuresTolerated: tolerance ?? (isStandalone ? 0 : null), findings };
+}
+
+/** The leader's view counts too, because a client port may be unreachable only from here. */
+function isUp(member: Member, link?: FollowerStatus): boolean {
+  const isInSync = link?.isConnected && link.isSynced;
+  if (member.error !== undefined) return isInSync ?? member.isDynamic ?? false;
+  return isServing(member) && isInSync !== false;
+}
+
+function* memberFindings(member: Member, link?: FollowerStatus): Generator<Finding> {
+  const { id, peer, error, health, lag = 0 } = member;
+  const name = `server ${id ?? (peer && formatAddress(peer))}`;
+  if (error !== undefined) {
+    if (isUp(member, link))
+      yield finding(
+        'not-inspected',
+        `${name} is up according to its peers, but did not answer: ${error}`,
+      );
+    else yield finding('unreachable', `${name} is unreachable: ${error}`);
+    return;
+  }
+  if (!isServing(member)) {
+    const reason = health && health.phase !== 'running' ? health.phase : 'no leader';
+    yield finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`);
+  } else if (!isUp(member, link)) {
+    yield finding('lagging', `${name} is not in sync with the leader`);
+  } else if (lag > LAG_MAX) {
+    yield finding('lagging', `${name} is ${lag} transactions behind the leader`);
+  }
+  const volume = health?.volume;
+  // Without hlth, read-only mode cannot be told from a full disk.
+  if (member.refusesWrites && (health || isServing(member))) {
+    yield finding('writes-refused', `${name} refuses writes because its disk is full`);
+  } else if (
+    volume &&
+    volume.freeBytes <
+      Math.min(FREE_SHARE_MIN * volume.totalBytes, FREE_BYTES_MIN + health.usedBytes)
+  ) {
+    yield finding('low-disk', `${name} has only ${bytesText(volume.freeBytes)} of free disk space`);
+  }
+  if (member.hasMismatch)
+    yield finding('membership-mismatch', `the server lines of ${name} differ from the membership`);
+}
+
+function* ensembleFindings({ members, quorum }: Survey): Generator<Finding> {
+  // A leader without an id can be a second address of a listed member.
+  const leaders = members.filter(
+    ({ mode, id }) => mode === 'standalone' || (mode === 'leader' && id !== undefined),
+  );
+  if (leaders.length > 1)
+    yield finding('several-leaders', `${leaders.length} servers are leaders or standalone`);
+  if (quorum === null && members.some((one) => isServing(one) && one.mode !== 'standalone')) {
+    yield finding(
+      'membership-unknown',
+      'cannot read the membership, so only the given servers were checked',
+    );
+  }
+  if (members.some(({ version, health }) => version?.includes('quoll') && !health)) {
+    yield finding(
+      'limited-checks',
+      'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',
+    );
+  }
+  const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
+  if (versions.size > 1)
+    yield finding('mixed-versions', `versions differ: ${[...versions].join(', ')}`);
+}

@@ -1,0 +1,86 @@
+import type { Health } from '../../admin/four-letter/health.ts';
+import { errorOf } from '../../base/error-of.ts';
+import type { Peer } from '../../io/network.ts';
+
+export interface StatusHost {
+  ask(server: Peer, word: string): Promise<string>;
+  /** Opens a session to read /zookeeper/config. */
+  readConfig(server: Peer): Promise<{ text: string; sessionId: bigint }>;
+}
+
+/** What one server reports about itself. A field is undefined if no enabled word reports it. */
+export interface Probe {
+  readonly peer?: Peer;
+  /** Why there is no answer. */
+  readonly error?: string;
+  readonly id?: number | undefined;
+  /** As in `srvr`; undefined while the server is not serving. */
+  readonly mode?: string | undefined;
+  readonly version?: string | undefined;
+  readonly membership?: string | undefined;
+  readonly usedBytes?: number | undefined;
+  readonly refusesWrites?: boolean;
+  readonly hasMismatch?: boolean;
+  readonly health?: Health;
+}
+
+/** A value from the answer to `srvr`, `mntr`, `conf` or `dirs`. */
+export function field(text: string, name: string): string | undefined {
+  return new RegExp(`^${name}(?:: |=|\t)(.*)$`, 'm').exec(text)?.[1];
+}
+
+export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
+  let srvr: string;
+  try {
+    srvr = await host.ask(peer, 'srvr');
+  } catch (error) {
+    return { peer, error: errorOf(error).message };
+  }
+  if (!/zookeeper/i.test(srvr))
+    return { peer, error: 'no valid answer to srvr; a TLS port needs --tls' };
+  const base = { peer, mode: field(srvr, 'Mode'), version: field(srvr, 'Zookeeper version') };
+  // Apache ZooKeeper logs a warning for each word that it does not know.
+  const isApache = base.version?.includes('quoll') === false;
+  const health = isApache ? null : await askHealth(host, peer);
+  if (health === null) return { ...base, ...(await askStandardWords(host, peer)) };
+  const { version, usedBytes, refusesWrites, ensemble, serverId } = health;
+  const id = base.mode === 'standalone' ? undefined : serverId;
+  const { membership, hasMismatch = false } = ensemble ?? {};
+  return { ...base, id, version, usedBytes, refusesWrites, membership, hasMismatch, health };
+}
+
+async function askHealth(host: StatusHost, peer: Peer): Promise<Health | null> {
+  try {
+    return JSON.parse(await host.ask(peer, 'hlth'));
+  } catch {
+    return null;
+  }
+}
+
+async function askStandardWords(host: StatusHost, peer: Peer): Promise<Probe> {
+  const words = ['mntr', 'conf', 'isro'].map((word) => host.ask(peer, word).catch(() => ''));
+  const [mntr = '', conf = '', isro] = await Promise.all(words);
+  const membership = conf.split('membership: \n')[1];
+  const isShared = field(conf, 'dataDir') === field(conf, 'dataLogDir');
+  const logBytes = isShared ? 0 : Number(field(conf, 'dataLogSize'));
+  return {
+    membership,
+    id: membership === undefined ? undefined : Number(field(conf, 'serverId')),
+    usedBytes: Number(field(conf, 'dataDirSize')) + logBytes || undefined,
+    refusesWrites: isro === 'ro' || field(mntr, 'zk_quoll_writes_refused') === '1',
+    hasMismatch: field(mntr, 'zk_quoll_membership_mismatch') === '1',
+  };
+}
+
+/** Like `probe`, but opens a session if no word reports the membership. */
+export async function probeSeed(host: StatusHost, peer: Peer): Promise<Probe> {
+  const found = await probe(host, peer);
+  if (found.membership !== undefined || (found.mode ?? 'standalone') === 'standalone') return found;
+  const config = await host.readConfig(peer).catch(() => null);
+  if (config === null) return found;
+  // ZooKeeper puts the server's id in the top byte of its session ids.
+  const id = found.version?.includes('quoll')
+    ? undefined
+    : Number(BigInt.asUintN(8, config.sessionId >> 56n));
+  return { ...found, id, membership: config.text };
+}

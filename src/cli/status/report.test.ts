@@ -1,0 +1,113 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { healthText } from '../../admin/four-letter/health.ts';
+import { STATUS } from '../../admin/four-letter/words.test-helper.ts';
+import type { EnsembleStatus } from '../../admin/status.ts';
+import { Quorums } from '../../paxos/quorum.ts';
+import { reportOf } from './report.ts';
+import { survey } from './survey.ts';
+import { failureTolerance } from './tolerance.ts';
+
+const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
+
+/** Surveys a mock ensemble through server 2. Server 1 leads, and each server has the given fault. */
+async function check(faults: string[], { version = STATUS.version, words = ['hlth'] } = {}) {
+  const ask = async ({ host }: { host: string }, word: string) => {
+    const id = Number(host.at(-1));
+    const fault = faults[id - 1];
+    if (fault === 'down' || fault === 'firewalled') throw new Error('refused');
+    const zxid = fault === 'slow' ? '0x100000001' : '0x100010001';
+    if (word === 'srvr')
+      return `Zookeeper version: ${version}\nZxid: ${zxid}\nMode: ${id === 1 ? 'leader' : 'follower'}\n`;
+    if (!words.includes(word)) return 'not in the whitelist';
+    if (word === 'mntr') return `zk_quoll_writes_refused\t${Number(fault === 'full')}\n`;
+    const followers = [2, 3].map((id) => ({
+      id,
+      role: 'voter',
+      lagSlots: 0,
+      isSynced: true,
+      isConnected: faults[id - 1] !== 'down',
+    }));
+    const ensemble = {
+      membershipText: () => LINES,
+      hasMembershipMismatch: () => fault === 'edited',
+      followers: () => (id === 1 ? followers : null),
+    };
+    return healthText({
+      ...STATUS,
+      conf: { ...STATUS.conf, serverId: id },
+      storage: { ...STATUS.storage, refusesWrites: () => fault === 'full' },
+      volume: () => ({ totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 }),
+      ensemble: ensemble as unknown as EnsembleStatus,
+    });
+  };
+  const readConfig = async () => ({ text: LINES, sessionId: 2n << 56n });
+  const report = reportOf(await survey({ ask, readConfig }, [{ host: 'zk2', port: 2181 }]));
+  return [report.status, report.failuresTolerated, ...report.findings.map(({ code }) => code)];
+}
+
+it.each([
+  [[], ['healthy', 1]],
+  [
+    ['', '', 'down'],
+    ['degraded', 0, 'unreachable'],
+  ],
+  [
+    ['', '', 'firewalled'],
+    ['healthy', 1, 'not-inspected'],
+  ],
+  [
+    ['', '', 'slow'],
+    ['degraded', 1, 'lagging'],
+  ],
+  [['low'], ['degraded', 1, 'low-disk']],
+  [['edited'], ['degraded', 1, 'membership-mismatch']],
+  [
+    ['', 'full'],
+    ['degraded', 0, 'writes-refused'],
+  ],
+  [
+    ['', 'full', 'down'],
+    ['unavailable', 0, 'no-writes', 'writes-refused', 'unreachable'],
+  ],
+  [
+    ['down', '', 'down'],
+    ['unavailable', 0, 'no-quorum', 'unreachable', 'unreachable'],
+  ],
+  [
+    ['', 'down'],
+    ['unavailable', null, 'no-service', 'unreachable'],
+  ],
+])('assesses %j as %j', async (faults, expected) => {
+  expect(await check(faults)).toEqual(expected);
+});
+
+it('falls back to the enabled words', async () => {
+  expect(await check(['', 'full'], { words: ['mntr'] })).toEqual([
+    'degraded',
+    0,
+    'writes-refused',
+    'limited-checks',
+  ]);
+  expect(await check([], { version: '3.9.5-abc', words: [] })).toEqual(['healthy', 1]);
+});
+
+it('computes the tolerance that an exhaustive search finds', () => {
+  const voter = fc.record({ weight: fc.nat(3), group: fc.nat(2), health: fc.nat(5) });
+  fc.assert(
+    fc.property(
+      fc.array(voter, { minLength: 1, maxLength: 7 }),
+      fc.boolean(),
+      (drawn, hierarchical) => {
+        const voters = drawn.map((one, id) => ({ ...one, id }));
+        const quorums = new Quorums({ voters, hierarchical, electionSize: 0, writeSize: 0 });
+        const search = (ids: number[]): number =>
+          quorums.isWriteQuorum(new Set(ids))
+            ? 1 + Math.min(...ids.map((_, i) => search(ids.toSpliced(i, 1))))
+            : -1;
+        const up = voters.filter(({ health }) => health > 0).map(({ id }) => id);
+        expect(Math.max(-1, failureTolerance(quorums.spec, new Set(up)))).toBe(search(up));
+      },
+    ),
+  );
+});

@@ -1,0 +1,62 @@
+import { printable } from '../../base/printable.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import { bytesText, columns, paint } from '../terminal.ts';
+import { type Assessment, assess, shortVersion } from './assess.ts';
+import type { Survey } from './survey.ts';
+
+const COLOURS = {
+  healthy: 'green',
+  degraded: 'yellow',
+  unavailable: 'red',
+  error: 'red',
+  warning: 'yellow',
+  note: 'cyan',
+} as const;
+
+/** The output of `quoll status --json`. Null means unknown. */
+export interface Report extends Assessment {
+  readonly members: readonly {
+    readonly id: number | null;
+    readonly address: string | null;
+    readonly role: string;
+    readonly lag: number | null;
+    readonly version: string | null;
+    readonly diskUsedBytes: number | null;
+    readonly diskFreeBytes: number | null;
+  }[];
+}
+
+export function reportOf(survey: Survey): Report {
+  const members = survey.members.map((member) => ({
+    id: member.id ?? null,
+    address: member.peer ? formatAddress(member.peer) : null,
+    role: member.mode ?? (member.error === undefined ? 'not-serving' : 'unreachable'),
+    lag: member.lag ?? null,
+    version: shortVersion(member),
+    diskUsedBytes: member.usedBytes ?? null,
+    diskFreeBytes: member.health?.volume?.freeBytes ?? null,
+  }));
+  return { ...assess(survey), members };
+}
+
+export function reportText(report: Report, colours: boolean): string {
+  const head = ['server', 'address', 'role', 'lag', 'version', 'disk used', 'disk free'];
+  const rows = report.members.map(({ id, address, role, lag, version, ...disk }) => [
+    ...[id, address, role, lag, version].map((cell) => printable(`${cell ?? '-'}`)),
+    ...[disk.diskUsedBytes, disk.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
+  ]);
+  const findings = report.findings.map(
+    ({ severity, message, advice }) =>
+      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${advice}\n`,
+  );
+  const status = paint(colours, COLOURS[report.status], report.status);
+  return `${columns([head, ...rows])}\n${status}: ${summary(report)}\n${findings.join('')}`;
+}
+
+function summary({ status, failuresTolerated: count, members }: Report): string {
+  if (status === 'unavailable') return 'no server is known to accept writes';
+  if (count === null) return 'failure tolerance is unknown';
+  if (members[0]?.role === 'standalone') return 'a standalone server has no failover';
+  if (count === 0) return 'one more voter failure can stop the ensemble';
+  return `the ensemble survives ${count} more voter ${count === 1 ? 'failure' : 'failures'}`;
+}

@@ -1,0 +1,152 @@
+import { parseProperties } from '../../base/properties.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import { joinedIn } from '../../client/member-list.ts';
+import type { Peer } from '../../io/network.ts';
+import type { QuorumSpec } from '../../paxos/quorum.ts';
+import {
+  type EnsembleText,
+  isVoter,
+  type NamedServer,
+  parseEnsemble,
+} from '../../protocol/ensemble-text.ts';
+import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
+import { parseMembers } from '../members.ts';
+import { field, type Probe, probe, probeSeed, type StatusHost } from './probe.ts';
+
+const PARALLEL_MAX = 64;
+
+export interface Member extends Probe {
+  /** Transactions behind the leader. */
+  readonly lag?: number;
+  /** Known only through gossip, which reports it alive. */
+  readonly isDynamic?: boolean;
+}
+
+export interface Survey {
+  readonly members: readonly Member[];
+  /** Null for a standalone server, or if no server reported the membership. */
+  readonly quorum: QuorumSpec | null;
+}
+
+type GossipRows = ReturnType<typeof parseMembers>;
+
+/** Finds the ensemble of the given servers, and asks each of its members. */
+export async function survey(host: StatusHost, servers: readonly Peer[]): Promise<Survey> {
+  const seeds = await mapInBatches(servers, (peer) => probeSeed(host, peer));
+  const source = bestSource(seeds);
+  let found = await expand(host, seeds, source);
+  // A server that is partitioned or was removed has an outdated membership.
+  const better = bestSource(found.members);
+  if (better?.mode === 'leader' && better.membership !== source?.membership) {
+    found = await expand(host, seeds, better);
+  }
+  return { ...found, members: await measureLag(host, found.members) };
+}
+
+function bestSource(probes: readonly Probe[]): Probe | undefined {
+  const known = probes.filter(({ membership }) => membership);
+  return known.find(({ mode }) => mode === 'leader') ?? known.find(({ mode }) => mode) ?? known[0];
+}
+
+function parseMembership(text = ''): EnsembleText | null {
+  const parsed = parseEnsemble(parseProperties(text).lines.map(({ key, value }) => [key, value]));
+  return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
+}
+
+async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe): Promise<Survey> {
+  const ensemble = parseMembership(source?.membership);
+  if (ensemble === null || source?.peer === undefined) return { members: seeds, quorum: null };
+  const { peer: origin, health } = source;
+  const { servers, hierarchical } = ensemble;
+  const mbrs = source.version?.includes('quoll')
+    ? await host.ask(origin, 'mbrs').catch(() => '')
+    : '';
+  const rows = mbrs.startsWith('status\t') ? parseMembers(mbrs) : [];
+  const hereId = Number(rows.find(({ here }) => here === 'here')?.server);
+  const unmatched = new Set(seeds);
+  const ask = async (peer: Peer | undefined, id?: number): Promise<Probe> => {
+    const seed =
+      seeds.find(
+        (one) => id !== undefined && id === (one.id ?? (one === source ? hereId : null)),
+      ) ?? seeds.find((one) => peer && one.peer && formatAddress(one.peer) === formatAddress(peer));
+    if (seed !== undefined) unmatched.delete(seed);
+    if (seed === undefined && peer !== undefined) return probe(host, peer);
+    return seed ?? { error: 'its client port is unknown; add its address to --server' };
+  };
+  const isSecure = health?.securePort === origin.port;
+  const named = await mapInBatches(servers, async (server): Promise<Member> => {
+    const { id } = server;
+    const found = await ask(clientAddress(server, { servers, rows, origin, isSecure }), id);
+    if ((found.id ?? id) === id && found.mode !== 'standalone') return { ...found, id };
+    return { id, error: 'another server answers at its client address' };
+  });
+  const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<Member> => {
+    const found = await ask(isSecure ? { ...peer, port: origin.port } : peer);
+    return { ...found, id: undefined, isDynamic: true };
+  });
+  const { electionSize = 0, writeSize = 0 } = health?.ensemble ?? {};
+  const others = [...unmatched].filter((seed) => !named.some(({ id }) => id === seed.id));
+  return {
+    members: [...named, ...dynamic, ...others],
+    quorum: { voters: servers.filter(isVoter), hierarchical, electionSize, writeSize },
+  };
+}
+
+interface AddressHints {
+  readonly servers: readonly NamedServer[];
+  readonly rows: GossipRows;
+  /** The server that reported the membership. */
+  readonly origin: Peer;
+  /** `origin` is a TLS port. Server lines and gossip may name the plaintext ones. */
+  readonly isSecure: boolean;
+}
+
+/** A server line need not name a client port. Gossip may, and most ensembles use the same one. */
+function clientAddress(server: NamedServer, hints: AddressHints): Peer | undefined {
+  const { servers, rows, origin, isSecure } = hints;
+  const quorumHost = server.addresses[0]?.host ?? '';
+  const clientHost = server.client?.host;
+  const name = clientHost && !isWildcardHost(clientHost) ? clientHost : quorumHost;
+  const isShared = servers.some(
+    (other) => other !== server && other.addresses[0]?.host === quorumHost,
+  );
+  const gossiped = rows
+    .find((row) => row.server === `${server.id}`)
+    ?.client?.split(':')
+    .at(-1);
+  const advertised = server.client?.port ?? Number(gossiped);
+  const port = !isShared && (isSecure || !advertised) ? origin.port : advertised;
+  // A remote server's loopback address does not refer to this machine.
+  const isAtOrigin = isWildcardHost(name) || (isLoopbackHost(name) && !isLoopbackHost(origin.host));
+  return port ? { host: isAtOrigin ? origin.host : name, port } : undefined;
+}
+
+/** Asks the leader first, so that writes between the two samples do not count as lag. */
+async function measureLag(
+  host: StatusHost,
+  members: readonly Member[],
+): Promise<readonly Member[]> {
+  const zxidOf = async (member?: Member): Promise<bigint | null> => {
+    const text =
+      member?.peer && member.mode ? await host.ask(member.peer, 'srvr').catch(() => '') : '';
+    const zxid = field(text, 'Zxid') ?? '';
+    return /^0x[\da-f]+$/.test(zxid) ? BigInt(zxid) : null;
+  };
+  const head = await zxidOf(members.find(({ mode }) => mode === 'leader'));
+  if (head === null) return members;
+  // The counter restarts with each epoch.
+  const inEpoch = Number(BigInt.asUintN(32, head));
+  return mapInBatches(members, async (member) => {
+    const zxid = await zxidOf(member);
+    if (zxid === null) return member;
+    return { ...member, lag: Math.max(0, Math.min(Number(head - zxid), inEpoch)) };
+  });
+}
+
+async function mapInBatches<T, R>(items: readonly T[], map: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  for (let from = 0; from < items.length; from += PARALLEL_MAX) {
+    results.push(...(await Promise.all(items.slice(from, from + PARALLEL_MAX).map(map))));
+  }
+  return results;
+}

@@ -1,0 +1,37 @@
+import type { QuorumSpec, Voter } from '../../paxos/quorum.ts';
+
+/** How many more voters can fail in the worst case. Negative if `up` is not a quorum. */
+export function failureTolerance(spec: QuorumSpec, up: ReadonlySet<number>): number {
+  const { voters } = spec;
+  if (!spec.hierarchical) {
+    const majority = Math.floor(voters.length / 2) + 1;
+    const needed = Math.max(spec.electionSize || majority, spec.writeSize || majority);
+    return voters.filter(({ id }) => up.has(id)).length - needed;
+  }
+  const groups = new Set(voters.filter(({ weight }) => weight > 0).map(({ group }) => group));
+  const costs = [...groups]
+    .map((group) =>
+      failuresToLose(
+        voters.filter((voter) => voter.group === group),
+        up,
+      ),
+    )
+    .sort((a, b) => a - b);
+  return sum(costs.slice(0, Math.ceil(groups.size / 2))) - 1;
+}
+
+/** A group is lost soonest if its heaviest voters fail first. */
+function failuresToLose(group: readonly Voter[], up: ReadonlySet<number>): number {
+  const total = sum(group.map(({ weight }) => weight));
+  const weights = group
+    .filter(({ id }) => up.has(id))
+    .map(({ weight }) => weight)
+    .sort((a, b) => b - a);
+  let failures = 0;
+  while (2 * sum(weights.slice(failures)) > total) failures++;
+  return failures;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

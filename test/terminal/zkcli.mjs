@@ -1,0 +1,40 @@
+// One script through zkCli.sh against ZooKeeper, and through quoll shell against both servers.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { classPath, zookeeperClassPath } from '../lib/jars.mjs';
+import { execute, quoll } from './commands.mjs';
+
+const script = readFileSync(new URL('script.zk', import.meta.url));
+const cleanUp = ['box', 'ttl', 'closed', 'mine', 'later']
+  .map((name) => `delete /${name}\n`)
+  .join('');
+
+/** Masks ports, zxids, sessions and times. zkCli prints events from another thread. */
+function comparable({ code, out, err }) {
+  const masked = out
+    .replace(/127\.0\.0\.1:\d+/g, 'ADDRESS')
+    .replace(/0x[1-9a-f][\da-f]*|(?<=zxid: )\d+/g, 'ID')
+    .replace(/\w{3} \w{3} \d\d \d\d:\d\d:\d\d UTC \d{4}/g, 'TIME');
+  const events = /\nWATCHER::\n|\nWatchedEvent .*\n/g;
+  return {
+    code,
+    out: masked.replace(events, '').split('\n'),
+    events: masked.match(events)?.sort(),
+    err: err.split('\n').filter((line) => !/^(SLF4J|Picked up)/.test(line)),
+  };
+}
+
+export async function compareWithZkCli(zookeeper, server) {
+  // The last -cp wins, so Debian's script runs the client of 3.9.5.
+  const jars = `${await zookeeperClassPath('3.9.5')}:${classPath(['commons-cli'])}`;
+  const env = { CLIENT_JVMFLAGS: `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp ${jars}` };
+  const args = ['-server', zookeeper.address];
+  const expected = comparable(
+    await execute('/usr/share/zookeeper/bin/zkCli.sh', args, script, env),
+  );
+  assert.equal(expected.code, 127, expected.err.join('\n'));
+  await quoll(zookeeper.address, 'shell', cleanUp);
+  for (const { address } of [zookeeper, server]) {
+    assert.deepEqual(comparable(await quoll(address, 'shell', script)), expected);
+  }
+}
