@@ -25,6 +25,7 @@ for package in \
   python3-kerberos \
   python3-pure-sasl \
   strace \
+  tmux \
   zookeeper \
   zookeeper-bin; do
   status=$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null || true)
