@@ -11,6 +11,8 @@ This page is the \`--help\` text of every command. For the keys of \`zoo.cfg\`, 
 [Configuration](configuration.md).
 `;
 
+const CONNECTION_OPTIONS = /^Connection options:\n( .*\n)+/gm;
+
 function sections(command: Command, title: string): string[] {
   const kept = new Kept();
   command.configureOutput({ writeOut: kept.terminal.out, getOutHelpWidth: () => 100 }).outputHelp();
@@ -22,6 +24,10 @@ function sections(command: Command, title: string): string[] {
 
 it('docs/reference/cli.md is current (npm run generate)', async () => {
   const program = createProgram({ terminal: new Kept().terminal, setExitCode: () => {} });
-  const page = [INTRODUCTION, ...sections(program, 'quoll')].join('\n');
+  const full = [INTRODUCTION, ...sections(program, 'quoll')].join('\n');
+  const page = [
+    full.replace(CONNECTION_OPTIONS, 'Connection options: see the end of this page.\n'),
+    `## Connection options\n\n\`\`\`text\n${full.match(CONNECTION_OPTIONS)?.[0]}\`\`\`\n`,
+  ].join('\n');
   await expect(page).toMatchFileSnapshot('../../docs/reference/cli.md');
 });

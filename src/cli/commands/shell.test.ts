@@ -1,7 +1,10 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, it } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { startEnsemble, startServer } from '../../entry/testing.ts';
+import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { createCertificates } from '../certs.ts';
 import { complete } from '../shell/completion.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
@@ -93,4 +96,27 @@ it('removes and adds a server with reconfig', async ({ onTestFinished }) => {
   expect((await run(`reconfig -v fff -remove ${id}`)).err).toContain('version No is not valid');
   expect((await run(`reconfig -remove ${id}`)).out.match(/^server\./gm)).toHaveLength(2);
   expect((await run(`reconfig -add ${line}`)).out).toContain(line);
+});
+
+it('connects by TLS, with a Java properties file or with options', async ({ onTestFinished }) => {
+  const dir = newDirectory();
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  await createCertificates(
+    { dir, servers: [['127.0.0.1']], clients: ['ops'], days: 9, renew: false },
+    () => {},
+  );
+  const lines = readFileSync(`${dir}/server-1.cfg`, 'utf8').replace('=2281', '=0').split('\n');
+  const run = await TestRun.start([...lines, 'secureClientPortAddress=127.0.0.1']);
+  onTestFinished(() => run.end());
+  const [ca, cert, file] = [`${dir}/ca.pem`, `${dir}/client-ops.pem`, `${dir}/client.properties`];
+  writeFileSync(
+    file,
+    `zookeeper.client.secure=true\nzookeeper.ssl.trustStore.location=${ca}\nzookeeper.ssl.keyStore.location=${cert}`,
+  );
+  const target = ['--server', `127.0.0.1:${run.server.securePort}`];
+  const { out } = await runWithStdio(['shell', ...target, '-client-configuration', file, 'whoami']);
+  expect(out).toContain('x509: CN=ops');
+  const status = await runWithStdio(['status', ...target, '--tls-ca', ca, '--tls-cert', cert]);
+  expect(status.out).toContain('standalone');
+  expect((await runWithStdio(['status', ...target])).out).toContain('a TLS port needs --tls');
 });

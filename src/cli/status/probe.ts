@@ -44,7 +44,7 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
   const health = isApache ? null : await askHealth(host, peer);
   if (health === null) return { ...base, ...(await askStandardWords(host, peer)) };
   const { version, usedBytes, refusesWrites, ensemble, serverId } = health;
-  const id = base.mode === 'standalone' ? undefined : serverId;
+  const id = base.mode === 'standalone' && ensemble === null ? undefined : serverId;
   const { membership, hasMismatch = false } = ensemble ?? {};
   return { ...base, id, version, usedBytes, refusesWrites, membership, hasMismatch, health };
 }

@@ -10,7 +10,7 @@ import { failureTolerance } from './tolerance.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
-/** Surveys a mock ensemble through server 2. Server 1 leads, and each server has the given fault. */
+/** Surveys a mock ensemble through server 2. Server 1 leads. `faults` is by server. */
 async function check(faults: string[], { version = STATUS.version, words = ['hlth'] } = {}) {
   const ask = async ({ host }: { host: string }, word: string) => {
     const id = Number(host.at(-1));

@@ -77,7 +77,8 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
   const named = await mapInBatches(servers, async (server): Promise<Member> => {
     const { id } = server;
     const found = await ask(clientAddress(server, { servers, rows, origin, isSecure }), id);
-    if ((found.id ?? id) === id && found.mode !== 'standalone') return { ...found, id };
+    const isExpected = found.id === undefined ? found.mode !== 'standalone' : found.id === id;
+    if (isExpected) return { ...found, id };
     return { id, error: 'another server answers at its client address' };
   });
   const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<Member> => {

@@ -116,7 +116,8 @@ export class DirectorySize {
     try {
       this.bytes = await directoryBytes(this.directory);
       const { bavail, blocks, bsize } = await statfs(this.directory);
-      this.volume = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+      // Some FUSE file systems report no size.
+      if (blocks > 0) this.volume = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
     } catch {
       // The directory may be gone or unreadable; storage reports that, and does so better.
     } finally {
