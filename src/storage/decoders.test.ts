@@ -52,6 +52,7 @@ test('a superblock decodes to what was encoded, or to a complaint', () => {
       state: noise(choose),
       isDamaged: health > 0,
       isLogAbsent: health > 1,
+      logGeneration: choose(2 ** 21),
       logStart: { segment: choose(1000), slot: choose(1000) },
       installSlot: choose(2) * choose(1000),
       adoption:

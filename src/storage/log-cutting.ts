@@ -83,7 +83,7 @@ export async function renewLastWrite(
 /** Two empty segments behind all others, for a log that begins anew. */
 export async function createFreshSegments(
   place: LogPlace,
-  segments: readonly Segment[],
+  segments: readonly Pick<Segment, 'sequence'>[],
   bytes: number,
 ): Promise<Segment[]> {
   const { disk, checksums, directory, clusterId } = place;

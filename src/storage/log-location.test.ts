@@ -97,6 +97,23 @@ describe('a member whose log disk returns', () => {
     expect((await start(disk, MOUNTED)).isDamaged).toBe(true);
   });
 
+  it.each([
+    ['the original log returned in between', [UNMOUNTED, MOUNTED]],
+    ['both losses preceded the repair', [UNMOUNTED]],
+  ])('does not vote with the first of two substitute logs if %s', async (_, starts) => {
+    const disk = await written(FAST);
+    for (const options of starts) await start(disk, options);
+    const second = { dataLogDir: '/second', repair: true };
+    const { storage } = await recover(disk, second);
+    const state = new Uint8Array(1);
+    await adopt(storage, { fromSlot: 1, entries: [], state, decidedSlot: 0, clearsDamage: true });
+    await append(storage, [state]);
+    await storage.close();
+    expect((await start(disk, UNMOUNTED)).isDamaged).toBe(true);
+    expect((await start(disk, UNMOUNTED)).isDamaged).toBe(true);
+    expect(await start(disk, second)).toEqual({ slot: 1, isDamaged: false });
+  });
+
   it('does not vote if it has voted with another log since', async () => {
     const disk = await written(FAST);
     const { storage } = await recover(disk, UNMOUNTED);

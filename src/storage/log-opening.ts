@@ -6,7 +6,7 @@ import { recordLocation } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { eraseRange } from './loss.ts';
 import type { StorageParts } from './parts.ts';
-import { LogRecovery, type RecoveredLog, withReturnedLog } from './recovery.ts';
+import { LogRecovery, type RecoveredLog, reserveLog, withReturnedLog } from './recovery.ts';
 import { SEGMENT_BYTES_FIRST, type Segment } from './segment.ts';
 import { findSegments } from './segments.ts';
 import type { LogStart } from './superblock.ts';
@@ -73,6 +73,7 @@ export class LogOpening {
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         logStart,
         isDamaged,
+        reserveLog: () => reserveLog(superblock),
         beforeLoss: (start, isAbsent) => this.noteLoss(start, isAbsent),
         erase: (segment, from, to, slot) => this.erase(segment, from, to, slot),
         report,
@@ -163,7 +164,8 @@ export class LogOpening {
     const bytes = options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST;
     // Their space may be all there is. The last one stays until others go on from its number.
     for (const segment of old.slice(0, -1)) await removeSegment(place, segment);
-    const segments = await reserve.spend(() => createFreshSegments(place, old.slice(-1), bytes));
+    const last = old.at(-1) ?? { sequence: await reserveLog(superblock) };
+    const segments = await reserve.spend(() => createFreshSegments(place, [last], bytes));
     for (const segment of old.slice(-1)) await removeSegment(place, segment);
     await noteLogStart(superblock, (segments[0] as Segment).sequence, base.slot);
     const { slot, hash } = base;

@@ -18,6 +18,7 @@ import {
 } from './segment.ts';
 import { type FoundSegment, findSegments, isUsed } from './segments.ts';
 import type { LogStart, SuperblockContent } from './superblock.ts';
+import type { SuperblockStore } from './superblock-store.ts';
 import type { Anchor, LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
 
 export interface RecoveryOptions {
@@ -32,6 +33,8 @@ export interface RecoveryOptions {
   /** Where the log began, and whether it lacks entries, as the superblock has it. */
   readonly logStart: LogStart;
   readonly isDamaged: boolean;
+  /** Reserves the segment numbers of a substitute log, and returns the first. */
+  readonly reserveLog: () => Promise<number>;
   /** Makes durable that entries are given up, before any is; and where the log begins then. */
   readonly beforeLoss: (logStart: LogStart, isLogAbsent: boolean) => Promise<void>;
   /** Erases what stands behind the entry of `slot`, where the log ends from now on. */
@@ -41,11 +44,18 @@ export interface RecoveryOptions {
 
 const GENESIS: Anchor = { slot: 0, hash: GENESIS_HASH };
 
-/**
- * So much higher are the numbers of a log's segments than those of one that was given up as a
- * whole: more than any has. Should that one come back, its numbers tell.
- */
+/** Segment numbers per log generation. They identify an abandoned log that is mounted again. */
 const SEGMENTS_APART = 2 ** 32;
+
+/** Durably takes a generation that no log on any disk has, and returns its first segment number. */
+export async function reserveLog(superblock: SuperblockStore): Promise<number> {
+  const { logStart, logGeneration: recorded } = superblock.current;
+  // Older versions use the generation after the current one without recording it.
+  const unrecorded = Math.floor(logStart.segment / SEGMENTS_APART) + 1;
+  const logGeneration = Math.max(recorded, unrecorded) + 1;
+  await superblock.update({ logGeneration });
+  return logGeneration * SEGMENTS_APART;
+}
 
 /** What the log was found to be, once all entries have been read. */
 export interface RecoveredLog {
@@ -117,6 +127,8 @@ export class LogRecovery {
   /** Index of the first segment that is read. */
   private start = 0;
   private lastWriteOffset = 0;
+  /** Number of the first segment if nothing is left of the log. */
+  private nextBeginning = 0;
   /** The log has another entry at the snapshot's slot than the snapshot. */
   private mismatch: StorageError | null = null;
 
@@ -331,6 +343,7 @@ export class LogRecovery {
     if (!acceptLoss) report.damage = { slot, message };
     const isPart = broken.offset > SEGMENT_HEADER_BYTES;
     const whole = isPart ? broken.index + 1 : broken.index;
+    if (whole === 0) this.nextBeginning = await this.options.reserveLog();
     await this.options.beforeLoss(this.logStartWithout(whole), broken.isLogAbsent === true);
     for (const { segment } of this.found.slice(whole).reverse()) {
       report.lossFiles.push(await setFileAside(place, segment.path));
@@ -354,11 +367,6 @@ export class LogRecovery {
     const left = this.found.slice(0, whole).map(({ segment }) => segment);
     if (!acceptLoss || left.some((segment) => segment.firstSlot > 0)) return logStart;
     return { segment: left[0]?.sequence ?? this.nextBeginning, slot: this.anchor.slot };
-  }
-
-  /** Number of the first segment where nothing is left of the log. */
-  private get nextBeginning(): number {
-    return this.options.logStart.segment + SEGMENTS_APART;
   }
 
   private async result(whole: number, end: Anchor | null): Promise<RecoveredLog> {

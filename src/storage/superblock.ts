@@ -12,7 +12,7 @@ import type { Identity } from './types.ts';
  * is under way. Three files with the same content; the newest valid one counts.
  *
  * ```
- *  0  header CRC-32, over bytes 4 to 128     60  flags: 1 = entries missing, 2 = log absent
+ *  0  header CRC-32, over bytes 4 to 128     60  log generation, 3 bytes; flags, 1 byte
  *  4  magic "QSUP"                           64  segment that the log began with, 8 bytes
  *  8  format version, 4 bytes                72    and behind which slot, 8 bytes
  * 12  state length                           80  slot of the snapshot being installed, or 0
@@ -34,6 +34,7 @@ const VERSION = 2;
 const FLAG_DAMAGED = 1;
 /** A version that does not know this flag drops it, and waits for a repair from peers. */
 const FLAG_LOG_ABSENT = 2;
+const FLAG_BITS = 8;
 export const SUPERBLOCK_COPIES = 3;
 
 /** A change of the log's tail that is committed and may not have been carried out. */
@@ -66,6 +67,8 @@ export interface SuperblockContent {
   /** The only reason for `isDamaged` is that the whole log was absent at a start. */
   readonly isLogAbsent: boolean;
   readonly logStart: LogStart;
+  /** The highest generation given to a substitute log. Older versions reset it to 0. */
+  readonly logGeneration: number;
   /** A snapshot of this slot takes the place of the whole log once it has its name; 0: none. */
   readonly installSlot: number;
   readonly adoption: PendingAdoption | null;
@@ -80,6 +83,7 @@ export const BLANK_CONTENT: SuperblockContent = {
   isDamaged: false,
   isLogAbsent: false,
   logStart: { segment: 0, slot: 0 },
+  logGeneration: 0,
   installSlot: 0,
   adoption: null,
 };
@@ -103,7 +107,8 @@ export function encodeSuperblock(checksums: Checksums, block: Superblock): Uint8
   bytes.set(block.replicaId, 40);
   view.setUint32(56, checksums.crc32(state, 0, state.length, 0));
   const absent = block.isLogAbsent ? FLAG_LOG_ABSENT : 0;
-  view.setUint32(60, block.isDamaged ? FLAG_DAMAGED | absent : 0);
+  const flags = block.isDamaged ? FLAG_DAMAGED | absent : 0;
+  view.setUint32(60, (block.logGeneration << FLAG_BITS) | flags);
   setU64(view, 64, block.logStart.segment);
   setU64(view, 72, block.logStart.slot);
   setU64(view, 80, block.installSlot);
@@ -156,6 +161,7 @@ function decodeChanges(view: DataView): Omit<SuperblockContent, 'state'> {
     isDamaged: (view.getUint32(60) & FLAG_DAMAGED) !== 0,
     isLogAbsent: (view.getUint32(60) & FLAG_LOG_ABSENT) !== 0,
     logStart: { segment: getU64(view, 64), slot: getU64(view, 72) },
+    logGeneration: view.getUint32(60) >>> FLAG_BITS,
     installSlot: getU64(view, 80),
     adoption: fromSlot === 0 ? null : adoption,
   };
