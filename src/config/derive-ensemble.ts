@@ -15,6 +15,7 @@ import type { EnsembleConfig, EnsembleManners } from './server-config.ts';
 
 /** The server line that describes this very server. */
 export interface OwnServer {
+  readonly id: number;
   readonly name: string;
   readonly source: Source;
   readonly client: ClientAddress | null;
@@ -133,7 +134,7 @@ function readServers(d: Derivation): EnsembleText | null {
 
 function ownLine(d: Derivation, { id, client }: NamedServer): OwnServer {
   const name = [...d.settings.all()].find((one) => idOf(one.name) === id)?.name ?? `server.${id}`;
-  return { name, source: d.settings.sourceOf(name), client };
+  return { id, name, source: d.settings.sourceOf(name), client };
 }
 
 function idOf(name: string): number | null {

@@ -41,6 +41,7 @@ export function deriveConfig(
   const clientTls = deriveClientTls(d, own);
   const config: ServerConfig = {
     ensemble,
+    ...(ensemble === null && own !== null ? { standaloneId: own.id } : {}),
     gossip: deriveGossip(d, ensemble),
     keyFile: deriveKeyFile(d),
     quorumTls: deriveQuorumTls(d, ensemble),

@@ -251,7 +251,8 @@ export interface ServerKeys {
   /**
    * With reconfigEnabled=false, the leader changes the membership to match the server lines once
    * the voters agree on them. `edited` ignores lines that are unchanged since an upgrade or since
-   * reconfig was disabled; `always` applies those too. Default: edited.
+   * reconfig was disabled; `always` applies those too, and lines that remove a running quorum.
+   * Default: edited.
    */
   readonly 'quoll.applyServerLines'?: 'edited' | 'always' | 'never';
   /**

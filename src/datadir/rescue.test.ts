@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
@@ -64,6 +64,27 @@ describe('what is left of an ensemble whose majority is lost', () => {
     expect(await client.create('/b')).toBe(Err.ok);
     await ensemble.startServer(3, [own, another]);
     await ensemble.until(() => hasAll(ensemble.run(3)));
+  });
+
+  it('grows to three voters by its server lines, and then survives its own failure', async () => {
+    const ensemble = await survivorOfThree();
+    const data = `${ensemble.directory(1)}/data`;
+    renameSync(data, `${data}.old`);
+    await rescued(`${data}.old`, data);
+    const lines = [
+      ...(await linesOf(1, 2, 3)),
+      'reconfigEnabled=false',
+      '4lw.commands.whitelist=*',
+    ];
+    await Promise.all(ensemble.ids.map((id) => ensemble.startServer(id, lines)));
+    for (const id of ensemble.ids) {
+      await ensemble.until(async () =>
+        /Mode: (leader|follower)/.test(await ensemble.run(id).word('srvr')),
+      );
+      await ensemble.until(async () => (await ensemble.run(id).word('conf')).includes('server.3='));
+    }
+    await ensemble.stopServer(1);
+    await ensemble.until(() => hasAll(ensemble.run(3), ['/a']));
   });
 
   it('says what it waits for when it is started with all server lines', async () => {

@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../entry/client.ts';
+import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import { Client, freePorts, newDirectory, Said, TestRun } from './running-server.test-helper.ts';
 
@@ -83,6 +84,25 @@ it('forms from servers that start in order, each with 0.0.0.0 in its own line', 
   for (const run of runs) {
     const zk = await clientOf(await run);
     expect((await zk.getConfig()).data).toContain(lines.map(({ text }) => text).join('\n'));
+  }
+});
+
+it('gossips a reachable address if its own line has 0.0.0.0', SLOW, async () => {
+  const open = NodeDatagrams.prototype.open.bind(new NodeDatagrams());
+  const onLoopback = vi
+    .spyOn(NodeDatagrams.prototype, 'open')
+    .mockImplementation((options, receive) => open({ ...options, host: '127.0.0.1' }, receive));
+  onTestFinished(() => onLoopback.mockRestore());
+  const lines = await threeLines(1, 2, 3);
+  const runs = lines.map((own) =>
+    start(
+      own.id,
+      lines.map((one) => (one === own ? one.text.replace('127.0.0.1', '0.0.0.0') : one.text)),
+    ),
+  );
+  for (const run of await Promise.all(runs)) {
+    for (const { gossip } of lines)
+      await expect.poll(() => run.word('mbrs'), PATIENT).toContain(`127.0.0.1:${gossip}`);
   }
 });
 

@@ -2,6 +2,7 @@ import { ProcessStatus } from '../admin/process-status.ts';
 import { PeerSecurity } from '../cluster/security/peer-security.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
+import { isVoter } from '../protocol/ensemble-text.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { ClientListener } from './client-listener.ts';
@@ -21,7 +22,7 @@ import { type RunningServer, ServerProcess } from './server-process.ts';
 export type { RunningServer };
 
 const SHRINKING =
-  'standalone configuration with the data of an ensemble: starting as a member that asks to be the only voter';
+  'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
 const UNENCRYPTED =
   'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
 
@@ -41,11 +42,17 @@ export async function startReplica(config: ServerConfig, io: Io): Promise<Runnin
 }
 
 /** Only the current voters can shrink the ensemble, so the server starts as a member. */
-function ensembleOfOne({ join }: ServerConfig, { voter }: VoterDataError): EnsembleConfig {
+function ensembleOfOne(
+  { join, standaloneId }: ServerConfig,
+  { voter, members }: VoterDataError,
+): EnsembleConfig {
   const { addresses: _, ...settings } = join;
   const servers = [{ ...voter, weight: 1, group: 0 }];
+  // If all servers get the same line, they ask for the server that it names.
+  const remaining = members.filter(isVoter).find(({ id }) => id === standaloneId) ?? voter;
+  const desiredServers = [{ ...remaining, weight: 1, group: 0 }];
   const quorums = { hierarchical: false, electionQuorumSize: 0, writeQuorumSize: 0 };
-  return { ...settings, ...quorums, serverId: voter.id, servers };
+  return { ...settings, ...quorums, serverId: voter.id, servers, desiredServers };
 }
 
 async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServer> {

@@ -75,6 +75,16 @@ export class Deployer {
     this.outdated = prng.shuffled(this.machines.slice(0, next.size));
   }
 
+  /** Restarts a server without any server lines, by mistake. The result restores them. */
+  dropLines(): () => void {
+    const { cluster, prng } = this;
+    if (!cluster.hasFormed) return () => {};
+    const server = prng.pick(cluster.servers);
+    cluster.writeServerLines(server, ['standaloneEnabled=true']);
+    server.crashAndRestart();
+    return () => this.update(server, false);
+  }
+
   /** Completes the rollout at once. */
   finish(): void {
     for (const server of this.outdated.splice(0)) this.update(server, false);
@@ -86,6 +96,8 @@ export class Deployer {
     const lines = named.map(
       ({ id, name }) => `server.${id}=${name}:${target.port}:3888;${CLIENT_PORT}`,
     );
+    // The removed servers keep running with their old files, and would outvote a single one.
+    if (target.size === 1) lines.push('quoll.applyServerLines=always');
     this.written.add(keyOf(server.id, target));
     cluster.writeServerLines(server, lines);
     if (cluster.spares.includes(server)) cluster.enlist(server);

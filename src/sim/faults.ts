@@ -269,6 +269,8 @@ export const DEPLOYMENT_FAULTS: Readonly<Record<string, Fault>> = {
     deployer?.edit(hasWipedServer());
     return () => {};
   },
+  // Never drawn: together with a lost disk or a long outage it does change the membership.
+  dropLines: ({ deployer }) => deployer?.dropLines() ?? (() => {}),
   wrongMyid: ({ cluster }) => {
     cluster.startImpostor();
     return () => {};

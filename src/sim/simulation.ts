@@ -260,7 +260,7 @@ export class Simulation {
 
   private judge(): Result {
     const { nemesis, cluster, world } = this;
-    const { servers, nearWraps } = this.options;
+    const { servers, spares, nearWraps } = this.options;
     const standings = cluster.everyone.map((server) => ({
       id: server.id,
       follows: cluster.joined.includes(server),
@@ -269,7 +269,7 @@ export class Simulation {
     // Whose disk has lied may be kept out by the others for good.
     const isWhole = this.isSettled && standings.every(({ isExcused }) => !isExcused);
     const wrong = check(this.history, cluster.decided, {
-      isAlone: servers === 1 && this.deployer === undefined,
+      isAlone: servers === 1 && spares === 0,
       nearWraps,
       standings,
       runningLevels: isWhole ? cluster.servers.map(levelOf) : [],

@@ -22,6 +22,6 @@ it.each<[string, number[], number[], number, CreationPolicy, number[]]>([
 it('delays a sole voter only if reconfig may have added others', () => {
   const view = { serverId: 1, voters: [1], empty: new Set([1]), unreachable: new Set<number>() };
   expect(mayCreate({ ...view, waitedMs: 0 }, {})).toBe(true);
-  expect(mayCreate({ ...view, waitedMs: 2_999 }, { mayHaveGrown: true })).toBe(false);
-  expect(mayCreate({ ...view, waitedMs: 3_000 }, { mayHaveGrown: true })).toBe(true);
+  expect(mayCreate({ ...view, waitedMs: 4_999 }, { mayHaveGrown: true })).toBe(false);
+  expect(mayCreate({ ...view, waitedMs: 5_000 }, { mayHaveGrown: true })).toBe(true);
 });

@@ -175,7 +175,8 @@ export class EnsembleBootstrap {
     this.asking.clear();
   }
 
-  private noteMember({ serverId, line: text }: Hello): void {
+  /** A member of an existing ensemble has dialled this server. */
+  noteMember({ serverId, line: text }: Hello): void {
     const { io, others } = this.options;
     this.contactedMs = io.nowMs();
     const line = parseServerLine(text);
@@ -333,7 +334,15 @@ export class EnsembleBootstrap {
       if (voters.includes(id)) identities.set(id, note.identity);
     }
     const empty = new Set(identities.keys());
-    const view = { serverId, voters, empty, unreachable, waitedMs: nowMs - this.startedMs };
+    const wasContacted = Number.isFinite(this.contactedMs);
+    const view = {
+      serverId,
+      voters,
+      empty,
+      unreachable,
+      wasContacted,
+      waitedMs: nowMs - this.startedMs,
+    };
     const seeds = this.seeds();
     const creates =
       seeds.size === 0 ? mayCreate(view, this.options) : this.hasNewestSeed(seeds, empty);

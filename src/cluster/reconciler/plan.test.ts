@@ -7,9 +7,9 @@ import { decodeServerLines, encodeServerLines } from './server-lines.ts';
 /** Voters 1 to 3, and observer 4. */
 const membership = genesisMembership();
 
-function lines(ids: number[]) {
+function lines(ids: number[], isForced = false) {
   const members = membership.members.filter(({ id }) => ids.includes(id));
-  return { desired: { ...membership, members }, isInherited: false };
+  return { desired: { ...membership, members }, isInherited: false, isForced };
 }
 
 function server(id: number, more: Partial<ServerView> = {}): [number, ServerView] {
@@ -23,6 +23,7 @@ const VIEW: View = {
   membership,
   servers: new Map([server(1), server(2)]),
   occupants: occupant(identityOf(99)),
+  stopped: new Set(),
   autoReplace: true,
   isReplacing: false,
 };
@@ -69,13 +70,27 @@ describe('server lines', () => {
     ['server 2 has different server lines', [server(2)]],
     ['server 2 is catching up', [server(2, { ...pair, isSynced: false })]],
     ['reconfigEnabled=true', [server(2, pair), server(3, { lines: null })]],
-    ['separate ensembles', [server(2, pair), server(3, { lines: lines([3]) })]],
+    ['separate ensembles', [server(2, pair), server(3, { lines: lines([3], true) })]],
   ])('are not applied: %s', (reason, others) => {
     const servers = new Map([server(1, pair), ...others]);
     expect(plan({ ...VIEW, servers, occupants: new Map() })).toEqual({
       kind: 'wait',
       reason: expect.stringContaining(reason),
     });
+  });
+
+  it.each([
+    ['wait', 'the others run', [server(2), server(3)], []],
+    ['wait', 'another voter restarts', [server(2)], []],
+    ['wait', 'another one lists only itself', [server(2, { lines: lines([2]) }), server(3)], []],
+    ['applyLines', 'another voter is stopped', [server(2)], [3]],
+    ['applyLines', 'another voter agrees', [server(2, { lines: lines([1]) }), server(3)], []],
+    ['applyLines', 'forced', [server(1, { lines: lines([1], true) }), server(2), server(3)], []],
+  ])('with one voter of three: %s if %s', (kind, _, others, stopped) => {
+    const servers = new Map([server(1, { lines: lines([1]) }), ...others]);
+    expect(plan({ ...VIEW, servers, stopped: new Set(stopped), occupants: new Map() }).kind).toBe(
+      kind,
+    );
   });
 
   it('from a peer are ignored if they are truncated or have no voter', () => {

@@ -13,6 +13,9 @@ import { type ServerLines, sameLines, withHosts } from './server-lines.ts';
 /** How long another replica must answer at a voter's address before it takes over the vote. */
 export const REPLACE_AFTER_MS = 2_000;
 
+/** How long a voter must be disconnected to count as stopped rather than restarting. */
+export const STOPPED_AFTER_MS = 10_000;
+
 /** A connected server, or the leader itself. */
 export interface ServerView {
   readonly identity: Uint8Array;
@@ -33,6 +36,8 @@ export interface View {
   readonly membership: Membership;
   readonly servers: ReadonlyMap<number, ServerView>;
   readonly occupants: ReadonlyMap<number, Occupant>;
+  /** Voters that have been disconnected for `STOPPED_AFTER_MS`. */
+  readonly stopped: ReadonlySet<number>;
   readonly autoReplace: boolean;
   /** A recently replaced voter is still catching up. */
   readonly isReplacing: boolean;
@@ -102,11 +107,9 @@ function planLines(view: View): Step {
   return wait('the server lines describe separate ensembles');
 }
 
-/**
- * All future voters and all remaining current voters must agree. Removed voters have no say,
- * because a server cannot start with files that omit it.
- */
-function planChange(desired: Membership, { membership, servers }: View): Step {
+/** All future voters and all remaining current voters must agree. */
+function planChange(desired: Membership, view: View): Step {
+  const { membership, servers } = view;
   const current = votersOf(membership);
   const required = desired.members.filter((one) => isVoter(one) || current.includes(one.id));
   const files = required.flatMap(({ id }) => servers.get(id)?.lines?.desired ?? []);
@@ -125,11 +128,32 @@ function planChange(desired: Membership, { membership, servers }: View): Step {
     }
     if (!isSynced) return wait(`server ${id} is catching up`);
   }
+  const isForced = required.every(({ id }) => servers.get(id)?.lines?.isForced === true);
+  if (!isForced && isOutvoted(target, view)) {
+    return wait(
+      'a quorum of the voters still runs with other server lines; see "Shrink an ensemble" in docs/operating/reconfigure.md',
+    );
+  }
   const members = target.members.map((member) => {
     const identity = isVoter(member) ? servers.get(member.id)?.identity : undefined;
     return { ...member, identity: identity ?? UNBOUND };
   });
   return { kind: 'applyLines', next: { ...target, number: membership.number + 1, members } };
+}
+
+/**
+ * Removed voters usually keep their old files, so they need not agree. But while a quorum runs
+ * with other lines, the edit may be a mistake in one file.
+ */
+function isOutvoted(target: Membership, { membership, servers, stopped }: View): boolean {
+  const opposed = new Set(
+    votersOf(membership).filter((id) => {
+      const desired = servers.get(id)?.lines?.desired;
+      return desired === undefined ? !stopped.has(id) : !sameLines(desired, target);
+    }),
+  );
+  const quorums = new Quorums(membershipToQuorumSpec(membership));
+  return quorums.isElectionQuorum(opposed) && quorums.isWriteQuorum(opposed);
 }
 
 export function votersOf({ members }: Membership): number[] {

@@ -4,7 +4,7 @@ import type { Peer } from '../../io/network.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { dial } from '../transport/dial.ts';
 import { FrameType } from '../transport/frames.ts';
-import { Purpose, takeId } from '../transport/hello.ts';
+import { type Hello, Purpose, takeId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 
 const PROBE_TIMEOUT_MS = 2_000;
@@ -24,8 +24,14 @@ export interface ProbeReply {
   readonly clusterId: Uint8Array | null;
 }
 
-export function serveProbes(self: Prober, clusterId: Uint8Array | null): void {
-  self.listener.serve(Purpose.probe, (_, frames) => {
+/** `onLeader` is called if the probe comes from the leader of an ensemble. */
+export function serveProbes(
+  self: Prober,
+  clusterId: Uint8Array | null,
+  onLeader?: (hello: Hello) => void,
+): void {
+  self.listener.serve(Purpose.probe, (hello, frames) => {
+    if (hello.clusterId !== null) onLeader?.(hello);
     const writer = frames.begin(FrameType.probeReply);
     writer.raw(self.identity);
     writer.i32(self.peerIo.level ?? LEVEL_SUPPORTED);
@@ -40,9 +46,12 @@ export function serveProbes(self: Prober, clusterId: Uint8Array | null): void {
 export class Probes {
   private readonly self: Prober;
   private readonly clock: Clock;
+  private readonly clusterId: Uint8Array | null;
   private readonly inFlight = new Set<() => void>();
 
-  constructor(self: Prober, clock: Clock) {
+  /** Only a leader passes its `clusterId`. */
+  constructor(self: Prober, clock: Clock, clusterId: Uint8Array | null = null) {
+    this.clusterId = clusterId;
     this.self = self;
     this.clock = clock;
   }
@@ -60,7 +69,7 @@ export class Probes {
     const { peerIo, serverId, identity } = this.self;
     const hello = {
       purpose: Purpose.probe,
-      clusterId: null,
+      clusterId: this.clusterId,
       serverId,
       identity,
       toServerId,

@@ -4,7 +4,7 @@ import { isBound, type Membership } from '../../state/membership.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { Occupants } from './occupants.ts';
-import { plan, type ServerView, type Step, votersOf } from './plan.ts';
+import { plan, type ServerView, STOPPED_AFTER_MS, type Step, votersOf } from './plan.ts';
 import { type Prober, Probes } from './probe.ts';
 import { decodeServerLines, type ServerLines, sameLines } from './server-lines.ts';
 
@@ -37,6 +37,7 @@ export class Reconciler {
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
   /** When this server proposed to replace each voter. */
   private readonly replacedMs = new Map<number, number>();
+  private absentSinceMs = new Map<number, number>();
   private catchingUp: number | null = null;
   /** Decided at the previous tick; a follower that has it counts as synced. */
   private recentSlot = 0;
@@ -45,7 +46,7 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     const { clock } = options.replica;
     this.options = options;
-    this.probes = new Probes(options.self, clock);
+    this.probes = new Probes(options.self, clock, options.clusterId);
     this.occupants = new Occupants(this.probes, clock, options.clusterId);
     this.quietSinceMs = clock.monotonicMs();
     this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
@@ -77,6 +78,7 @@ export class Reconciler {
       step = this.reconcile(membership);
     } else {
       this.occupants.poll([]);
+      this.absentSinceMs.clear();
       if (canPropose && membership === null) this.upgradeLog([]);
     }
     this.recentSlot = paxos.decidedSlot;
@@ -90,7 +92,8 @@ export class Reconciler {
     const absent = votersOf(membership).filter((id) => !servers.has(id));
     const occupants = this.occupants.poll(members().filter((one) => absent.includes(one.serverId)));
     const isReplacing = this.isReplacing(servers);
-    const step = plan({ membership, servers, occupants, autoReplace, isReplacing });
+    const stopped = this.trackAbsence(absent);
+    const step = plan({ membership, servers, occupants, stopped, autoReplace, isReplacing });
     if (replica.state.level >= Level.reconciler) {
       if ('next' in step && replica.proposeMembership(step.next)) this.proposed(step);
       return step;
@@ -109,6 +112,14 @@ export class Reconciler {
       kind: 'wait',
       reason: 'a server runs an older version, or has not reported its version',
     };
+  }
+
+  /** Returns the voters that count as stopped. */
+  private trackAbsence(absent: readonly number[]): Set<number> {
+    const nowMs = this.options.replica.clock.monotonicMs();
+    const sinceMs = (id: number): number => this.absentSinceMs.get(id) ?? nowMs;
+    this.absentSinceMs = new Map(absent.map((id) => [id, sinceMs(id)]));
+    return new Set(absent.filter((id) => nowMs - sinceMs(id) >= STOPPED_AFTER_MS));
   }
 
   /** Repeated until it is applied, but not while the log makes no progress. */

@@ -18,23 +18,29 @@ export interface ServerLines {
   readonly desired: Membership;
   /** Unchanged since a time when files did not control the membership, so possibly outdated. */
   readonly isInherited: boolean;
+  /** Applies even against the files of a quorum of voters that it removes. */
+  readonly isForced: boolean;
 }
 
 export function desiredMembership(config: EnsembleConfig): Membership {
   return {
     number: 0,
     version: 0,
-    members: config.servers.map((server) => ({ ...server, identity: UNBOUND })),
+    members: (config.desiredServers ?? config.servers).map((server) => ({
+      ...server,
+      identity: UNBOUND,
+    })),
     hierarchical: config.hierarchical,
     electionSize: config.electionQuorumSize,
     writeSize: config.writeQuorumSize,
   };
 }
 
-/** `serverLines := isInherited:bool membership` */
-export function encodeServerLines({ desired, isInherited }: ServerLines): Uint8Array {
+/** `serverLines := isInherited:bool isForced:bool membership` */
+export function encodeServerLines({ desired, isInherited, isForced }: ServerLines): Uint8Array {
   const writer = new Writer(1_024);
   writer.bool(isInherited);
+  writer.bool(isForced);
   encodeMembership(writer, desired);
   return writer.written();
 }
@@ -44,7 +50,11 @@ export function decodeServerLines(bytes: Uint8Array | undefined): ServerLines | 
   if (bytes === undefined) return null;
   try {
     const reader = new Reader(bytes);
-    const lines = { isInherited: reader.bool(), desired: decodeMembership(reader) };
+    const lines = {
+      isInherited: reader.bool(),
+      isForced: reader.bool(),
+      desired: decodeMembership(reader),
+    };
     return new Quorums(membershipToQuorumSpec(lines.desired)).check() === null ? lines : null;
   } catch (error) {
     if (error instanceof DecodeError) return null;

@@ -27,7 +27,7 @@ export interface AvailabilityOptions {
   readonly disk: DiskPolicy;
   /** False while the leader is heard here, and hears nothing from here. */
   readonly reachesLeader: () => boolean;
-  /** True while another ensemble claims this server (`SplitGuard`). */
+  /** True once another ensemble has claimed this server (`SplitGuard`). */
   readonly isSplit?: () => boolean;
 }
 

@@ -150,7 +150,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
-    serveProbes(this, clusterId);
+    serveProbes(this, clusterId, (hello) => this.bootstrapper?.noteMember(hello));
     const result = await this.negotiate();
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {

@@ -23,5 +23,7 @@ export async function loadServerLines(
   const isInherited = mode === 'never' || (mode === 'edited' && isUnchanged);
   const next = isInherited ? text : '';
   if (next !== stored) await writeInheritedLines(disk, dataDir, next);
-  return mode === 'never' ? null : { desired: desiredMembership(config), isInherited };
+  return mode === 'never'
+    ? null
+    : { desired: desiredMembership(config), isInherited, isForced: mode === 'always' };
 }

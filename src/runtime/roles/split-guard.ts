@@ -1,4 +1,3 @@
-import { CONTACT_MS_MAX } from '../../cluster/bootstrap/creation.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import { genesisOf } from './bootstrap.ts';
@@ -12,18 +11,15 @@ const SPLIT =
  * former peers cannot reach it in time. It must not serve the empty tree once they do.
  */
 export class SplitGuard {
+  /** Stays set: the other ensemble may still serve when it can no longer reach this server. */
+  isSplit = false;
   private readonly options: PeeringOptions;
   private readonly config: EnsembleConfig;
   private startedEmpty: Promise<boolean> | null = null;
-  private untilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PeeringOptions, config: EnsembleConfig) {
     this.options = options;
     this.config = config;
-  }
-
-  get isSplit(): boolean {
-    return this.options.io.clock.monotonicMs() < this.untilMs;
   }
 
   /** A member of another ensemble has dialled this server by its id. */
@@ -39,6 +35,6 @@ export class SplitGuard {
     );
     if (!(await this.startedEmpty)) return;
     if (!this.isSplit) io.logger.error({ server: serverId }, SPLIT);
-    this.untilMs = io.clock.monotonicMs() + CONTACT_MS_MAX;
+    this.isSplit = true;
   }
 }

@@ -24,26 +24,34 @@ interface MemberIdentity {
   readonly hasPeers: boolean;
 }
 
-/** Rejects an ensemble's data: a standalone server would wait for a leader forever. */
+/** Rejects an ensemble's data: a standalone server would find no leader, or be a second one. */
 export function checkStandaloneData(
   recovered: Recovered,
   replicaId: Uint8Array,
   dataDir: string,
 ): void {
-  const problem = standaloneProblem(recovered);
-  const own = recovered.state.membership?.members.find((one) => sameId(one.identity, replicaId));
+  const members = recovered.state.membership?.members ?? [];
+  const problem = standaloneProblem(recovered) ?? nonVoterProblem(members, replicaId);
+  const own = members.find((one) => sameId(one.identity, replicaId));
   if (problem !== null && own !== undefined && isVoterInFiles(own))
-    throw new VoterDataError(dataDir, problem, own);
+    throw new VoterDataError(dataDir, problem, own, members);
   reject(problem, dataDir);
 }
 
 /** A standalone server was started on a voter's data. */
 export class VoterDataError extends StorageError {
   readonly voter: Member;
+  readonly members: readonly Member[];
 
-  constructor(dataDir: string, { what, advice }: Problem, voter: Member) {
+  constructor(
+    dataDir: string,
+    { what, advice }: Problem,
+    voter: Member,
+    members: readonly Member[],
+  ) {
     super('foreign', dataDir, -1, -1, what, advice);
     this.voter = voter;
+    this.members = members;
   }
 }
 
@@ -70,6 +78,17 @@ function standaloneProblem(recovered: Recovered): Problem | null {
     advice:
       'Start it with the server lines of that ensemble, and with standaloneEnabled=false if there ' +
       'is one voter only',
+  };
+}
+
+/** A standalone server votes as server 1, so the data must be that server's own. */
+function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Problem | null {
+  const voter = members.find(({ id }) => id === LONE_SERVER_ID);
+  if (voter === undefined || sameId(voter.identity, replicaId)) return null;
+  return {
+    what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
+    advice:
+      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll rescue" on this directory',
   };
 }
 

@@ -53,10 +53,27 @@ it('a wiped server that its peers reach too late stops serving, also after a res
   await scene.until(() => scene.isServing(1));
   scene.network.links.heal();
   await scene.until(() => !scene.isServing(1));
+  scene.network.links.split(['s1'], ['s2', 's3']);
+  await scene.world.run(10_000_000);
+  expect(scene.isServing(1)).toBe(false);
+  scene.network.links.heal();
   scene.start(1, file(1));
   await scene.electedMeanwhile();
   expect([1, 2, 3].map((id) => scene.isServing(id))).toEqual([false, true, true]);
   expect(scene.said.join()).toContain('possible split brain');
+});
+
+it('a wiped server is reached in time although most of its addresses are dead', async () => {
+  const scene = await grownAndWiped(1);
+  const dead = ['d1', 'd2', 'd3', 'd4'];
+  for (const host of dead) scene.network.addHost(host);
+  scene.network.links.split(dead, ['s2', 's3']);
+  const stale = `server.1=${dead.map((host) => `${host}:2888:3888`).join('|')};2181`;
+  for (const id of [2, 3]) scene.start(id, [...file(2, 3), stale]);
+  await scene.world.run(1_000_000);
+  scene.start(1, file(1));
+  await scene.until(() => scene.isServing(1));
+  expect(scene.ensemble(1)?.voters()).toBe(3);
 });
 
 it.each([

@@ -34,6 +34,7 @@ async function roll(scene: Scene, ids: number[], lines: string[]) {
 
 async function converges(scene: Scene, ids: number[]) {
   await scene.until(() => ids.every((id) => scene.ensemble(id)?.voters() === ids.length));
+  await scene.world.run(100_000);
   await scene.follow(...ids);
   expect(ids.filter((id) => scene.ensemble(id)?.hasMembershipMismatch())).toEqual([]);
 }
@@ -99,6 +100,7 @@ describe('edited server lines', () => {
     const scene = await ensemble(ONE);
     for (const ids of [THREE, FIVE, THREE, ONE, THREE]) {
       await roll(scene, ids.toReversed(), files(ids));
+      if (ids === ONE) scene.kill(3);
       await converges(scene, ids);
       for (const id of FIVE.slice(ids.length)) scene.kill(id);
     }
@@ -113,6 +115,29 @@ describe('edited server lines', () => {
     expect(await scene.electedMeanwhile()).toEqual([]);
     await roll(scene, [101, 102], files(ids));
     await converges(scene, ids);
+  });
+
+  it('do not shrink the ensemble if they are missing on one or two servers', async () => {
+    const scene = await ensemble(THREE);
+    await scene.electedMeanwhile();
+    for (const id of [3, 1]) {
+      scene.start(id, files([]));
+      await scene.world.run(15_000_000);
+      expect(THREE.map((one) => scene.ensemble(one)?.voters())).toEqual([3, 3, 3]);
+    }
+  });
+
+  it('shrink to the server that they name, and a removed one never runs standalone', async () => {
+    const scene = await ensemble(THREE);
+    await scene.electedMeanwhile();
+    await roll(scene, [3, 2, 1], files(ONE));
+    await converges(scene, ONE);
+    await scene.electedMeanwhile();
+    for (const id of THREE) scene.kill(id);
+    scene.start(1, files(ONE));
+    await scene.until(() => scene.ensemble(1) === null && scene.isServing(1));
+    scene.start(3, files(ONE));
+    expect(await scene.endOf(3)).toContain('belongs to a removed server');
   });
 
   it('remove voters that were stopped first', async () => {
@@ -149,7 +174,7 @@ describe('edited server lines', () => {
   });
 
   it.each([
-    ['an edit', [1, 2], []],
+    ['an edit', [1, 2, 3, 4], []],
     ['quoll.applyServerLines=always', THREE, ['quoll.applyServerLines=always']],
   ])('from before an upgrade have no effect until %s', async (_, ids, more) => {
     const scene = await ensemble(FIVE, [], 1);
