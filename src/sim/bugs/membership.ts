@@ -1,14 +1,55 @@
 import type { Options } from '../options.ts';
-import { edit, type PlantedBug } from './bug.ts';
+import { edit, FAST_ELECTIONS, type PlantedBug } from './bug.ts';
 
 const layer = 'membership';
 const PLAN = 'cluster/reconciler/plan.ts';
+const CREATION = 'cluster/bootstrap/creation.ts';
+
+/** One voter with a read-only file, grown by reconfig. */
+const GROWN: Partial<Options> = {
+  servers: 1,
+  spares: 2,
+  lines: [...FAST_ELECTIONS, 'standaloneEnabled=false', 'server.1=s1:2888:3888:participant;2181'],
+  faults: ['reconfigure', 'wipe'],
+  faultEveryMs: 500,
+  safetyMs: 30_000,
+  thinkMs: 500,
+  lyingDisksMax: 1,
+  detectsOnly: false,
+};
 
 function deployment(...faults: string[]): Partial<Options> {
   return { deploys: true, faults, faultEveryMs: 500, safetyMs: 10_000, thinkMs: 100 };
 }
 
 export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'bootstrap of a sole voter does not wait for former peers',
+    layer,
+    breaks: 'never two serving histories',
+    edits: [edit(CREATION, 'waitedMs >= SOLE_VOTER_WAIT_MS && !wasContacted', 'true')],
+    focus: GROWN,
+  },
+  {
+    name: 'bootstrap ignores the former peers that connect',
+    layer,
+    breaks: 'an empty voter rejoins without a command',
+    edits: [
+      edit(
+        'cluster/bootstrap/ensemble-bootstrap.ts',
+        'this.contactedMs = io.nowMs();',
+        'if (others.length === 0) return;',
+      ),
+    ],
+    focus: GROWN,
+  },
+  {
+    name: 'one file without server lines shrinks the ensemble',
+    layer,
+    breaks: 'one edited file changes no membership',
+    edits: [edit(PLAN, '!isForced && isOutvoted(target, view)', 'false')],
+    focus: { ...deployment('dropLines'), servers: 3 },
+  },
   {
     name: 'an added server with an empty disk starts its own history',
     layer,
