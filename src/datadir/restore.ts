@@ -10,6 +10,7 @@ import { withFile } from '../storage/files.ts';
 import { readSnapshotInfo, snapshotDamage } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
+import { refuseUnfinished } from '../storage/unfinished.ts';
 import type { LogPosition } from './log/record.ts';
 import { type Directories, type OfflineIo, requireData, unusable } from './offline.ts';
 import type { OnProgress } from './progress.ts';
@@ -38,7 +39,10 @@ export interface Restored extends SeedContent {
 /** Makes a new data directory from a backup or from another data directory, which is only read. */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   const { from, into, disk, onProgress } = options;
-  if ('dataDir' in from) await requireData(disk, from.dataDir);
+  if ('dataDir' in from) {
+    await refuseUnfinished(disk, from.dataDir);
+    await requireData(disk, from.dataDir);
+  }
   const load = async (): Promise<Restored> => {
     const state = await ('file' in from
       ? loadBackup(options, from.file)
@@ -120,6 +124,12 @@ async function loadDirectory(
   }
   // The first state of a history has no time.
   if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
+  if (state.zxid === 0)
+    throw unusable(
+      dataDir,
+      'the log has no transaction to restore',
+      'Use another server or a backup',
+    );
   if (Number.isFinite(limit.zxid) && state.zxid !== limit.zxid) {
     const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(state.zxid)}`;
     throw unusable(dataDir, what, 'Look up the zxid with "quoll log"');

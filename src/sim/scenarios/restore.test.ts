@@ -179,6 +179,7 @@ describe('a restore from a data directory', () => {
   });
 
   it('refuses a position outside the log', async () => {
+    await expect(childrenAt({ zxid: 0 })).rejects.toThrow('no transaction to restore');
     await expect(childrenAt({ timeMs: 1 })).rejects.toThrow('the retained log starts later');
     await expect(childrenAt({ zxid: 9 * EPOCH })).rejects.toThrow(
       'the log has no zxid 0x900000000',
