@@ -47,6 +47,7 @@ const setups = {
         use_ssl: true,
         ca: site.path('ca.pem'),
         certfile: site.path('client.pem'),
+        keyfile: site.path('client.pem'),
         sasl_options: { mechanism: 'DIGEST-MD5', ...login },
       },
     };
@@ -70,6 +71,8 @@ async function checkFence(site) {
   const restarted = await site.startZooKeeper(site.machines[0], false);
   await eventually('the fenced ZooKeeper exits', () => restarted.exit, 60_000);
   assert.equal(restarted.exit, 'code 1');
+  // Only Debian's ZooKeeper has a logger on its class path.
+  if (site.kind !== 'zookeeper') return;
   assert.match(readFileSync(restarted.logPath, 'utf8'), /log\.7f+ has invalid magic number/);
 }
 
