@@ -59,13 +59,21 @@ export function layOut(wanted: EnsembleArguments, files: EnsembleFiles): LocalEn
     if (files.read(configFile) === null) {
       const tlsLines = serverTlsLines(certsDir, id, wanted.clientPortBase + id - 1);
       const tls = wanted.tls ? `secureClientPortAddress=${HOST}\n${tlsLines}` : '';
-      files.write(configFile, `${HEAD}${tls}dataDir=${escaped(dataDir)}\n${lines}\n`);
+      files.write(
+        configFile,
+        `${HEAD}${httpLines(id, wanted)}${tls}dataDir=${escaped(dataDir)}\n${lines}\n`,
+      );
     }
     if (files.read(`${dataDir}/myid`) === null) files.write(`${dataDir}/myid`, `${id}\n`);
     return { id, configFile, clientAddress: clientAddress(id, wanted.clientPortBase) };
   });
   const connectString = servers.map((server) => server.clientAddress).join(',');
   return { servers, connectString, ...(wanted.tls ? { certsDir } : {}) };
+}
+
+/** The HTTP ports count down from the first client port: 2180, 2179 and so on. */
+function httpLines(id: number, { clientPortBase }: EnsembleArguments): string {
+  return `admin.serverAddress=${HOST}\nadmin.serverPort=${Math.max(clientPortBase - id, 0)}\n`;
 }
 
 /** As a file of properties wants it. */

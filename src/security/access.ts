@@ -22,6 +22,8 @@ interface AccessTable {
   readonly extension: Readonly<Record<string, Access>>;
   /** HTTP. */
   readonly route: Readonly<Record<string, Access>>;
+  /** AdminServer commands. The whitelist applies unless the AdminServer is configured. */
+  readonly command: Readonly<Record<string, Access>>;
   readonly word: Readonly<Record<string, Access>>;
 }
 
@@ -66,6 +68,9 @@ export const ACCESS: AccessTable = {
     'GET /livez': 'open',
     'GET /readyz': 'open',
     'GET /metrics': 'open',
+    'GET /commands': 'open',
+    'GET /commands/:name': 'open',
+    'POST /commands/:name': 'open',
     'GET /': 'open',
     'GET /console/:name': 'open',
     'GET /api/v1/openapi.json': 'open',
@@ -87,6 +92,36 @@ export const ACCESS: AccessTable = {
     'GET /api/v1/session': 'session',
     'GET /api/v1/locks': 'session',
     'GET /api/v1/busiest': 'session',
+  },
+  command: {
+    dirs: 'open',
+    get_trace_mask: 'open',
+    is_read_only: 'open',
+    last_snapshot: 'open',
+    leader: 'open',
+    monitor: 'open',
+    observer_connection_stat_reset: 'open',
+    observers: 'open',
+    ruok: 'open',
+    server_stats: 'open',
+    voting_view: 'open',
+    zabstate: 'open',
+    configuration: 'whitelist',
+    connection_stat_reset: 'whitelist',
+    connections: 'whitelist',
+    environment: 'whitelist',
+    hash: 'whitelist',
+    initial_configuration: 'whitelist',
+    set_trace_mask: 'whitelist',
+    stat_reset: 'whitelist',
+    stats: 'whitelist',
+    system_properties: 'whitelist',
+    watch_summary: 'whitelist',
+    dump: 'session',
+    watches: 'session',
+    watches_by_path: 'session',
+    restore: 'admin',
+    snapshot: 'admin',
   },
   word: {
     srvr: 'open',

@@ -39,6 +39,7 @@ export interface ServerLimits {
 
 /** A snapshot file that is kept until it is closed. */
 export interface BackupFile {
+  readonly zxid: number;
   readonly bytes: number;
   read(target: Uint8Array, offset: number): Promise<number>;
   close(): Promise<void>;

@@ -87,7 +87,11 @@ function defaultJvmFlags(configPath) {
   ];
 }
 
-async function commandLine(kind, configPath, { binary = 'dist/quoll.cjs', jvmFlags, args = [] }) {
+async function commandLine(
+  kind,
+  configPath,
+  { binary = 'dist/quoll.cjs', jvmFlags, extraJars = [], args = [] },
+) {
   if (kind === 'quoll' || kind === 'released') {
     const program = kind === 'quoll' ? resolve(projectRoot, binary) : buildRelease().binary;
     return [process.execPath, program, 'serve', configPath, ...args];
@@ -101,7 +105,7 @@ async function commandLine(kind, configPath, { binary = 'dist/quoll.cjs', jvmFla
     ...(jvmFlags ?? defaultJvmFlags(configPath)),
     '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
     '-cp',
-    await zookeeperClassPath(zookeeper[1]),
+    [await zookeeperClassPath(zookeeper[1]), ...extraJars].join(':'),
     'org.apache.zookeeper.server.quorum.QuorumPeerMain',
     configPath,
   ];

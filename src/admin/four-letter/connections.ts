@@ -50,7 +50,7 @@ export function connectionLines(asker: Connection, brief: boolean): string {
 }
 
 /** `crst`. */
-export function resetConnections(asker: Connection): string {
+export function resetConnections(asker: Pick<Connection, 'context'>): string {
   for (const connection of asker.context.connections) connection.resetStats();
   return 'Connection stats reset.\n';
 }

@@ -14,14 +14,18 @@ const QUANTILES = [
 ] as const;
 
 /** `mntr`. */
-export function monitorText(status: ServerStatus, context: ServerContext): string {
+export function monitorText(
+  status: ServerStatus,
+  context: ServerContext,
+  emit: typeof emitMetrics = emitMetrics,
+): string {
   const lines = new MonitorLines();
   lines.line('version', status.version);
   lines.line('server_state', status.mode());
   if (status.ensemble !== null) {
     lines.line('peer_state', status.ensemble.peerState());
   }
-  emitMetrics(status, context, lines);
+  emit(status, context, lines);
   return lines.text;
 }
 

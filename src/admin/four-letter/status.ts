@@ -45,7 +45,7 @@ function serverLines(status: ServerStatus, context: ServerContext): string {
 }
 
 /** `srst`. */
-export function resetServer(status: ServerStatus, connection: Connection): string {
+export function resetServer(status: ServerStatus, connection: Pick<Connection, 'context'>): string {
   const { traffic, counters, replica } = connection.context;
   traffic.reset();
   counters.reset();

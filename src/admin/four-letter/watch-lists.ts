@@ -6,6 +6,13 @@ import { Lines } from './text.ts';
 
 /** `wchs`. Like the other two it tells of the data table only, as ZooKeeper does. */
 export function watchSummary(context: ServerContext): string {
+  const { watchers, paths, total } = watchCounts(context);
+  return `${watchers} connections watching ${paths} paths\nTotal watches:${total}\n`;
+}
+
+export function watchCounts(
+  context: ServerContext,
+): Record<'watchers' | 'paths' | 'total', number> {
   const { watches } = context.replica;
   const watchers = new Set<Watcher>();
   let paths = 0;
@@ -18,8 +25,7 @@ export function watchSummary(context: ServerContext): string {
     }
     if (watched) paths++;
   }
-  const total = `Total watches:${watches.dataCount}`;
-  return `${watchers.size} connections watching ${paths} paths\n${total}\n`;
+  return { watchers: watchers.size, paths, total: watches.dataCount };
 }
 
 /** `wchc`. */

@@ -49,11 +49,11 @@ const PROCESS_ANSWERS: Readonly<Record<string, ProcessAnswer>> = {
   hlth: healthText,
   mbrs: membersText,
 };
-const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
+export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 /** What telnet sends for an interrupt: IAC IP IAC DM. It ends the connection. */
 const TELNET_CLOSE = '\xff\xf4\xff\xfd';
 /** Client requests, sessions and warnings: ZooKeeper's default. */
-const TRACE_MASK_DEFAULT = 306n;
+export const TRACE_MASK_DEFAULT = 306n;
 
 /** The answers of one server. */
 export function createFourLetterWords(status: ServerStatus): FourLetterWords {

@@ -4,6 +4,8 @@ import { accessOf } from '../../security/access.ts';
 import { openApiDocument } from './api/openapi.ts';
 import { API_PREFIX, ROUTES } from './api/routes.ts';
 import { type AdminPort, Call } from './call.ts';
+import { listCommands, runCommand } from './commands/dispatch.ts';
+import { createCommands } from './commands/table.ts';
 import { consoleFile } from './console-files.ts';
 import { HttpError, notServing } from './errors.ts';
 import { checkHost, checkOrigin } from './guards.ts';
@@ -19,9 +21,6 @@ interface Endpoint {
   readonly handle: (call: Call, parameter: string) => Response | Promise<Response>;
 }
 
-/** Limits the memory of bodies and scans. Probes and metrics do not count. */
-const IN_FLIGHT_MAX = 64;
-
 export function metricsApp(host: HttpHost): App {
   const app = createApp(host);
   if (accessOf('route', 'GET /metrics') === 'open')
@@ -31,35 +30,30 @@ export function metricsApp(host: HttpHost): App {
 
 export function adminApp(port: AdminPort, consoleDirectory: URL): App {
   const app = createApp(port);
-  let inFlight = 0;
   for (const { name, guard, handle } of endpoints(consoleDirectory)) {
     const [method = '', path = ''] = name.split(' ');
     const mounted = path.replace(/^\/commands/, () => port.admin.commandPath) || '/';
     const access = accessOf('route', name);
-    const weight = access === 'open' ? 0 : 1;
     app.on(method, mounted, async ({ req, env }) => {
       const call = new Call(port, req.raw, env.outgoing);
       guard?.(call);
-      if (inFlight + weight > IN_FLIGHT_MAX) {
-        throw new HttpError(429, 'tooManyRequests', `${IN_FLIGHT_MAX} requests are in flight`);
-      }
-      inFlight += weight;
-      return call
-        .authorize(access, () => handle(call, req.param('name') ?? ''))
-        .finally(() => {
-          inFlight -= weight;
-        });
+      return call.authorize(access, () => handle(call, req.param('name') ?? ''));
     });
   }
   return rejectOtherMethods(app);
 }
 
 export function endpoints(consoleDirectory: URL): Endpoint[] {
+  const commands = createCommands();
+  const command: Endpoint['handle'] = (call, name) => runCommand(commands, call, name);
   const file: Endpoint['handle'] = (_, name) => consoleFile(consoleDirectory, name || 'index.html');
   return [
     { name: 'GET /livez', handle: ({ port }) => Response.json({ phase: port.status.phase }) },
     { name: 'GET /readyz', handle: readiness },
     { name: 'GET /metrics', handle: ({ port }) => metricsResponse(port) },
+    { name: 'GET /commands', handle: (call) => listCommands(commands, call) },
+    { name: 'GET /commands/:name', handle: command },
+    { name: 'POST /commands/:name', handle: command },
     { name: 'GET /', guard: guardConsole, handle: file },
     { name: 'GET /console/:name', guard: guardConsole, handle: file },
     {

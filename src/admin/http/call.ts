@@ -1,19 +1,23 @@
 import type { ServerResponse } from 'node:http';
 import type { AdminConfig } from '../../config/http-config.ts';
-import { Op } from '../../protocol/constants.ts';
+import { Err, Op } from '../../protocol/constants.ts';
 import type { Access } from '../../security/access.ts';
 import { reportAuthFailure } from '../../server/auth-requests.ts';
-import { HttpError } from './errors.ts';
+import { failureOf, HttpError } from './errors.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import type { LocalSession, Principal } from './session.ts';
 import type { SessionPool } from './session-pool.ts';
 import type { HttpSocket } from './socket.ts';
 
+/** Limits the memory of bodies, scans and unsent responses. Probes and metrics do not count. */
+const IN_FLIGHT_MAX = 64;
+
 /** What the requests of one admin port share. */
 export interface AdminPort extends HttpHost {
   readonly admin: AdminConfig;
   readonly pool: SessionPool;
+  readonly inFlight: Set<Call>;
 }
 
 /** One HTTP request. */
@@ -43,6 +47,7 @@ export class Call {
   /** Runs the handler if the caller has the access that the default-deny table requires. */
   async authorize<T>(access: Access, handler: () => T | Promise<T>): Promise<T> {
     if (access === 'denied') throw new HttpError(403, 'denied', 'this route is disabled');
+    if (access !== 'open') this.admit();
     if (access === 'open' || access === 'whitelist') return handler();
     checkHost(this.request, this.port.config);
     checkOrigin(this.request);
@@ -56,5 +61,21 @@ export class Call {
       this.authorized = session;
       return handler();
     });
+  }
+
+  private admit(): void {
+    const { inFlight } = this.port;
+    if (inFlight.size >= IN_FLIGHT_MAX) {
+      throw new HttpError(429, 'tooManyRequests', `${IN_FLIGHT_MAX} requests are in flight`);
+    }
+    if (this.socket.destroyed) throw failureOf(Err.connectionLoss);
+    // A pipelined response that never got its turn does not emit `close`.
+    const release = (): void => {
+      inFlight.delete(this);
+      this.socket.off('close', release);
+    };
+    inFlight.add(this);
+    this.outgoing.once('close', release);
+    this.socket.once('close', release);
   }
 }

@@ -24,8 +24,8 @@ export interface HttpIo extends TlsIo {
 }
 
 /**
- * The listening sockets, and the only code of this folder in the server's own bundle. The first
- * connection loads the rest, so an unused port costs neither startup time nor memory.
+ * The listening sockets, and the only code of this folder in the server's own bundle. On the
+ * default port the first connection loads the rest, so it costs no time or memory until it is used.
  */
 export class HttpPorts implements HttpControl {
   private readonly config: ServerConfig;
@@ -58,6 +58,8 @@ export class HttpPorts implements HttpControl {
     if (admin !== null && (admin.isExplicit || this.io.opensByDefault)) {
       await this.listen('admin', admin, admin.isExplicit);
     }
+    // Loading blocks the event loop, which is harmless before the server has clients.
+    if (metrics !== null || admin?.isExplicit) this.service ??= this.load(status);
   }
 
   async reload(): Promise<void> {

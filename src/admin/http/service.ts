@@ -15,7 +15,8 @@ export function createService(host: HttpHost, consoleDirectory: URL): HttpServic
   const pool = new SessionPool(host.status);
   const servers = {
     metrics: serverOf(metricsApp(host)),
-    admin: admin && serverOf(adminApp({ ...host, admin, pool }, consoleDirectory)),
+    admin:
+      admin && serverOf(adminApp({ ...host, admin, pool, inFlight: new Set() }, consoleDirectory)),
   };
   return {
     accept: (port, stream) => {

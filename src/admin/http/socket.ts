@@ -6,12 +6,32 @@ export class HttpSocket extends Duplex implements StreamHandler {
   readonly stream: Stream;
   /** Only output restarts it, so a request that trickles in times out too. */
   private readonly timer: NodeJS.Timeout | undefined;
+  private readonly aborter = new AbortController();
+  private slowTasks = 0;
   private onWritten: (() => void) | null = null;
 
   constructor(stream: Stream, idleTimeoutMs: number) {
     super();
     this.stream = stream;
-    if (idleTimeoutMs > 0) this.timer = setTimeout(() => this.destroy(), idleTimeoutMs).unref();
+    // Each pipelined request adds listeners, and their number is limited.
+    this.setMaxListeners(0);
+    if (idleTimeoutMs > 0) this.timer = setTimeout(() => this.onIdle(), idleTimeoutMs).unref();
+  }
+
+  /** Aborted when the connection closes. */
+  get signal(): AbortSignal {
+    return this.aborter.signal;
+  }
+
+  /** Suspends the idle timeout while the caller waits for the server. */
+  keepOpenDuring<T>(task: Promise<T>): Promise<T> {
+    this.slowTasks++;
+    return task.finally(() => this.slowTasks--);
+  }
+
+  private onIdle(): void {
+    if (this.slowTasks > 0) this.timer?.refresh();
+    else this.destroy();
   }
 
   onData(bytes: Uint8Array): void {
@@ -50,6 +70,7 @@ export class HttpSocket extends Duplex implements StreamHandler {
 
   override _destroy(_error: Error | null, done: () => void): void {
     clearTimeout(this.timer);
+    this.aborter.abort();
     this.stream.destroy();
     done();
   }

@@ -17,6 +17,8 @@ const SLICE_MS = 1;
 const STEPS_PER_CLOCK_READ = 256;
 const TEXT_BYTES_MAX = 4 * 2 ** 20;
 const PREFIX_BYTES_MAX = 2_048;
+/** Short paths must fill a response too. */
+const ITEM_BYTES = 32;
 const SLASH = 0x2f;
 
 /** All scans take turns, so that together they use one slice per event loop turn. */
@@ -59,7 +61,7 @@ export class TreeView {
 
   /** Counts text that goes into the response. */
   keep(text: string): string {
-    this.textBytes += text.length;
+    this.textBytes += text.length + ITEM_BYTES;
     return text;
   }
 

@@ -50,6 +50,8 @@ async function watch(call: Call, path: string, recursive: boolean): Promise<Resp
     close();
     throw error;
   }
+  // From here on, the limit on sessions applies instead.
+  port.inFlight.delete(call);
   outgoing.writeHead(200, HEADERS);
   flush();
   const intervalMs = Math.min(HEARTBEAT_MS, port.config.http.idleTimeoutMs / 2 || HEARTBEAT_MS);

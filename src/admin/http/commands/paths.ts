@@ -1,0 +1,54 @@
+// The commands that list znodes. Unlike ZooKeeper's, they omit the paths that ACLs hide.
+import { DATA_TABLE } from '../../../replica/watches.ts';
+import type { Call } from '../call.ts';
+import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
+import { TreeView } from '../tree-view.ts';
+import { type Fields, longOf } from './json.ts';
+
+const PATHS_PER_SESSION_MAX = 100_000;
+
+export async function dump(call: Call): Promise<Fields> {
+  const view = new TreeView(call);
+  const { state, replica } = view.context;
+  const ephemerals: Fields = {};
+  let most = 0;
+  for (const session of state.sessions.values()) {
+    most = Math.max(most, view.tree.listSize(session.list));
+    const paths = await ephemeralPaths(view, session, PATHS_PER_SESSION_MAX);
+    if (paths.length > 0) ephemerals[`${longOf(session)}`] = paths;
+    if (view.shouldPause()) await view.pause();
+  }
+  const deadlines = replica.isLeading ? [...replica.expiry.byDeadline()] : [];
+  return {
+    expiry_time_to_session_ids: Object.fromEntries(
+      deadlines.map(([atMs, leases]) => [atMs, leases.map(longOf)]),
+    ),
+    session_id_to_ephemeral_paths: ephemerals,
+    ...truncation(view, most),
+  };
+}
+
+export async function watches(call: Call, by: 'session' | 'path'): Promise<Fields> {
+  const view = new TreeView(call);
+  const groups = new Map<string | bigint, (string | bigint)[]>();
+  let most = 0;
+  for (const connection of view.context.connections) {
+    const session = connection.attachment ?? connection.readOnlySession;
+    if (session === null) continue;
+    const id = longOf(session);
+    most = Math.max(most, connection.watched.size);
+    for (const { path, bits } of await watchedPaths(view, connection, PATHS_PER_SESSION_MAX)) {
+      if ((bits & DATA_TABLE) === 0) continue;
+      const [key, value] = by === 'session' ? [id, path] : [path, id];
+      const group = groups.get(key) ?? [];
+      group.push(value);
+      groups.set(key, group);
+    }
+  }
+  const name = by === 'session' ? 'session_id_to_watched_paths' : 'path_to_session_ids';
+  return { [name]: Object.fromEntries(groups), ...truncation(view, most) };
+}
+
+function truncation(view: TreeView, mostPerSession: number): Fields {
+  return view.isFull || mostPerSession > PATHS_PER_SESSION_MAX ? { truncated: true } : {};
+}

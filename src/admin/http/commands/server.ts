@@ -1,0 +1,122 @@
+import type { Summary } from '../../../base/summary.ts';
+import type { Connection } from '../../../server/connection.ts';
+import type { ServerContext } from '../../../server/context.ts';
+import { operationTag } from '../../four-letter/last-operation.ts';
+import { monitorText } from '../../four-letter/monitor.ts';
+import { nodeCount, outstandingRequests } from '../../metrics/figures.ts';
+import type { HttpHost } from '../host.ts';
+import { hostPort } from '../membership.ts';
+import { type Fields, longOf } from './json.ts';
+
+/** ZooKeeper's version of the digest algorithm. */
+const DIGEST_VERSION = 2;
+
+export function configuration({ status: { conf } }: HttpHost): Fields {
+  return {
+    client_port: conf.clientPort,
+    data_dir: conf.dataDir,
+    data_log_dir: conf.dataLogDir,
+    tick_time: conf.tickTimeMs,
+    max_client_cnxns: conf.maxClientCnxns,
+    min_session_timeout: conf.minSessionTimeoutMs,
+    max_session_timeout: conf.maxSessionTimeoutMs,
+    server_id: conf.serverId,
+    client_port_listen_backlog: conf.listenBacklog,
+  };
+}
+
+export function environment({ status }: HttpHost): Fields {
+  return { 'zookeeper.version': status.version, ...Object.fromEntries(status.environment()) };
+}
+
+export function monitor({ status, emitMetrics }: HttpHost): Fields {
+  if (status.clients === null) return { version: status.version };
+  const fields: Fields = {};
+  const text = monitorText(status, status.clients.context, emitMetrics);
+  for (const [, name = '', value] of text.matchAll(/^zk_(.*)\t(.*)$/gm)) {
+    if (name === 'server_state' && !status.serving()) continue;
+    fields[name] = Number.isNaN(Number(value)) ? value : Number(value);
+  }
+  return fields;
+}
+
+export function serverStats({ status }: HttpHost, context: ServerContext): Fields {
+  const { traffic, counters, replica } = context;
+  return {
+    version: status.version,
+    read_only: status.mode() === 'read-only',
+    server_stats: {
+      packets_sent: traffic.packetsSent,
+      packets_received: traffic.packetsReceived,
+      fsync_threshold_exceed_count: replica.stats.slowAppends,
+      client_response_stats: bufferStats(counters.responseBytes),
+      provider_null: false,
+      data_dir_size: status.dataDirBytes(),
+      log_dir_size: status.logDirBytes(),
+      last_processed_zxid: context.state.zxid,
+      server_state: status.mode(),
+      outstanding_requests: outstandingRequests(context),
+      avg_latency: traffic.latencyMsMean,
+      max_latency: Math.floor(traffic.latencyMsMax),
+      min_latency: Math.floor(traffic.latencyMsMin),
+      num_alive_client_connections: context.connections.size,
+      auth_failed_count: counters.authFailed,
+      non_mtlsremote_conn_count: 0,
+      non_mtlslocal_conn_count: 0,
+      uptime: status.uptimeMs,
+    },
+    client_response: bufferStats(counters.responseBytes),
+    ...(status.mode() === 'leader'
+      ? { proposal_stats: bufferStats(replica.stats.batchBytes) }
+      : {}),
+    node_count: nodeCount(context),
+  };
+}
+
+export function connections(context: ServerContext, isBrief: boolean): Fields {
+  const list = (isSecure: boolean): Fields[] =>
+    [...context.connections]
+      .filter(({ stream }) => (stream.credentials !== undefined) === isSecure)
+      .map((connection) => connectionFields(connection, isBrief));
+  return { connections: list(false), secure_connections: list(true) };
+}
+
+export function digests(context: ServerContext): Fields {
+  const points: Fields[] = [];
+  context.replica.digestPoints.forEach((zxid, high, low) => {
+    points.push({ zxid, digest: longOf({ high, low }), digest_version: DIGEST_VERSION });
+  });
+  return { digests: points };
+}
+
+function connectionFields(connection: Connection, isBrief: boolean): Fields {
+  const { stream, traffic, replies } = connection;
+  const session = connection.attachment ?? connection.readOnlySession;
+  const brief = {
+    remote_socket_address: hostPort(stream.remoteAddress, stream.remotePort),
+    interest_ops: connection.interestOps,
+    outstanding_requests: connection.outstanding,
+    packets_received: traffic.packetsReceived,
+    packets_sent: traffic.packetsSent,
+  };
+  if (isBrief) return brief;
+  return {
+    ...brief,
+    session_id: session === null ? 0 : longOf(session),
+    last_operation: operationTag(connection.lastOpcode),
+    established: connection.establishedMs,
+    session_timeout: session?.timeoutMs ?? 0,
+    last_cxid: replies.lastXid,
+    last_zxid: replies.lastZxid,
+    last_response_time: Math.floor(replies.lastReplyMs),
+    last_latency: Math.floor(replies.lastLatencyMs),
+    min_latency: Math.floor(traffic.latencyMsMin),
+    avg_latency: Math.floor(traffic.latencyMsMean),
+    max_latency: Math.floor(traffic.latencyMsMax),
+  };
+}
+
+function bufferStats(sizes: Summary): Fields {
+  const { last, min, max } = sizes.count === 0 ? { last: -1, min: -1, max: -1 } : sizes;
+  return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
+}

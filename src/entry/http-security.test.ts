@@ -1,0 +1,172 @@
+import { readFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { endpoints } from '../admin/http/app.ts';
+import { createCommands } from '../admin/http/commands/table.ts';
+import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
+import { ACCESS } from '../security/access.ts';
+import { TestCa } from '../security/tls/certificates.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
+
+const PROTECTED = [
+  ...Object.keys(ACCESS.route).filter((name) => ACCESS.route[name] !== 'open'),
+  ...['dump', 'wchc', 'wchp', 'snapshot'].map((name) => `GET /commands/${name}`),
+];
+
+async function expectLockedOut(http) {
+  for (const name of PROTECTED)
+    expect([401, 403], name).toContain((await http.send(...name.split(' '))).status);
+  for (const path of ['/livez', '/readyz', '/metrics'])
+    expect((await http.get(path)).status).toBe(200);
+}
+
+async function tlsOnly() {
+  const ca = await TestCa.create();
+  const lines = [
+    'clientPort=',
+    'clientPortAddress=',
+    'secureClientPort=0',
+    'secureClientPortAddress=127.0.0.1',
+    `ssl.keyStore.location=${(await ca.issue('server')).path}`,
+    `ssl.trustStore.location=${ca.path}`,
+  ];
+  return { ca, lines };
+}
+
+it('has exactly one access row for every route and command', () => {
+  expect(
+    endpoints(new URL(import.meta.url))
+      .map(({ name }) => name)
+      .sort(),
+  ).toEqual(Object.keys(ACCESS.route).sort());
+  expect(
+    createCommands()
+      .map(({ names }) => names[0])
+      .sort(),
+  ).toEqual(Object.keys(ACCESS.command).sort());
+});
+
+it('omits the names below an unreadable znode from every listing', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  await zk.create('/vault', 'x', {
+    acl: [{ perms: 31, scheme: 'digest', id: digestOf('ann', 'pw') }],
+  });
+  await zk.create('/vault/hidden', 'x');
+  await zk.create('/vault/hidden/lock-', '', { ephemeral: true, sequential: true });
+  await zk.exists('/vault/hidden/missing', { watch: () => {} });
+  const reads = setInterval(() => zk.getData('/vault/hidden').catch(() => {}), 10);
+  onTestFinished(() => clearInterval(reads));
+  const paths = [
+    'search',
+    'children?path=/vault',
+    'largest',
+    'locks',
+    'busiest',
+    `session?id=0x${zk.sessionId.toString(16)}`,
+    '/commands/dump',
+    '/commands/wchc',
+    '/commands/wchp',
+  ];
+  for (const path of paths) {
+    const [owner, ...others] = await Promise.all(
+      ['ann:pw', 'ann:wrong', null].map((auth) => http.with({ auth }).get(path)),
+    );
+    expect(owner.text, path).toContain('hidden');
+    for (const { text } of others) expect(text, path).not.toContain('hidden');
+  }
+  expect((await http.get('children?q=vault')).json.items).toEqual([
+    { name: 'vault', path: '/vault', stat: null },
+  ]);
+  for (const name of ['node', 'acl', 'search', 'largest'])
+    expect((await http.get(`${name}?path=/vault`)).status).toBe(403);
+  expect((await http.send('PUT', 'node?path=/vault', { text: '', version: -1 })).status).toBe(403);
+});
+
+it('enforces authentication, audits writes and shows no secret', async () => {
+  const { run, http } = await startHttp(
+    'enforce.auth.enabled=true',
+    'enforce.auth.schemes=digest',
+    'audit.enable=true',
+    'quoll.auditLogFile=$DIR/audit',
+    'ssl.keyStore.password=Planted',
+  );
+  await expectLockedOut(http);
+  const ann = http.with({ auth: 'ann:Planted' });
+  await ann.send('POST', 'node?path=/audited', {});
+  const paths = [
+    'whoami',
+    '/metrics',
+    ...Object.keys(ACCESS.command).map((name) => `/commands/${name}`),
+  ];
+  const answers = await Promise.all(paths.map((path) => ann.get(path)));
+  expect(answers.map(({ status }) => status).filter((status) => status !== 200)).toEqual([
+    403, 403,
+  ]);
+  await run.server.close();
+  const audit = readFileSync(`${run.directory}/audit`, 'utf8');
+  expect(audit.split('\n').find((line) => line.includes('/audited'))).toContain('ann');
+  for (const secret of ['Planted', digestOf('super', 'pw').slice(6)])
+    expect(audit + JSON.stringify(answers)).not.toContain(secret);
+});
+
+it('admits nobody where SASL is required', async () => {
+  const lines = [
+    ...HTTP_LINES,
+    'sessionRequireClientSASLAuth=true',
+    'java.security.auth.login.config=jaas',
+  ];
+  const run = await TestRun.start(lines, {
+    files: { jaas: 'Server { M required user_bob="pw"; };' },
+  });
+  onTestFinished(() => run.end());
+  await expectLockedOut(new HttpClient(run.server.httpUrl, { auth: 'super:pw' }));
+});
+
+it('requires the certificate that the client port requires', async () => {
+  const { ca, lines } = await tlsOnly();
+  const { http } = await startHttp(...lines, 'admin.portUnification=true');
+  await expectLockedOut(new HttpClient(http.base.replace('https', 'http'), { auth: 'super:pw' }));
+  await expectLockedOut(http.with({ ca: ca.pem }));
+  const { json } = await http.with((await ca.issue('ann')).tls).get('whoami');
+  expect(json.identities).toContainEqual({ scheme: 'x509', id: 'CN=ann' });
+});
+
+it('does not take a certificate of the quorum CA as a client identity', async () => {
+  const { lines } = await tlsOnly();
+  const ca = await TestCa.create();
+  const peer = await ca.issue('peer');
+  const { http } = await startHttp(
+    ...lines,
+    'admin.forceHttps=true',
+    'admin.needClientAuth=true',
+    `ssl.quorum.keyStore.location=${peer.path}`,
+    `ssl.quorum.trustStore.location=${ca.path}`,
+  );
+  await expectLockedOut(http.with(peer.tls));
+  await expect(http.with({ ca: ca.pem }).get('/livez')).rejects.toThrow();
+  await expect(new HttpClient(http.base.replace('https', 'http')).get('/livez')).rejects.toThrow();
+});
+
+it('checks Host and Origin', async () => {
+  const { http } = await startHttp('quoll.http.allowedHosts=*.zk.test');
+  for (const headers of [
+    { host: 'notzk.test' },
+    { origin: 'http://127.0.0.1:1' },
+    { origin: 'null' },
+    { 'sec-fetch-site': 'same-site' },
+  ]) {
+    await expectLockedOut(http.with({ headers, auth: 'super:pw' }));
+    expect((await http.with({ headers }).get('/commands/srst')).status).toBe(403);
+  }
+  for (const host of ['localhost:9', '[::1]:9', 'a.zk.test']) {
+    expect(
+      (await http.with({ headers: { host, origin: `https://${host}` } }).get('children')).status,
+    ).toBe(200);
+  }
+});
+
+it('counts sessions against maxClientCnxns', async () => {
+  const { http } = await startHttp('maxClientCnxns=1');
+  expect((await http.get('whoami')).status).toBe(200);
+  expect((await http.with({ auth: 'a:b' }).get('whoami')).status).toBe(429);
+});
