@@ -71,7 +71,10 @@ class Runner {
     const colour = PREFIX_COLOURS[(server.id - 1) % PREFIX_COLOURS.length] as Colour;
     const prefix = paint(terminal.errColours, colour, `server.${server.id}`);
     child.onLog((line) => terminal.err(`${prefix} ${line}\n`));
-    child.onOutput(() => this.served(server));
+    child.onOutput((line) => {
+      if (line.startsWith('Console: ')) terminal.err(`${prefix} ${line}\n`);
+      else this.served(server);
+    });
     child.onExit((code) => this.ended(server, code));
   }
 

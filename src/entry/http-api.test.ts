@@ -38,13 +38,13 @@ it.each([50, 12_000])('pages through %i children while some are deleted', async 
   const zk = await superClient(run);
   await zk.create('/p');
   const paths = await Promise.all(Array.from({ length: count }, (_, i) => zk.create(`/p/N${i}.`)));
-  const seen = [];
+  const seen: string[] = [];
   for (let cursor = ''; cursor !== null; ) {
     const { json } = await http.get(`children?path=/p&limit=${Math.ceil(count / 12)}${cursor}`);
-    seen.push(...json.items.map(({ path }) => path));
+    seen.push(...json.items.map(({ path }: { path: string }) => path));
     cursor = json.next && `&cursor=${json.next}`;
     // The znode that the cursor points at.
-    if (cursor) await zk.delete(paths.splice(seen.length, 1)[0]);
+    if (cursor) await zk.delete(paths.splice(seen.length, 1)[0] as string);
   }
   expect(seen).toEqual(paths);
   expect((await http.get('search?q=n2.')).json).toMatchObject({

@@ -12,9 +12,11 @@ const PROTECTED = [
   ...['dump', 'wchc', 'wchp', 'snapshot'].map((name) => `GET /commands/${name}`),
 ];
 
-async function expectLockedOut(http) {
+async function expectLockedOut(http: HttpClient) {
   for (const name of PROTECTED)
-    expect([401, 403], name).toContain((await http.send(...name.split(' '))).status);
+    expect([401, 403], name).toContain(
+      (await http.send(...(name.split(' ') as [string, string]))).status,
+    );
   for (const path of ['/livez', '/readyz', '/metrics'])
     expect((await http.get(path)).status).toBe(200);
 }
@@ -71,7 +73,7 @@ it('omits the names below an unreadable znode from every listing', async () => {
     const [owner, ...others] = await Promise.all(
       ['ann:pw', 'ann:wrong', null].map((auth) => http.with({ auth }).get(path)),
     );
-    expect(owner.text, path).toContain('hidden');
+    expect(owner?.text, path).toContain('hidden');
     for (const { text } of others) expect(text, path).not.toContain('hidden');
   }
   expect((await http.get('children?q=vault')).json.items).toEqual([

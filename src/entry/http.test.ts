@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
-import { expect, it, onTestFinished } from 'vitest';
+import { assert, expect, it, onTestFinished } from 'vitest';
+import type { Member } from '../admin/http/api-types.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
 import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
@@ -11,7 +12,7 @@ import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-help
 import { startServer } from './server.ts';
 
 const SLOW = { timeout: 30_000 };
-const dial = (http) => connect(Number(new URL(http.base).port), '127.0.0.1');
+const dial = (http: HttpClient) => connect(Number(new URL(http.base).port), '127.0.0.1');
 
 it.each([
   ['', { host: '127.0.0.1', port: 2180, hasApi: true }],
@@ -22,7 +23,7 @@ it.each([
   ['admin.serverAddress=[::1]', { host: '::1', port: 8080, hasApi: true }],
   ['admin.enableServer=true\nquoll.http.api=true', { host: '0.0.0.0', port: 8080, hasApi: true }],
 ])('derives the HTTP port from %j', (lines, admin) => {
-  expect(load({ file: `dataDir=/d\n${lines}` }).config.http).toMatchObject({
+  expect(load({ file: `dataDir=/d\n${lines}` }).config?.http).toMatchObject({
     admin,
     metrics: null,
   });
@@ -32,6 +33,7 @@ it('opens the default port only if asked, and applies the whitelist there', asyn
   const { config } = load({
     file: `dataDir=${newDirectory()}\nclientPort=0\nclientPortAddress=127.0.0.1\n4lw.commands.whitelist=conf`,
   });
+  assert(config !== null);
   const embedded = await startServer(config, { logger: silentLogger });
   expect(embedded.httpUrl).toBeNull();
   await embedded.close();
@@ -52,7 +54,10 @@ it('opens the default port only if asked, and applies the whitelist there', asyn
 
 it('starts with a warning if the port is taken', async () => {
   const { http } = await startHttp();
-  const run = await TestRun.start([HTTP_LINES[0], `admin.serverPort=${new URL(http.base).port}`]);
+  const run = await TestRun.start([
+    'admin.serverAddress=127.0.0.1',
+    `admin.serverPort=${new URL(http.base).port}`,
+  ]);
   onTestFinished(() => run.end());
   expect(run.said.count('cannot open the HTTP port; continuing without it')).toBe(1);
   expect(await (await run.client()).create('/a')).toBe(0);
@@ -105,11 +110,11 @@ it('follows an ensemble through failover and quorum loss', async () => {
   onTestFinished(() => ensemble.end());
   const observer = await ensemble.join(HTTP_LINES);
   const leader = await ensemble.leader();
-  const [survivor, other] = ensemble.ids.filter((id) => id !== leader);
+  const [survivor, other] = ensemble.ids.filter((id) => id !== leader) as [number, number];
   const http = new HttpClient(ensemble.run(survivor).server.httpUrl);
   for (const client of [http, new HttpClient(observer.server.httpUrl)]) {
     const roles = async () =>
-      (await client.get('ensemble')).json.members.map(({ role }) => role).sort();
+      (await client.get('ensemble')).json.members.map(({ role }: Member) => role).sort();
     await expect.poll(roles, SLOW).toEqual(['dynamic-observer', 'follower', 'follower', 'leader']);
   }
   await ensemble.stopServer(leader);
@@ -178,7 +183,7 @@ it('answers bad requests with a 4xx and a JSON reason, and changes nothing', asy
     [401, 'GET', 'whoami', undefined, { authorization: 'Bearer x' }],
     [401, 'GET', 'whoami', undefined, { authorization: 'x509' }],
     [400, 'GET', 'whoami', undefined, { host: 'a b' }],
-  ];
+  ] as [number, string, string, unknown?, Record<string, string>?][];
   const json = { code: expect.any(String), error: expect.any(String) };
   for (const [i, [status, method, path, body, headers]] of cases.entries()) {
     expect(await http.with({ headers }).send(method, path, body), `case ${i}`).toMatchObject({
@@ -189,7 +194,7 @@ it('answers bad requests with a 4xx and a JSON reason, and changes nothing', asy
   for (const [request, answer] of [
     ['ruok\n', / 400 .*"badRequest"/s],
     ['GET /livez HTTP/1.0\r\n\r\n', / 200 .*running/s],
-  ]) {
+  ] as const) {
     const socket = dial(http);
     socket.write(request);
     expect(await text(socket)).toMatch(answer);
@@ -206,7 +211,7 @@ it('closes a connection whose request never ends', async () => {
 
 it('answers probes at the limits, and recovers when the callers leave', async () => {
   const { http } = await startHttp();
-  const sockets = [];
+  const sockets: Socket[] = [];
   for (let i = 0; i < 270; i++) {
     const socket = dial(http).on('error', () => {});
     sockets.push(socket);
@@ -219,7 +224,7 @@ it('answers probes at the limits, and recovers when the callers leave', async ()
   const status = async () => (await http.get('node?path=/a')).status;
   await expect.poll(status, SLOW).toBe(429);
   expect((await http.get('/readyz')).status).toBe(200);
-  await expect.poll(() => sockets[0].closed, SLOW).toBe(true);
+  await expect.poll(() => sockets[0]?.closed, SLOW).toBe(true);
   for (const socket of sockets) socket.destroy();
   await expect.poll(status, SLOW).toBe(404);
 });

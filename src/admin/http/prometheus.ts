@@ -15,6 +15,8 @@ export function metricsResponse({ status, config, emitMetrics }: HttpHost): Resp
   sink.gauge('quoll_is_leader', Number(mode === 'leader'));
   sink.gauge('quoll_data_dir_bytes', status.dataDirBytes());
   sink.gauge('quoll_log_dir_bytes', status.logDirBytes());
+  const volume = status.volume();
+  if (volume !== null) sink.gauge('quoll_disk_free_bytes', volume.freeBytes);
   sink.counter('process_cpu_seconds_total', (user + system) / 1e6);
   sink.gauge('process_resident_memory_bytes', process.memoryUsage.rss());
   sink.gauge('process_start_time_seconds', performance.timeOrigin / 1000);
