@@ -27,6 +27,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     peerState: () => peerStateOf(options),
     voters: () => paxos.configuration.quorums.voters.length,
     quorumSizes: () => paxos.configuration.quorums,
+    isConnected: options.isConnected,
     followers: () => (paxos.role === 'leader' ? followersOf(options) : null),
     leaderUptimeMs: () => replica.clock.monotonicMs() - stats.ledSinceMs,
     get elections() {

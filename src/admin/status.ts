@@ -61,6 +61,8 @@ export interface EnsembleStatus {
   voters(): number;
   /** 0 means a majority, which is also the default. */
   quorumSizes?(): { readonly electionSize: number; readonly writeSize: number };
+  /** Whether this server has a peer connection to that one. */
+  isConnected?(serverId: number): boolean;
   /** Null unless this server leads. */
   followers(): readonly FollowerStatus[] | null;
   /** How long it has been leading. */

@@ -3,7 +3,7 @@ import { encodeText, toBase64 } from './data.ts';
 
 export type Query = Record<string, string | number | null>;
 
-export class ApiError extends Error {
+class ApiError extends Error {
   readonly code: string;
 
   constructor({ code, error }: ApiFailure) {

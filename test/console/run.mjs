@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { connect, Mutex, Perm } from '../../dist/client.js';
 import { projectRoot } from '../lib/servers.mjs';
-import { eventually } from '../lib/waiting.mjs';
+import { eventually, pauseMs } from '../lib/waiting.mjs';
 import { launchBrowser, openPage } from './browser.mjs';
 import { createEnsemble, populate, startTraffic } from './site.mjs';
 
@@ -214,6 +214,8 @@ test('shows the members and charts', async () => {
     .waitFor();
   await see(/Reads [1-9]/, card('Requests per second'));
   for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MB)/, card(name));
+  // Gives the charts enough history for a picture.
+  if (options.screenshots !== undefined) await pauseMs(20_000);
   await screenshot('ensemble');
   await screenshot('ensemble-dark', 'dark');
 });
@@ -244,10 +246,11 @@ test('follows a failover, the loss of quorum and a restart of its server', async
   await ensemble.kill(leader);
   await member(`[${viewed}${other}]`, 'leader alive');
   await member(leader, '(suspect|dead)');
-  await see('2 of 3 voters alive. One more failure stops writes.');
+  await see('2 of 3 voters alive. One more failure can stop writes.');
   await screenshot('failover');
   await ensemble.kill(other);
   await see('No leader');
+  await see('1 of 3 voters alive. A quorum needs 2.');
   await screenshot('no-leader');
   await ensemble.kill(viewed);
   await see('Unreachable');

@@ -37,6 +37,8 @@ export interface Ensemble {
   leaderId: number | null;
   uptimeMs: number;
   acceptsWrites: boolean;
+  /** Voters needed both to elect a leader and to write. */
+  quorum: number;
   members: Member[];
 }
 

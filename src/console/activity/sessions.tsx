@@ -16,6 +16,11 @@ import {
 
 const REFRESH = { everyMs: 3000 };
 
+/** The sessions of the JSON API have port 0. */
+function clientOf({ connection }: SessionSummary): string {
+  return connection?.address.replace(/:0$/, ' (HTTP)') ?? 'not on this server';
+}
+
 function Detail({ connection, timeoutMs, ephemerals, watches, truncated }: SessionDetail): VNode {
   const facts = {
     Timeout: formatDuration(timeoutMs),
@@ -69,7 +74,7 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
       <td>
         <SessionLink id={session.id} />
       </td>
-      <td class="muted">{session.connection?.address ?? 'not on this server'}</td>
+      <td class="muted">{clientOf(session)}</td>
       <td>{formatCount(session.ephemeralCount)}</td>
       <td>{session.connection === null ? '–' : formatCount(session.connection.watches)}</td>
     </tr>

@@ -16,7 +16,7 @@ export const MEMBER_TONES: Record<Member['health'], Tone> = {
   unknown: 'neutral',
 };
 
-export function isVoter({ role }: Member): boolean {
+function isVoter({ role }: Member): boolean {
   return role !== 'observer' && role !== 'dynamic-observer';
 }
 
@@ -25,14 +25,14 @@ export function nameOf({ role, serverId, id }: Member): string {
   return serverId === null ? `Observer ${id.slice(-4)}` : `Server ${serverId}`;
 }
 
-export function healthOf({ members, serving, leaderId, acceptsWrites, phase }: Ensemble): Health {
+export function healthOf(ensemble: Ensemble): Health {
+  const { members, serving, leaderId, acceptsWrites, phase, quorum } = ensemble;
   const isStandalone = members.some(({ role }) => role === 'standalone');
   const voters = members.filter(isVoter);
   const alive = voters.filter(({ health }) => health === 'alive').length;
-  const quorum = Math.floor(voters.length / 2) + 1;
   const count = `${alive} of ${plural(voters.length, 'voter')} alive.`;
   if (!isStandalone && voters.length > 0 && leaderId === null) {
-    return { tone: 'bad', title: 'No leader', detail: `${count} An election needs ${quorum}.` };
+    return { tone: 'bad', title: 'No leader', detail: `${count} A quorum needs ${quorum}.` };
   }
   if (!serving) return { tone: 'bad', title: 'Not serving', detail: `Server phase: ${phase}.` };
   if (!acceptsWrites) {
@@ -55,7 +55,7 @@ export function healthOf({ members, serving, leaderId, acceptsWrites, phase }: E
   const margin =
     alive > quorum
       ? `The ensemble tolerates ${plural(alive - quorum, 'failure')}.`
-      : 'One more failure stops writes.';
+      : 'One more failure can stop writes.';
   const detail = `${count} ${margin}`;
   return alive === voters.length
     ? { tone: 'good', title: 'Healthy', detail }

@@ -29,6 +29,7 @@ const ensemble = z.object({
   leaderId: z.int().nullable(),
   uptimeMs: z.number(),
   acceptsWrites: z.boolean(),
+  quorum: z.int().describe('Voters needed both to elect a leader and to write.'),
   members: z.array(member),
 });
 const timing = z.object({ count: z.int(), sumMs: z.number() });
@@ -74,8 +75,16 @@ function ensembleOf(host: HttpHost): Ensemble {
     leaderId: leaderIdOf(host),
     uptimeMs: status.uptimeMs,
     acceptsWrites: serving && status.mode() !== 'read-only' && !status.storage.refusesWrites(),
+    quorum: quorumOf(host),
     members: [...(isStandalone ? [standalone(host)] : configured), ...dynamic.map(dynamicObserver)],
   };
+}
+
+function quorumOf(host: HttpHost): number {
+  const voters = serversOf(host).filter(({ role }) => role !== 'observer');
+  const majority = Math.floor(voters.length / 2) + 1;
+  const sizes = host.status.ensemble?.quorumSizes?.();
+  return Math.max(sizes?.electionSize || majority, sizes?.writeSize || majority);
 }
 
 function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus[]): Member[] {
@@ -90,8 +99,11 @@ function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus
     const follower = followers?.find((one) => one.id === id);
     const isSelf = id === host.config.ensemble?.serverId;
     let health: Member['health'] = row?.status ?? 'unknown';
-    if (isSelf || id === leaderId || follower?.isConnected) health = 'alive';
-    else if (follower !== undefined && (health === 'alive' || health === 'unknown'))
+    // Gossip takes seconds to suspect a server; its peer connection closes at once.
+    const isConnected =
+      host.config.ensemble === null ? undefined : status.ensemble?.isConnected?.(id);
+    if (isSelf || id === leaderId || isConnected) health = 'alive';
+    else if (isConnected === false && (health === 'alive' || health === 'unknown'))
       health = 'suspect';
     return {
       id: `${id}`,
