@@ -79,6 +79,7 @@ export class Release {
       const volume = volumes.find((one) => one.name === name);
       if (volume) rmSync(join(pod.root, mountPath), { recursive: true, force: true });
       const directory = makeDirectory(pod.name, mountPath);
+      if (!volume) makeDirectory(pod.name, mountPath, 'lost+found');
       if (!volume?.secret) continue;
       const options = { encoding: 'base64', mode: volume.secret.defaultMode };
       for (const [file, data] of Object.entries(this.secrets[volume.secret.secretName])) {

@@ -24,6 +24,8 @@ ports:
   http: 8080
 
 peerEncryption:
+  # Pods with and without a key cannot communicate. To change this in a running ensemble, use
+  # existingSecret and follow "Enable encryption without downtime" in docs/operating/security.md.
   enabled: true
   # A Secret with the entry gossip.keys. If empty, the chart generates one and reuses it.
   # Set it with Argo CD or helm template, which would generate another key at each run.
