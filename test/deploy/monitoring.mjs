@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { freePort } from '../lib/servers.mjs';
 import { withClient } from './container.mjs';
-import { makeDirectory, run, start, stop, until, writeJson } from './programs.mjs';
+import { makeDirectory, quoll, run, start, stop, until, writeJson } from './programs.mjs';
 import { chart, Release } from './release.mjs';
 
 const rulesFile = `${chart}/monitoring/alerts.yaml`;
@@ -116,6 +116,8 @@ export async function prometheus() {
     }
   };
   await expectAlerts([]);
+  const status = () => run([quoll, 'status', '--server', first.address]).catch(() => '');
+  assert.match(await until('quoll status reports a healthy ensemble', status), /leader/);
   await stop(third.process, 'SIGKILL');
   await expectAlerts(['QuollServerDown', 'QuollVoterOutOfSync']);
 

@@ -1,5 +1,6 @@
 // Renders the chart, and runs its pods in the order that the Kubernetes controllers would.
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -12,7 +13,7 @@ export const chart = deployPath('helm/quoll');
 export const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
 
 export async function render(values, ...flags) {
-  const file = writeJson('values.json', { image: { repository: 'quoll' }, ...values });
+  const file = writeJson(`${randomUUID()}.json`, { image: { repository: 'quoll' }, ...values });
   const text = await run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file, ...flags]);
   return parseAllDocuments(text).map((document) => {
     assert.deepEqual(document.errors, []);
