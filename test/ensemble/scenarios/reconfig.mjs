@@ -26,10 +26,14 @@ async function killedLeader(scenario) {
 }
 
 export async function run(context) {
-  const options = { settings: { reconfigEnabled: true } };
+  let apache;
+  // Compiling blocks this process, which would let the sessions of connected clients expire.
+  const prepare = ({ directory }) => {
+    apache = java(directory, 'Reconfigure');
+  };
+  const options = { settings: { reconfigEnabled: true }, prepare };
   await withCrowd(context, 'reconfig', options, async (scenario) => {
     const { ensemble } = scenario;
-    const apache = java(ensemble.directory, 'Reconfigure');
     const first = [...ensemble.ids];
     const joiner = first.length + 1;
     ensemble.configure(await ensemble.addMember(joiner));
