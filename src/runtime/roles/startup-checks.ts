@@ -1,3 +1,4 @@
+import { membershipIn } from '../../cluster/bootstrap/genesis.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
 import { LONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
@@ -30,12 +31,18 @@ export function checkStandaloneData(
   replicaId: Uint8Array,
   dataDir: string,
 ): void {
-  const members = recovered.state.membership?.members ?? [];
+  const members = knownMembers(recovered);
   const problem = standaloneProblem(recovered) ?? nonVoterProblem(members, replicaId);
   const own = members.find((one) => sameId(one.identity, replicaId));
   if (problem !== null && own !== undefined && isVoterInFiles(own))
     throw new VoterDataError(dataDir, problem, own, members);
   reject(problem, dataDir);
+}
+
+/** Right after bootstrap, no record says yet that slot 1 is decided. */
+function knownMembers({ state, undecided: [first] }: Recovered): readonly Member[] {
+  const isGenesis = first?.slot === 1 && first.kind === EntryKind.configuration;
+  return (isGenesis ? membershipIn(first) : state.membership)?.members ?? [];
 }
 
 /** A standalone server was started on a voter's data. */

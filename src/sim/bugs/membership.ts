@@ -33,7 +33,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   {
     name: 'bootstrap ignores the former peers that connect',
     layer,
-    breaks: 'an empty voter rejoins without a command',
+    breaks: 'never two serving histories',
     edits: [
       edit(
         'cluster/bootstrap/ensemble-bootstrap.ts',

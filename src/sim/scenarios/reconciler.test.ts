@@ -140,6 +140,12 @@ describe('edited server lines', () => {
     expect(await scene.endOf(3)).toContain('belongs to a removed server');
   });
 
+  it('shrink an ensemble right after its bootstrap', async () => {
+    const scene = await ensemble(THREE);
+    scene.start(1, files(ONE, 'quoll.applyServerLines=always'));
+    await converges(scene, ONE);
+  });
+
   it('remove voters that were stopped first', async () => {
     const scene = await ensemble(FIVE);
     for (const id of [4, 5]) scene.kill(id);
