@@ -21,15 +21,14 @@ export async function checkEnsembleStatus(kind) {
     return result.out;
   };
   try {
-    await ensemble.startAll([1, 2]);
-    await expectStatus(4, /one more voter failure.*\nwarning: server 3 is unreachable/);
     // A third JVM would only add time.
+    await ensemble.startAll(kind === 'quoll' ? [1, 2, 3] : [1, 2]);
     if (kind === 'quoll') {
-      await ensemble.start(3);
       const table = await expectStatus(0, /survives 1 more voter failure\n$/);
       assert.equal(table.match(/(leader|follower) +\d+ +Quoll .*iB$/gm).length, 3);
       await ensemble.kill(3);
     }
+    await expectStatus(4, /one more voter failure.*\nwarning: server 3 is unreachable/);
     await ensemble.kill(2);
     await expectStatus(1, kind === 'quoll' ? /no quorum/ : /unavailable/);
   } finally {

@@ -57,6 +57,7 @@ it.each([
   ['set /a x -v 4294967296', 'version'],
   ['delete -q /a', 'Unrecognized option: -q'],
   ['delete /a 7', 'version No is not valid'],
+  ['create /b x nonsense', 'KeeperErrorCode = InvalidACL\nAcl is not valid : null\n'],
   ['deleteall /', 'refusing to delete the root'],
 ])('rejects %s', async (line, message) => {
   expect(await script(line)).toMatchObject({ code: 1, err: expect.stringContaining(message) });

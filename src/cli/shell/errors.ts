@@ -40,7 +40,7 @@ export function failureText(error: unknown): string {
     if (message.includes('; ')) return message;
   }
   const prefix = PREFIXES.get(code);
-  return prefix === undefined ? keeperMessage(error) : `${prefix}${path ?? ''}`;
+  return prefix === undefined ? keeperMessage(error) : `${prefix}${path}`;
 }
 
 function pathProblem(path: string): string {

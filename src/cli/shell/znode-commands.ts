@@ -1,5 +1,6 @@
-import { InvalidACLError } from '../../client/errors.ts';
+import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
+import { Err } from '../../protocol/constants.ts';
 import { CommandError } from '../exit-code.ts';
 import { parseAcl, permsText } from '../znodes/acl.ts';
 import { hexDump, statText } from '../znodes/format.ts';
@@ -80,6 +81,8 @@ async function create(call: Invocation): Promise<void> {
   const [, data = null, aclText] = call.operands;
   const acl = aclText === undefined ? zk.defaultAcl : parseAcl(aclText, note);
   try {
+    // Java's client rejects an empty ACL itself, without a path.
+    if (acl.length === 0) throw errorOf({ code: Err.invalidACL, operation: 'create', path: null });
     note(`Created ${await zk.create(path, data, { ...createMode(call), acl })}`);
   } catch (error) {
     if (error instanceof InvalidACLError) note(keeperMessage(error));
