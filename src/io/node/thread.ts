@@ -17,7 +17,14 @@ export interface ThreadEvents {
 export function startThread(module: URL, data: unknown, events: ThreadEvents): Thread {
   // Output of its own would come by way of this thread, which may be blocked. Flags of the program
   // are for the program's modules: with --input-type, for example, no thread would start.
-  const worker = new Worker(module, { workerData: data, name: 'quoll', execArgv: [] });
+  // The file threads inherit descriptor tracking, whatever their own option says. With it, a thread
+  // that exits closes numbers that another has closed already, and the program may have reused.
+  const worker = new Worker(module, {
+    workerData: data,
+    name: 'quoll',
+    execArgv: [],
+    trackUnmanagedFds: false,
+  });
   let failure: Error | null = null;
   worker.on('message', (message) => events.onMessage(message));
   worker.on('error', (error) => {
