@@ -140,8 +140,8 @@ async function waitUntilServing(server, timeoutMs) {
     await pauseMs(20);
   }
   const why = server.exit === null ? `not serving after ${timeoutMs} ms` : `exited: ${server.exit}`;
-  const log = readFileSync(server.logPath, 'utf8').slice(-2000);
   server.kill('SIGKILL');
+  const log = readFileSync(server.logPath, 'utf8').slice(-2000);
   throw new Error(`the ${server.kind} server did not start (${why}). Its log ends:\n${log}`);
 }
 
