@@ -83,6 +83,7 @@ export class NodeDisk implements Disk {
   async rename(from: string, to: string): Promise<void> {
     await leaseCovering(to)?.confirm();
     await run(from, 'rename', (done) => fs.rename(from, to, done));
+    await leaseCovering(to)?.confirm();
   }
 
   async remove(path: string): Promise<void> {
@@ -202,6 +203,8 @@ class NodeFile implements DiskFile {
 
   async sync(): Promise<void> {
     await run(this.path, 'sync', (done) => fs.fsync(this.fd, done));
+    // Buffered writes reach a shared volume only now, possibly after a takeover.
+    await this.lease?.confirm();
   }
 
   async size(): Promise<number> {

@@ -134,6 +134,7 @@ test('a stalled holder on another host is replaced and can no longer write', asy
   await (await lockDirectory(directory, NFS)).release();
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000);
   expect(await write(1)).toMatchObject({ code: 'ELOCKED' });
+  await expect(file.sync()).rejects.toThrow('lost the lock');
   await expect(disk.remove(file.path)).rejects.toThrow('lost the lock');
   expect(await file.size()).toBe(1);
   await file.close();
