@@ -210,7 +210,7 @@ describe.each(Object.entries(RECIPES))('%s', (name, make) => {
       await owner.createRecursive(`${path}/members`, '', { acl });
       await owner.create(`${path}/providers`, '', { acl });
       const isConfig = name === 'LiveConfig';
-      const { live } = make(stranger, path, isConfig ? { fallback: undefined } : {});
+      const { live } = make(stranger, path, {});
       await expect(live?.start()).rejects.toThrow(q.NoAuthError);
       await owner.deleteRecursive(path);
       if (isConfig) await owner.create(path, '1');

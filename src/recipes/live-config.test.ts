@@ -75,6 +75,19 @@ describe('a live configuration', () => {
     await config.close();
   });
 
+  it('uses the fallback for an unreadable znode only if onError is told', async () => {
+    await zk.create('/secret', good, { acl: [{ scheme: 'digest', id: 'a:b', perms: 31 }] });
+    const fallback = { limits: { retries: 0 }, mode: 'safe' } as const;
+    const onError = vi.fn();
+    await using told = await new LiveConfig(zk, '/secret', schema, { fallback, onError }).start();
+    expect([told.value, onError.mock.calls[0]?.[0].name]).toEqual([fallback, 'NoAuthError']);
+    await using config = new LiveConfig(zk, '/secret', schema, { fallback });
+    await expect(config.start()).rejects.toThrow('NoAuth');
+    await zk.delete('/secret');
+    await config.start();
+    expect([config.value, config.error]).toEqual([fallback, null]);
+  });
+
   it('can not begin with a bad one or none, unless there is a fallback', async () => {
     await expect(open('{}')).rejects.toBeInstanceOf(InvalidConfigError);
     await expect(open(null)).rejects.toBeInstanceOf(NoNodeError);

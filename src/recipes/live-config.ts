@@ -76,15 +76,25 @@ export class LiveConfig<Input, Output = Input> {
     this.onError = onError;
     this.inForce = new Slot(path);
     if (fallback !== undefined) this.inForce.fill(fallback);
+    let readError: unknown = null;
+    let previousFailure: Error | null = null;
     this.subscription = new Subscription(zk, path, 'node', {
       seen: (_, node) => this.take(node),
       gone: () => this.refuse(missing(path)),
-      unreadable: (_, error) => this.refuse(error as Error),
+      unreadable: (_, error) => {
+        readError = error;
+        this.refuse(error as Error);
+      },
       loaded: async () => {
         await this.validated();
+        if (this.failure === previousFailure && fallback !== undefined) this.failure = null;
         if (!this.inForce.has(path)) throw this.failure ?? missing(path);
+        // A fallback must not silently hide a document that exists but cannot be read.
+        const isUnreadable = readError !== null && this.failure === readError;
+        if (isUnreadable && checked.onError === undefined) throw readError;
       },
       reset: () => {
+        previousFailure = this.failure;
         this.documents += 1;
         this.judging = Promise.resolve();
       },
@@ -110,7 +120,8 @@ export class LiveConfig<Input, Output = Input> {
 
   /**
    * Begins to follow, and resolves with itself when a configuration is in force. Throws
-   * InvalidConfigError or NoNodeError where there is none, and no fallback.
+   * InvalidConfigError or NoNodeError where there is none, and no fallback. An unreadable znode
+   * fails the start unless there are both a fallback and `onError`.
    */
   async start(options: CallOptions = {}): Promise<this> {
     await this.subscription.start(options);
