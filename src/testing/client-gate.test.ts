@@ -61,3 +61,15 @@ describe.each([
     await expect(call).rejects.toThrow('OperationTimeout');
   });
 });
+
+it('never has two lock holders when the expired client cannot reconnect', async () => {
+  await using ensemble = await startEnsemble(3);
+  const [first = '', ...rest] = ensemble.connectString.split(',');
+  await using zk = await connect(first, { sessionTimeoutMs: 5_000 });
+  await using other = await connect(rest.join(), { sessionTimeoutMs: 60_000 });
+  const lock = await new Mutex(zk, '/lock').acquire();
+  await ensemble.stop(1);
+  const next = new Mutex(other, '/lock').run(() => lock.isHeld);
+  await ensemble.expire(zk);
+  expect(await next).toBe(false);
+}, 60_000);

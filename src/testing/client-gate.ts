@@ -8,7 +8,10 @@ import { ProgramStream } from './stream.ts';
 import { eventually } from './waiting.ts';
 
 /** A session id, or a client that has a session. */
-export type SessionOwner = bigint | { readonly sessionId: bigint };
+export type SessionOwner = bigint | { readonly sessionId: bigint; readonly sessionSafeMs?: number };
+
+/** Expires a session on the servers. If `wasLive`, it may have timed out there in the meantime. */
+type EndSession = (id: bigint, wasLive: boolean) => Promise<unknown>;
 
 /** Offsets of the session id in the connect frames, including the length prefix. */
 const REQUEST_ID_OFFSET = 20;
@@ -106,22 +109,23 @@ export class ClientGate {
    * Tells the client first, and only then lets `end` expire the session on the servers. In a real
    * expiry the client has stopped trusting its locks before another client can acquire them.
    */
-  async expire(session: SessionOwner, end: (id: bigint) => Promise<unknown>): Promise<void> {
+  async expire(session: SessionOwner, end: EndSession): Promise<void> {
     const id = idOf(session);
     const hasNoticed = (): boolean => typeof session !== 'bigint' && session.sessionId !== id;
     const connections = this.connectionsOf(id);
     const untilMs = monotonicMs() + RECONNECT_WAIT_MS;
+    const isTrusted = (): boolean =>
+      typeof session !== 'bigint' && (session.sessionSafeMs ?? 0) > 0;
+    const wasLive = isTrusted();
+    const isOverdue = (): boolean => monotonicMs() > untilMs && !isTrusted();
     const late = (): string => 'the client has not noticed that its session expired';
     this.expiring.set(id, false);
     try {
       for (const connection of connections) connection.disconnect();
       if (connections.length > 0 || typeof session !== 'bigint') {
-        await eventually(
-          () => this.expiring.get(id) || hasNoticed() || monotonicMs() > untilMs || null,
-          late,
-        );
+        await eventually(() => this.expiring.get(id) || hasNoticed() || isOverdue() || null, late);
       }
-      await end(id);
+      await end(id, wasLive);
     } finally {
       this.expiring.delete(id);
       this.partitioned.delete(id);

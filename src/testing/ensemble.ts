@@ -126,7 +126,9 @@ export class TestEnsemble {
    * once all servers that can be reached know, and the client, if it is given.
    */
   async expire(session: SessionOwner): Promise<void> {
-    await awaited(this.exchange.clients.expire(session, (id) => this.expireEverywhere(id)));
+    await awaited(
+      this.exchange.clients.expire(session, (id, wasLive) => this.expireEverywhere(id, wasLive)),
+    );
   }
 
   /** Ends all servers and removes their data. */
@@ -142,8 +144,8 @@ export class TestEnsemble {
     return this.close();
   }
 
-  private async expireEverywhere(sessionId: bigint): Promise<void> {
-    const leader = await expire(this.members, sessionId);
+  private async expireEverywhere(sessionId: bigint, wasLive: boolean): Promise<void> {
+    const leader = await expire(this.members, sessionId, wasLive);
     const { appliedSlot } = leader;
     const reached = this.members.filter(
       (member) =>

@@ -74,7 +74,9 @@ export class TestServer {
    * once the client knows, if it is given.
    */
   async expire(session: SessionOwner): Promise<void> {
-    await awaited(this.exchange.clients.expire(session, (id) => expire([this.member], id)));
+    await awaited(
+      this.exchange.clients.expire(session, (id, wasLive) => expire([this.member], id, wasLive)),
+    );
   }
 
   /** Blocks all traffic between one session's client and the servers, until `heal`. */
@@ -99,9 +101,13 @@ export class TestServer {
 }
 
 /** Resolves with whoever has ended it. It is proposed again if the client came back meanwhile. */
-export async function expire(members: readonly Member[], sessionId: bigint): Promise<Member> {
+export async function expire(
+  members: readonly Member[],
+  sessionId: bigint,
+  wasLive: boolean,
+): Promise<Member> {
   const name = `session 0x${sessionId.toString(16)}`;
-  let isKnown = false;
+  let isKnown = wasLive;
   const find = (): Member | null => {
     for (const member of members) {
       const answer = member.expireSession(sessionId);
