@@ -6,20 +6,12 @@ import {
   parseEnsemble,
 } from '../protocol/ensemble-text.ts';
 import { parseJoinAddress, printJoinAddress } from '../protocol/join-address.ts';
-import type { ClientAddress } from '../protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { refuseOpenGossip } from './derive-gossip.ts';
 import { checkServers } from './ensemble-checks.ts';
+import type { OwnServer } from './own-server.ts';
 import type { Source } from './problem.ts';
 import type { EnsembleConfig, EnsembleManners } from './server-config.ts';
-
-/** The server line that describes this very server. */
-export interface OwnServer {
-  readonly id: number;
-  readonly name: string;
-  readonly source: Source;
-  readonly client: ClientAddress | null;
-}
 
 interface EnsembleDerived {
   readonly ensemble: EnsembleConfig | null;

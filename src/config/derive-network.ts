@@ -1,7 +1,7 @@
 import { type ConnectionThrottleLimits, JUTE_MAXBUFFER_MAX } from '../base/limits.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
-import type { OwnServer } from './derive-ensemble.ts';
 import { FOUR_LETTER_WORDS } from './four-letter-words.ts';
+import type { OwnServer } from './own-server.ts';
 import type { ServerConfig } from './server-config.ts';
 
 const INT_MAX = 2_147_483_647;

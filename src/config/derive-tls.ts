@@ -1,7 +1,7 @@
 import type { ClientTlsConfig, StoreConfig, TlsConfig } from '../security/tls/config.ts';
 import { type Derivation, noteDerived, report, wordOf } from './derivation.ts';
-import type { OwnServer } from './derive-ensemble.ts';
 import { withoutBrackets } from './derive-network.ts';
+import type { OwnServer } from './own-server.ts';
 import { formatSource } from './problem.ts';
 
 const PORT = 'secureClientPort';

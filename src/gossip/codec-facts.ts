@@ -126,7 +126,7 @@ function takeFact(reader: Reader): Fact {
   const ageTicks = takeCount(reader);
   const accuser = (flags & HAS_ACCUSER) === 0 ? null : takeId(reader);
   const meta = (flags & HAS_META) === 0 ? null : takeMeta(reader);
-  if (status === 'alive' && meta === null) throw new DecodeError('alive, nobody knows where');
+  if (status === 'alive' && meta === null) throw new DecodeError('an alive member has no address');
   if ((status === 'suspect') !== (accuser !== null)) throw new DecodeError('an odd accusation');
   return { id, status, incarnation, life, counter, ageTicks, accuser, meta };
 }

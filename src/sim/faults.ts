@@ -1,35 +1,14 @@
 import type { Prng } from '../base/prng.ts';
 import { SECTOR_BYTES } from '../io/memory/inode.ts';
-import type { NetworkWorld } from '../io/memory/network.ts';
-import type { SimProcess } from '../io/memory/process.ts';
-import type { Cluster } from './cluster.ts';
-import type { Deployer } from './deployer.ts';
-import type { Operator } from './operator.ts';
 import type { SimServer } from './server.ts';
 import { takingTurns } from './taking-turns.ts';
-
-/** What faults may touch. */
-export interface Victims {
-  readonly cluster: Cluster;
-  readonly network: NetworkWorld;
-  /** Processes of clients. */
-  readonly clients: readonly SimProcess[];
-  readonly operator: Operator;
-  /** Present if files control the membership; the operator then sends no requests. */
-  readonly deployer?: Deployer | undefined;
-  /** So many new clients connect, do little, and leave. */
-  readonly addVisitors: (count: number) => void;
-  readonly prng: Prng;
-  /** Faults that this run may have. */
-  readonly faults: readonly string[];
-  /** Gives it a blank disk, if the budget allows one more. */
-  readonly wipe: (server: SimServer) => void;
-  readonly hasWipedServer: () => boolean;
-}
+import type { Victims } from './victims.ts';
 
 /** Begins a fault; the result ends it. */
 type Fault = (victims: Victims) => () => void;
 
+/** A disk is lost for good: no fault that ends by itself. */
+export const WIPE = 'wipe';
 const ROLLING_LOOK_US = 50_000;
 const CROWD_MAX = 40;
 /** Of a version that knows more than the one that runs at first. */

@@ -1,14 +1,13 @@
 import type { Prng } from '../base/prng.ts';
 import type { World } from '../io/memory/world.ts';
 import { bears, hasUnboundVoter, isMember } from './budget.ts';
-import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, type Victims } from './faults.ts';
+import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults.ts';
 import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
+import type { Victims } from './victims.ts';
 
 /** Of what the nemesis does, where it may. */
 const LIE_SHARE = 0.2;
-/** A disk is lost for good: no fault that ends by itself. */
-export const WIPE = 'wipe';
 const RECONFIGURE = 'reconfigure';
 const FAULT_MS_MIN = 20;
 const FAULT_MS_MAX = 5_000;

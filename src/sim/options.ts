@@ -1,8 +1,7 @@
 import { Prng } from '../base/prng.ts';
 import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { DEPLOYED_MAX } from './deployer.ts';
-import { ENSEMBLE_FAULTS, FAULTS } from './faults.ts';
-import { WIPE } from './nemesis.ts';
+import { ENSEMBLE_FAULTS, FAULTS, WIPE } from './faults.ts';
 import { STEP_NAMES } from './workload.ts';
 
 /** All that a run is, besides the code. Drawn from the seed, unless the command line says more. */

@@ -1,5 +1,5 @@
-import type { Victims } from './faults.ts';
 import type { SimServer } from './server.ts';
+import type { Victims } from './victims.ts';
 
 /** What may befall the server that two quorums share. */
 const STROKES = ['kill', 'powerOff', 'wipe'];

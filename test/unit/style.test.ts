@@ -135,22 +135,7 @@ describe('style', () => {
     expect(wrong).toEqual([]);
   });
 
-  it.each([
-    'admin',
-    'console',
-    'datadir',
-    'entry',
-    'runtime',
-    'base',
-    'io',
-    'protocol',
-    'security',
-    'server',
-    'state',
-    'storage',
-    'client',
-    'testing',
-  ])('has no import cycle in %s', (folder) => {
+  it.each(Object.keys(IMPORTS))('has no import cycle in %s', (folder) => {
     expect(importCycles(folder)).toEqual([]);
   });
 

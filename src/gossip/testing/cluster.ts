@@ -34,7 +34,7 @@ export interface ClusterOptions {
 }
 
 /** Members, the network between them, and what is committed. Nothing happens but by its verbs. */
-export class Cluster implements World {
+export class Cluster implements World<Node> {
   readonly prng: Prng;
   readonly options: ClusterOptions;
   readonly events: Events = new Events();

@@ -36,13 +36,13 @@ export class Node {
   /** What it has of the log, as its disk has it. */
   slot = 0;
   fetches = 0;
-  private readonly world: World;
+  private readonly world: World<Node>;
   private life = 0;
   /** What came while it stood still; null while it runs. */
   private waiting: Waiting[] | null = null;
   private ticksMissed = 0;
 
-  constructor(index: number, meta: Meta, world: World) {
+  constructor(index: number, meta: Meta, world: World<Node>) {
     this.index = index;
     this.id = idOf(index);
     this.meta = meta;

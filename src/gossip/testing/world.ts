@@ -7,7 +7,6 @@ import type { Tuning } from '../options.ts';
 import type { Change } from '../output.ts';
 import type { Events } from './events.ts';
 import type { Network } from './network.ts';
-import type { Node } from './node.ts';
 
 export const TICK_MS = 50;
 
@@ -20,7 +19,7 @@ export interface Traffic {
 }
 
 /** What a member needs of its surroundings. */
-export interface World {
+export interface World<Node> {
   readonly prng: Prng;
   readonly events: Events;
   readonly network: Network;

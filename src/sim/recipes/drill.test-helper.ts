@@ -7,8 +7,9 @@ import {
 } from '../../client/errors.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
 import { LockLostError } from '../../recipes/session-guard.ts';
-import { FAULTS, type Victims } from '../faults.ts';
+import { FAULTS } from '../faults.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
+import type { Victims } from '../victims.ts';
 
 export const PROGRAMS = 4;
 const SAFETY_US = 10_000_000;

@@ -1,0 +1,26 @@
+import type { Prng } from '../base/prng.ts';
+import type { NetworkWorld } from '../io/memory/network.ts';
+import type { SimProcess } from '../io/memory/process.ts';
+import type { Cluster } from './cluster.ts';
+import type { Deployer } from './deployer.ts';
+import type { Operator } from './operator.ts';
+import type { SimServer } from './server.ts';
+
+/** What faults may touch. */
+export interface Victims {
+  readonly cluster: Cluster;
+  readonly network: NetworkWorld;
+  /** Processes of clients. */
+  readonly clients: readonly SimProcess[];
+  readonly operator: Operator;
+  /** Present if files control the membership; the operator then sends no requests. */
+  readonly deployer?: Deployer | undefined;
+  /** So many new clients connect, do little, and leave. */
+  readonly addVisitors: (count: number) => void;
+  readonly prng: Prng;
+  /** Faults that this run may have. */
+  readonly faults: readonly string[];
+  /** Gives it a blank disk, if the budget allows one more. */
+  readonly wipe: (server: SimServer) => void;
+  readonly hasWipedServer: () => boolean;
+}
