@@ -68,7 +68,7 @@ it('never has two lock holders when the expired client cannot reconnect', async 
   await using zk = await connect(first, { sessionTimeoutMs: 5_000 });
   await using other = await connect(rest.join(), { sessionTimeoutMs: 60_000 });
   const lock = await new Mutex(zk, '/lock').acquire();
-  await ensemble.stop(1);
+  await ensemble.kill(1);
   const next = new Mutex(other, '/lock').run(() => lock.isHeld);
   await ensemble.expire(zk);
   expect(await next).toBe(false);
