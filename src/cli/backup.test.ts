@@ -1,12 +1,13 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { Writable } from 'node:stream';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Client } from '../client/client.ts';
 import { restore } from '../datadir/restore.ts';
 import { connect } from '../entry/client.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { readFile } from '../io/node/machine.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { runBackup } from './backup.ts';
 import { offlineIo } from './offline.ts';
 import { ran } from './terminal.test-helper.ts';
@@ -85,4 +86,23 @@ it('needs a super user over the network', async () => {
     expect(existsSync(file)).toBe(false);
   }
   expect(await backUp(file, remote, as('super:admin'))).toMatchObject({ code: 0 });
+});
+
+it('uses the local token over TLS when there is no plaintext port', async () => {
+  const ca = await TestCa.create();
+  const { path, tls } = await ca.issue('server', { hosts: ['zk1.test'] });
+  const secure = await TestRun.start([
+    'clientPort=',
+    'clientPortAddress=',
+    'secureClientPort=0',
+    'secureClientPortAddress=127.0.0.1',
+    `ssl.keyStore.location=${path}`,
+    `ssl.trustStore.location=${ca.path}`,
+  ]);
+  onTestFinished(() => secure.end());
+  const file = `${secure.directory}/tls.qsnap`;
+  const args = { dataDir: `${secure.directory}/data` };
+  expect(await backUp(file, args).then(({ err }) => err, String)).toContain('--tls-ca');
+  const network = new Dialer({ ...tls, serverName: 'zk1.test' });
+  expect(await backUp(file, args, { network })).toMatchObject({ code: 0 });
 });

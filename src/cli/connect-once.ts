@@ -22,7 +22,8 @@ export async function connectOnce(
   const attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
   const abort = new AbortController();
   let attempts = 0;
-  let reason = 'the server closed the connection without granting a session';
+  let reason =
+    'the server closed the connection without granting a session; it may have no leader, or require --tls-ca and --tls-cert';
   const network: World['network'] = {
     connect: (peer, open, failed) => {
       // The abort has no effect once the client has a session.

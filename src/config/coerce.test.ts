@@ -9,6 +9,9 @@ it.each([
   ['skipACL=YES', { skipACL: false }],
   ['forceSync=false', { forceSync: true }],
   ['enforceQuota=yes', { enforceQuota: false }],
+  ['enforce.auth.enabled=no', { enforceAuthSchemes: [] }],
+  ['admin.enableServer=no', { http: { admin: null } }],
+  ['admin.needClientAuth=true', { http: { admin: { tls: null } } }],
   ['datadir.autocreate=1', { dataDirAutocreate: false }],
   ['autopurge.snapRetainCount=-1', { snapRetainCount: 3 }],
   ['maxClientCnxns=-5', { maxClientCnxns: 0 }],
@@ -53,3 +56,27 @@ it.each(['reconfigEnabled=yes', 'tickTime=0', 'peerType=voter', 'quoll.purge=no'
 it('rejects an invalid option of a program', () => {
   expect(load({ flags: [{ flag: 'options', key: 'skipACL', text: 'true' }] }).config).toBeNull();
 });
+
+it.each(['yes', '1', 'ture', '"true"', 'true # required'])(
+  'never reads %s as a disabled protection',
+  (text) => {
+    for (const key of [
+      'enforce.auth.enabled',
+      'sessionRequireClientSASLAuth',
+      'audit.enable',
+      'admin.forceHttps',
+      'admin.needClientAuth',
+      'sslQuorum',
+      'quorum.auth.serverRequireSasl',
+    ]) {
+      expect(errorsOf(`${key}=${text}`), key).toEqual([expect.stringContaining('true or false')]);
+    }
+    const { quorumTls } = configOf(
+      'sslQuorum=true',
+      'ssl.quorum.keyStore.location=/k',
+      'ssl.quorum.trustStore.location=/t',
+      `ssl.quorum.hostnameVerification=${text}`,
+    );
+    expect(quorumTls).toMatchObject({ verifiesHosts: true, verifiesCallerHost: true });
+  },
+);

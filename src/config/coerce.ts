@@ -1,4 +1,5 @@
 import { type ConfigKey, type IntegerType, port, yesNo } from './key.ts';
+import { protectsWhenTrue } from './protections.ts';
 
 /** The valid text that stands in for one that `parseValue` rejects. */
 export interface Coerced {
@@ -9,6 +10,7 @@ export interface Coerced {
 }
 
 const INT_MAX = 2_147_483_647;
+const NEGATIVE = /^["']?(false|no|off|0|disabled?)\b/i;
 
 /** What a number below the range means in ZooKeeper. Other system properties get their default. */
 const BELOW_RANGE: ReadonlyMap<string, number> = new Map([
@@ -38,10 +40,19 @@ export function coerceValue(key: ConfigKey, text: string): Coerced | null {
   if (type.kind === 'integer') return coerceInteger(key, type, text);
   if (key.property === null) return null;
   if (type.kind === 'fraction') return coerceFraction(type.min, type.max, text);
-  // The one boolean that ZooKeeper compares with `false`.
-  if (type.kind === 'boolean') return replacedBy(key.name === 'admin.enableServer');
+  if (type.kind === 'boolean') return coerceBoolean(key.name, text);
   // Only the exact opposite of the default has an effect: `skipACL=YES` keeps ACLs enabled.
   return type === yesNo ? replacedBy(key.default) : null;
+}
+
+/** Unlike ZooKeeper, this never drops a protection that the text may ask for. */
+function coerceBoolean(name: string, text: string): Coerced | null {
+  if (NEGATIVE.test(text)) return replacedBy(false);
+  // The one boolean that ZooKeeper compares with `false`.
+  if (name === 'admin.enableServer') return replacedBy(true);
+  if (text === '' || !protectsWhenTrue(name)) return replacedBy(false);
+  // A TLS key must not stop a server that does not use TLS.
+  return name.startsWith('ssl.') ? replacedBy(true) : null;
 }
 
 function replacedBy(value: string | number | boolean | null): Coerced {

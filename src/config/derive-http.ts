@@ -34,6 +34,10 @@ function deriveAdmin(d: Derivation): AdminConfig | null {
     report(d, 'warning', tlsKey ?? ENABLE, `the HTTP port stays closed: ${tls}`);
     return null;
   }
+  if (settings.boolean('admin.needClientAuth') && tlsKey !== 'admin.forceHttps') {
+    const message = 'plain HTTP requests need no certificate; set admin.forceHttps=true';
+    report(d, 'warning', 'admin.needClientAuth', message);
+  }
   if (!isExplicit && usesDefaultPort(d)) return null;
   const hosts = has('quoll.http.allowedHosts') ? settings.words('quoll.http.allowedHosts') : [];
   const commandPath = (settings.text('admin.commandURL') ?? '').split('/').filter(Boolean);

@@ -21,6 +21,16 @@ describe('a protection in the file', () => {
     ['skipACL=no', 'skipACL=yes', { skipACL: false }],
     ['skipACL=false', 'skipACL=yes', { skipACL: false }],
     ['forceSync=yes', 'forceSync=no', { forceSync: true }],
+    [
+      'fips-mode=false\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.trustStore.location=/t',
+      'fips-mode=true',
+      { quorumTls: { verifiesHosts: true } },
+    ],
+    [
+      'admin.snapshot.enabled=false',
+      'admin.snapshot.enabled=true',
+      { http: { admin: { snapshotEnabled: false } } },
+    ],
     [auth, 'enforce.auth.enabled=off', { enforceAuthSchemes: ['digest'] }],
     [auth, 'enforce.auth.schemes=digest,ip', { enforceAuthSchemes: ['digest'] }],
   ])('survives a variable: %j against %s', (lines, flag, expected) => {

@@ -30,6 +30,7 @@ irregular value that ZooKeeper tolerates is a warning that names the value used:
 | Value | Read as |
 | --- | --- |
 | Boolean system property other than \`true\` or \`false\` | \`false\` |
+| The same for a protection, unless \`no\`, \`off\` or \`0\` | An error; \`true\` for host checks |
 | \`skipACL\`, \`forceSync\` or \`leaderServes\` other than lowercase \`yes\` or \`no\` | The default |
 | Malformed number in a system property, such as \`4M\` | The default |
 | Leading zero in a system property | Octal |

@@ -12,6 +12,8 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
   ['quoll.http.api', false],
   ['admin.forceHttps', true],
   ['admin.needClientAuth', true],
+  ['admin.snapshot.enabled', false],
+  ['fips-mode', false],
   ['audit.enable', true],
   ['gossip.insecure', false],
   ...['ssl', 'ssl.quorum'].flatMap((side): [string, Value][] => [
@@ -20,6 +22,10 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
     [`${side}.clientHostnameVerification`, true],
   ]),
 ]);
+
+export function protectsWhenTrue(name: string): boolean {
+  return PROTECTIVE_VALUES.get(name) === true;
+}
 
 /** Whether replacing the file's value of a key by a different one would weaken a protection. */
 export function weakensProtection(name: string, inFile: Value, other: Value): boolean {

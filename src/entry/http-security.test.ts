@@ -172,3 +172,15 @@ it('counts sessions against maxClientCnxns', async () => {
   expect((await http.get('whoami')).status).toBe(200);
   expect((await http.with({ auth: 'a:b' }).get('whoami')).status).toBe(429);
 });
+
+it('counts session requests without TLS', async () => {
+  const { ca, lines } = await tlsOnly();
+  const { run, http } = await startHttp(...lines.slice(2), 'admin.forceHttps=true');
+  const ann = http.with((await ca.issue('ann')).tls);
+  await ann.get('whoami');
+  await run.client();
+  expect((await ann.get('/commands/mntr')).json).toMatchObject({
+    non_mtls_local_conn_count: 1,
+    non_mtls_remote_conn_count: 0,
+  });
+});

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
@@ -37,20 +38,42 @@ async function credentials(hosts = ['127.0.0.1']) {
   return { ca, own, lines };
 }
 
-/** The type of the frame with which server 1 answers a hello; null if it only disconnects. */
-function greet(ensemble: TestEnsemble, purpose: number, tls?: ConnectionOptions) {
+function frameOf(type: number, encode: (writer: Writer) => void) {
   const writer = new Writer();
   writer.at = 8;
-  writer.u8(FrameType.hello);
-  const identity = new Uint8Array(16);
-  encodeHello(writer, { purpose, clusterId: null, serverId: 7, identity, toServerId: 1, line: '' });
+  writer.u8(type);
+  encode(writer);
   writer.patchI32(0, writer.at - 8);
   writer.patchI32(4, new NodeChecksums().crc32(writer.bytes, 8, writer.at, 0) | 0);
+  return writer.written();
+}
+
+function sendHello(
+  ensemble: TestEnsemble,
+  purpose: number,
+  tls?: ConnectionOptions,
+  clusterId: Uint8Array | null = null,
+) {
+  const hello = {
+    purpose,
+    clusterId,
+    serverId: 7,
+    identity: new Uint8Array(16),
+    toServerId: 1,
+    line: '-',
+  };
   const to = { host: '127.0.0.1', port: Number(ensemble.joinAddress(1).split(':')[1]) };
   const socket = tls ? connectTls({ ...to, ...tls, rejectUnauthorized: false }) : connect(to);
-  socket.write(writer.written());
+  socket.write(frameOf(FrameType.hello, (writer) => encodeHello(writer, hello)));
+  onTestFinished(() => void socket.destroy());
+  return socket.on('error', () => {});
+}
+
+/** The type of the frame with which server 1 answers a hello; null if it only disconnects. */
+function greet(ensemble: TestEnsemble, purpose: number, tls?: ConnectionOptions) {
+  const socket = sendHello(ensemble, purpose, tls);
   return new Promise((resolve) => {
-    socket.on('error', () => {}).on('close', () => resolve(null));
+    socket.on('close', () => resolve(null));
     socket.on('data', (bytes) => resolve(bytes[8]));
   }).finally(() => socket.destroy());
 }
@@ -137,5 +160,42 @@ it('warns about certificates without host names, and rejects them if told to ver
     await ensemble.startServer(2);
     await ensemble.run(2).said.times(1, 'TLS handshake failed');
     await ensemble.stopServer(2);
+  }
+});
+
+it('disconnects a caller when its server id is given to another host', async () => {
+  const { own, lines } = await credentials();
+  const ensemble = await ensembleOf(
+    [...lines, 'sslQuorum=true', 'reconfigEnabled=true', 'skipACL=yes'],
+    { size: 2 },
+  );
+  const [note] = await once(sendHello(ensemble, Purpose.joining, own.tls), 'data');
+  const client = await ensemble.run(1).client();
+  const [quorum, election, port] = await freePorts(3);
+  const line = `server.7=127.0.0.7:${quorum}:${election}:observer;127.0.0.7:${port}`;
+  const socket = sendHello(ensemble, Purpose.messages, own.tls, note.subarray(9, 25));
+  expect((await once(socket, 'data'))[0][8]).toBe(FrameType.welcome);
+  // Otherwise the idle timeout would close the connection.
+  const keepalive = frameOf(FrameType.alive, (writer) => writer.bool(true));
+  const timer = setInterval(() => socket.write(keepalive), 50);
+  onTestFinished(() => clearInterval(timer));
+  const code = await client.call(Op.reconfig, (writer) => {
+    for (const text of [line, null, null]) writer.ustring(text);
+    writer.i64(-1);
+  });
+  expect(code).toBe(0);
+  await ensemble.until(() => socket.destroyed);
+});
+
+it("audits a write on the client's server only", async () => {
+  const ensemble = await ensembleOf(['audit.enable=true', 'quoll.auditLogFile=$DIR/audit'], {
+    size: 2,
+  });
+  const [follower = 0] = await ensemble.followers();
+  expect(await (await ensemble.run(follower).client()).create('/audited')).toBe(0);
+  for (const id of ensemble.ids) {
+    await ensemble.stopServer(id);
+    const audit = readFileSync(`${ensemble.directory(id)}/audit`, 'utf8');
+    expect(audit.match(/"\/audited"/g) ?? []).toHaveLength(id === follower ? 1 : 0);
   }
 });

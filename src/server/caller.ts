@@ -28,6 +28,7 @@ export interface SaslProgress {
 export interface Caller extends Client, Asker {
   readonly context: Services;
   readonly remoteAddress: string;
+  readonly usesTls?: boolean;
   /** The subject of the client's verified TLS certificate. */
   readonly certificateSubject?: string | undefined;
   readonly pending: Pending;

@@ -71,6 +71,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
     return this.stream.remoteAddress;
   }
 
+  get usesTls(): boolean {
+    return this.stream.credentials !== undefined;
+  }
+
   get certificateSubject(): string | undefined {
     return this.stream.credentials?.subject;
   }

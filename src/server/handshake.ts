@@ -1,5 +1,6 @@
 import type { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
+import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
@@ -68,6 +69,8 @@ export class Handshake {
     const { caller } = this;
     const { replica, state, limits, secrets, counters, throttle } = caller.context;
     counters.connectRequests++;
+    if (!caller.usesTls)
+      counters[isLoopbackHost(caller.remoteAddress) ? 'plaintextLocal' : 'plaintextRemote']++;
     if (caller.context.refusesClients()) {
       counters.connectionsRejected++;
       caller.close();

@@ -45,6 +45,9 @@ export class Counters {
   connectionsDropped = 0;
   /** ConnectRequests, for new sessions and known ones. */
   connectRequests = 0;
+  /** Those that arrived without TLS, from loopback and from elsewhere. */
+  plaintextLocal = 0;
+  plaintextRemote = 0;
   framesRefused = 0;
   slowConsumersDropped = 0;
   authFailed = 0;

@@ -46,8 +46,8 @@ function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsS
   const tls = status.tls?.('client');
   sink.gauge('outstanding_tls_handshake', tls?.handshakesOutstanding ?? 0);
   sink.gauge('auth_failed_count', counters.authFailed + (tls?.handshakesFailed ?? 0));
-  sink.gauge('non_mtls_remote_conn_count', 0);
-  sink.gauge('non_mtls_local_conn_count', 0);
+  sink.gauge('non_mtls_remote_conn_count', counters.plaintextRemote);
+  sink.gauge('non_mtls_local_conn_count', counters.plaintextLocal);
 }
 
 function emitTreeGauges(context: ServerContext, sink: MetricsSink): void {

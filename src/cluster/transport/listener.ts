@@ -50,7 +50,7 @@ export class PeerListener {
   private readonly serverId: number;
   private readonly acceptances = new Map<number, Acceptance>();
   private readonly unidentified = new Set<FrameStream>();
-  private readonly known = new Set<FrameStream>();
+  private readonly known = new Map<FrameStream, Greeting>();
   private readonly lots = new Prng(1);
   /** What has been said lately. */
   private readonly quietUntilMs = new Map<string, number>();
@@ -95,8 +95,15 @@ export class PeerListener {
     }
   }
 
+  /** Call when the members change: a caller may have claimed an id before it had an owner. */
+  reauthorize(): void {
+    for (const [frames, hello] of this.known) {
+      if (this.authorize(hello, frames.stream) !== null) frames.destroy();
+    }
+  }
+
   async close(): Promise<void> {
-    for (const frames of [...this.unidentified, ...this.known]) frames.destroy();
+    for (const frames of [...this.unidentified, ...this.known.keys()]) frames.destroy();
     await this.sockets.close();
   }
 
@@ -131,7 +138,7 @@ export class PeerListener {
     }
     if (typeof accepted !== 'string') {
       this.unidentified.delete(frames);
-      this.known.add(frames);
+      this.known.set(frames, hello);
       frames.trust();
       frames.handler = {
         onFrame: (frameType, body) => accepted.onFrame(frameType, body),

@@ -233,6 +233,7 @@ export class MemberPeering implements Peering {
       if (this.hasCurrentMembership && this.refuse(hello) !== null) this.peers.letGo(id);
       else if (!ids.has(id) && !this.learners.has(id)) this.addLearner(hello);
     }
+    this.options.role.listener.reauthorize();
   }
 
   /** False while the log of old is applied: those of today may be strangers there. */
