@@ -127,6 +127,8 @@ export class Exchange {
 
 /** What one program has of the network: real sockets, behind its own pauses and others' cuts. */
 export class ProgramNetwork implements Network {
+  /** By port. A starting server tries a busy port several times; the attempts share one wait. */
+  private readonly bindDeadlines = new Map<number, number>();
   private readonly options: {
     readonly id: number;
     readonly inner: Network;
@@ -154,7 +156,11 @@ export class ProgramNetwork implements Network {
       });
       return stream;
     };
-    const listener = exchange.take(options.port, accepted) ?? (await bind(inner, place, accepted));
+    const giveUpMs = this.bindDeadlines.get(place.port) ?? monotonicMs() + PORT_PATIENCE_MS;
+    this.bindDeadlines.set(place.port, giveUpMs);
+    const listener =
+      exchange.take(options.port, accepted) ?? (await bind(inner, place, accepted, giveUpMs));
+    this.bindDeadlines.delete(place.port);
     if (isOurs) exchange.opened(options.port, listener.port);
     const close = async (): Promise<void> => {
       forget();
@@ -205,8 +211,12 @@ export class ProgramNetwork implements Network {
   }
 }
 
-async function bind(inner: Network, options: ListenOptions, accept: Accept): Promise<Listener> {
-  const giveUpMs = monotonicMs() + PORT_PATIENCE_MS;
+async function bind(
+  inner: Network,
+  options: ListenOptions,
+  accept: Accept,
+  giveUpMs: number,
+): Promise<Listener> {
   for (;;) {
     try {
       return await inner.listen(options, accept);
