@@ -14,14 +14,12 @@ const all = Object.keys(parts).join(',');
 const { values } = parseArgs({ options: { only: { type: 'string', default: all } } });
 const report = new Report();
 report.endWithin(600);
-const names = values.only.split(',');
-for (const name of names) assert(name in parts, `unknown part "${name}"; use ${all}`);
-// The parts mostly wait for elections and scrapes, so they run concurrently.
-const runs = names.map((name) => parts[name]());
-await Promise.allSettled(runs);
-await stopAll();
-for (const [i, name] of names.entries()) {
-  await report.part(name, () => runs[i].then(() => report.check('passes', [])));
+for (const name of values.only.split(',')) {
+  assert(name in parts, `unknown part "${name}"; use ${all}`);
+  await report.part(name, async () => {
+    await parts[name]().finally(stopAll);
+    report.check('passes', []);
+  });
 }
 const code = report.end();
 if (code === 0) rmSync(scratch, { recursive: true });
