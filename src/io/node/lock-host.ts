@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { readFile, readlink, statfs } from 'node:fs/promises';
-import { hostname } from 'node:os';
+import { hostname, networkInterfaces } from 'node:os';
 import { RENEW_MS } from './lock-lease.ts';
 
 /** What the directory lock needs to know about this host and the directory's file system. */
@@ -39,7 +39,9 @@ export async function inspectHost(directory: string): Promise<LockHost> {
     readlink('/proc/self/ns/pid').catch(() => ''),
     process.platform === 'linux' ? statfs(directory, { bigint: true }).catch(() => null) : null,
   ]);
-  const scope = createHash('sha256').update(`${hostname()} ${bootId} ${namespace}`);
+  const scope = createHash('sha256').update(
+    `${hostname()} ${bootId || hardwareAddresses()} ${namespace}`,
+  );
   return {
     boot: bootId.replace(/[^0-9a-f]/g, '').slice(0, 12),
     pidScope: scope.digest('hex').slice(0, 12),
@@ -47,6 +49,19 @@ export async function inspectHost(directory: string): Promise<LockHost> {
     mayBeShared: volume === null || SHARED_TYPES.includes(Number(BigInt.asUintN(32, volume.type))),
     renewMs: RENEW_MS,
   };
+}
+
+/**
+ * Distinguishes hosts of the same name where there is no boot id. A changed result is safe: the
+ * next start waits for the old lease to expire instead of checking its pid.
+ */
+function hardwareAddresses(): string {
+  try {
+    const macs = Object.values(networkInterfaces()).map((addresses) => addresses?.[0]?.mac);
+    return macs.sort().join();
+  } catch {
+    return randomUUID();
+  }
 }
 
 /** In clock ticks since boot; 0 where the system does not tell. */

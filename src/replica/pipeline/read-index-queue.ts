@@ -1,6 +1,6 @@
 import type { Client } from '../sessions/attachment.ts';
 
-/** ReadIndexQueue that were asked for in one turn: they share one question to the leader. */
+/** Barriers that were asked for in one turn: they share one question to the leader. */
 interface Group {
   readonly number: number;
   readonly clients: readonly Client[];
