@@ -1,4 +1,3 @@
-import { constants, copyFileSync, existsSync } from 'node:fs';
 import type { OfflineIo } from '../datadir/offline.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeClock } from '../io/node/clock.ts';
@@ -12,10 +11,4 @@ export function offlineIo(): OfflineIo {
     clock: new NodeClock(),
     secrets: new NodeSecrets(),
   };
-}
-
-/** Keeps the server's id, unless the target already has one. */
-export function copyMyid(dataDir: string, into: string): void {
-  const [from, to] = [`${dataDir}/myid`, `${into}/myid`];
-  if (existsSync(from) && !existsSync(to)) copyFileSync(from, to, constants.COPYFILE_EXCL);
 }

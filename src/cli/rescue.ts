@@ -1,6 +1,6 @@
 import { rescue } from '../datadir/rescue.ts';
 import { ExitCode } from './exit-code.ts';
-import { copyMyid, offlineIo } from './offline.ts';
+import { offlineIo } from './offline.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface RescueArguments {
@@ -19,7 +19,6 @@ export async function runRescue(
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
   });
-  copyMyid(dataDir, into);
   const standing = `configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}`;
   terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
   terminal.out(

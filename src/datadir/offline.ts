@@ -8,6 +8,7 @@ import type { HardState } from '../paxos/hard-state.ts';
 import { replay } from '../replica/replay.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
+import { readMarker, writeMarker } from '../storage/marker.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Anchor, Identity, StorageOptions } from '../storage/types.ts';
@@ -37,6 +38,13 @@ export function unusable(path: string, what: string, advice: string): StorageErr
 export async function requireData(disk: Disk, dataDir: string): Promise<void> {
   if (await isFormatted(disk, `${dataDir}/quoll`)) return;
   throw unusable(dataDir, 'directory contains no Quoll data', 'Specify the dataDir of a server');
+}
+
+/** Keeps the server's id, unless the target has one. Call it before the target is complete. */
+export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<void> {
+  if ((await disk.list(into)).includes('myid')) return;
+  const id = await readMarker(disk, dataDir, 'myid');
+  if (id !== null && id !== '') await writeMarker(disk, into, 'myid', id);
 }
 
 /** Holds the directory lock while `use` runs. Formats an empty directory if given an identity. */

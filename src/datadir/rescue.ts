@@ -3,7 +3,9 @@ import type { HardState } from '../paxos/hard-state.ts';
 import type { State } from '../state/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Anchor } from '../storage/types.ts';
+import { refuseUnfinished } from '../storage/unfinished.ts';
 import {
+  copyMyid,
   type Directories,
   type OfflineIo,
   replayAll,
@@ -41,6 +43,7 @@ export interface Rescued {
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
   await requireData(disk, from.dataDir);
+  await refuseUnfinished(disk, from.dataDir);
   const { state, ...position } = await seedDirectory(
     options,
     { dataDir: into },
@@ -48,6 +51,7 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
     async () => {
       const loaded = await loadStopped(options, from);
       loaded.state.disband();
+      await copyMyid(disk, from.dataDir, into);
       return loaded;
     },
   );
@@ -55,12 +59,17 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
 }
 
 /** The state after a stopped server's whole log, and its position among the members. */
-export function loadStopped(io: OfflineIo, from: Directories): Promise<Rescued & { state: State }> {
+export function loadStopped(
+  io: OfflineIo,
+  from: Directories,
+  beforeUnlock?: () => Promise<void>,
+): Promise<Rescued & { state: State }> {
   return withStorage(io, from, null, async (source) => {
     const { state, end, hardState } = await replayAll(source, io);
     const configurationId = hardState.configuration.id;
     const ballot = await ballotOf(source, end, hardState);
     const { isDamaged } = source;
+    await beforeUnlock?.();
     return { state, configurationId, ballot, slot: end.slot, isDamaged, znodes: state.tree.count };
   });
 }

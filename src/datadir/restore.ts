@@ -12,7 +12,7 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import type { LogPosition } from './log/record.ts';
-import { type Directories, type OfflineIo, requireData, unusable } from './offline.ts';
+import { copyMyid, type Directories, type OfflineIo, requireData, unusable } from './offline.ts';
 import type { OnProgress } from './progress.ts';
 import { seedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
@@ -50,6 +50,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     const { zxid, timeMs } = state;
     const expiredSessions = expireSessions(state);
     state.disband();
+    if (into !== null && 'dataDir' in from) await copyMyid(disk, from.dataDir, into);
     if (into !== null) onProgress?.({ step: `writing ${into}`, done: 0, total: 0 });
     return {
       state,

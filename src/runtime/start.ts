@@ -2,6 +2,7 @@ import { ProcessStatus } from '../admin/process-status.ts';
 import { PeerSecurity } from '../cluster/security/peer-security.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
+import { refuseExported } from '../datadir/export-fence.ts';
 import { isVoter } from '../protocol/ensemble-text.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
@@ -65,6 +66,7 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
   try {
     io.onStatus?.(status);
     if (!config.dataDirAutocreate) await refuseMissingDirectories(io.disk, config);
+    await refuseExported(io.disk, config.dataDir);
     await refuseUnfinished(io.disk, config.dataDir);
     if (config.sasl !== null) {
       io = { ...io, sasl: await SaslService.open(config.sasl, io.secrets, io.gssapi) };

@@ -90,7 +90,7 @@ export function attachSession(c: Context, body: Reader): void {
   attached(c, session);
 }
 
-/** The zxid at which the session of this id was opened. */
+/** The zxid at which the session of this id was opened. Arbitrary for an imported session. */
 export function openingZxidOf(high: number, low: number): number {
   return (high & ~SERVER_BYTE) * TWO_32 + (low >>> 0);
 }

@@ -40,6 +40,11 @@ export async function writeFence(disk: Disk, dataLogDir: string, fence: Fence): 
   await disk.syncDirectory(directory);
 }
 
+export async function removeFence(disk: Disk, dataLogDir: string): Promise<void> {
+  await disk.remove(fencePath(dataLogDir));
+  await disk.syncDirectory(`${dataLogDir}/version-2`);
+}
+
 /** The path of any ZooKeeper snapshot or log in these directories. */
 export async function findZooKeeperFile(
   disk: Disk,

@@ -4,14 +4,14 @@ import { zxidText } from '../../datadir/zookeeper/format.ts';
 import type { CommandContext } from '../command.ts';
 import { sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
-import { copyMyid, offlineIo } from '../offline.ts';
+import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
 const HELP = `
 Writes a data directory that ZooKeeper 3.8 and 3.9 start on. The source keeps its data, but must
 be writable. Its myid is copied. Sessions that came from ZooKeeper can resume there; those opened
-on Quoll expire.
+on Quoll expire. Quoll refuses to start on the source until you remove its file quoll/exported.
 
 Stop all servers first. In an ensemble, export every voter and copy the version-2 directory with
 the highest reported position (configuration, ballot, slot) to all ZooKeeper servers.
@@ -23,6 +23,7 @@ Exit codes: 0 success, 2 invalid arguments, 3 source in use or corrupt, or targe
 
 interface ExportArguments {
   readonly into: string;
+  readonly fence: boolean;
   readonly dataLogDir?: string;
 }
 
@@ -33,22 +34,22 @@ export function registerExport(program: Command, { terminal }: CommandContext): 
     .argument('<source>', "Quoll's dataDir or zoo.cfg")
     .requiredOption('--into <dir>', "ZooKeeper's new dataDir: must be empty or absent")
     .option('--data-log-dir <dir>', "Quoll's dataLogDir, when the log is kept elsewhere")
+    .option('--no-fence', 'for a rehearsal: let Quoll start on the source again')
     .addHelpText('after', HELP)
     .action((source: string, options: ExportArguments) => runExport(source, options, terminal));
 }
 
 async function runExport(
   source: string,
-  { into, dataLogDir }: ExportArguments,
+  { into, dataLogDir, fence }: ExportArguments,
   terminal: Terminal,
 ): Promise<void> {
   if (into === '') throw new InvocationError('--into needs a directory');
   const from = sourceDirectories(source, dataLogDir);
   const result = await withProgress((onProgress) =>
-    exportZooKeeper({ ...offlineIo(), from, into, onProgress }),
+    exportZooKeeper({ ...offlineIo(), from, into, fence, onProgress }),
   );
   const { znodes, sessions, zxid, configurationId, ballot, slot, requiredFlags } = result;
-  copyMyid(from.dataDir, into);
   terminal.out(
     `${into}: exported at zxid ${zxidText(zxid)} (znodes: ${znodes}, sessions: ${sessions})\n`,
   );
@@ -58,6 +59,10 @@ async function runExport(
   terminal.out(
     "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
   );
+  if (fence)
+    terminal.out(
+      `Quoll will not start on the source while ${from.dataDir}/quoll/exported exists.\n`,
+    );
   if (requiredFlags.length > 0)
     printWarning(terminal, `this data needs ZooKeeper to run with ${requiredFlags.join(' ')}`);
   if (result.isDamaged)

@@ -63,6 +63,23 @@ describe('quoll import and export', () => {
     expect(readFileSync(`${root}/back/myid`, 'utf8')).toBe('7\n');
   });
 
+  it('fence the source of an export, unless it is a rehearsal', async () => {
+    const { root, config, into } = await site();
+    await quoll('import', config, '--into', into);
+    expect((await quoll('export', into, '--into', `${root}/trial`, '--no-fence')).code).toBe(0);
+    await (await TestRun.start([], { directory: root })).server.close();
+    await quoll('export', into, '--into', `${root}/back`);
+    await expect(TestRun.start([], { directory: root })).rejects.toThrow(
+      `remove ${into}/quoll/exported`,
+    );
+  });
+
+  it('refuse a log volume that is not mounted', async () => {
+    const { root, config } = await site();
+    rmSync(`${root}/logs/version-2`, { recursive: true });
+    expect(await quoll('import', config, '--dry-run')).toMatchObject(failure(3, 'is mounted'));
+  });
+
   it('name what is wrong with the arguments', async () => {
     const { root, config, log } = await site();
     expect(await quoll('import', config)).toMatchObject(failure(2, '--into'));

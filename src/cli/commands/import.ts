@@ -8,7 +8,7 @@ import { memoryBytes } from '../../io/node/machine.ts';
 import type { CommandContext } from '../command.ts';
 import { sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
-import { copyMyid, offlineIo } from '../offline.ts';
+import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printWarning, type Terminal } from '../terminal.ts';
 
@@ -71,7 +71,6 @@ async function runImport(
       onProgress,
     }),
   );
-  if (into !== null) copyMyid(from.dataDir, into);
   for (const warning of data.warnings) printWarning(terminal, warning);
   terminal.out(summary(data));
   terminal.out(

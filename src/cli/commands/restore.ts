@@ -9,7 +9,7 @@ import type { CommandContext } from '../command.ts';
 import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
 import { parseLogPosition } from '../log-position.ts';
-import { copyMyid, offlineIo } from '../offline.ts';
+import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { columns } from '../terminal.ts';
 
@@ -70,9 +70,7 @@ async function runRestore(
   const run = (from: RestoreOptions['from']): Promise<Restored> =>
     withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress }));
   if (source !== '-' && isDirectory(source)) {
-    const restored = await run({ ...sourceDirectories(source, dataLogDir), until });
-    if (into !== null) copyMyid(source, into);
-    return restored;
+    return await run({ ...sourceDirectories(source, dataLogDir), until });
   }
   if (until !== undefined || dataLogDir !== undefined) {
     throw new InvocationError(

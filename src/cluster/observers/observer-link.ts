@@ -217,6 +217,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
    * Sessions that do not exist are nobody's to keep alive, and take memory if they are noted. But
    * the observer may be ahead of this replica, which has yet to apply their opening: were they left
    * out, the leader would let them expire, and confirm the report by which they are answered.
+   * Closed sessions from ZooKeeper may pass too; their number is fixed at the import.
    */
   private known(payload: Reader): Touch[] {
     const { sessions, zxid } = this.options.replica.state;

@@ -4,6 +4,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { listIfThere } from '../../storage/files.ts';
+import { readMarker, writeMarker } from '../../storage/marker.ts';
 import { unfinishedCommand } from '../../storage/unfinished.ts';
 import { loadStopped } from '../rescue.ts';
 import { zooKeeperDirectories } from './directory.ts';
@@ -45,6 +46,7 @@ it.each([IMPORT, EXPORT])(
   '$name is complete or can be repeated after a power loss at any operation',
   async (command) => {
     const { disk: source } = await readerOf(sample().files());
+    await writeMarker(source, '/zk', 'myid', '7\n');
     const imported = source.reboot(() => 1);
     const { digestHigh, digestLow } = (await IMPORT.run(imported)).state;
     let choices = 0;
@@ -60,6 +62,8 @@ it.each([IMPORT, EXPORT])(
         const rebooted = disk.reboot(choose);
         if (crashed && !(await command.isUsable(rebooted))) await command.run(rebooted);
         expect(await command.isUsable(rebooted)).toBe(true);
+        expect(await readMarker(rebooted, command === IMPORT ? '/q' : '/back', 'myid')).toBe('7\n');
+        expect((await rebooted.list('/q/quoll')).includes('exported')).toBe(command === EXPORT);
         const { state } = await command.load(rebooted);
         expect([state.digestHigh, state.digestLow], `operation ${crashAt}`).toEqual([
           digestHigh,

@@ -6,7 +6,8 @@ import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { createWhole, listIfThere, writeAll } from '../../storage/files.ts';
 import { writeMarker } from '../../storage/marker.ts';
 import { refuseUnfinished } from '../../storage/unfinished.ts';
-import { type Directories, type OfflineIo, requireData, unusable } from '../offline.ts';
+import { markExported } from '../export-fence.ts';
+import { copyMyid, type Directories, type OfflineIo, requireData, unusable } from '../offline.ts';
 import type { OnProgress } from '../progress.ts';
 import { loadStopped, type Rescued } from '../rescue.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
@@ -22,6 +23,8 @@ const REQUEST_OVERHEAD_BYTES = 65_536;
 export interface ExportOptions extends OfflineIo {
   readonly from: Directories;
   readonly into: string;
+  /** False lets Quoll start on the source again. */
+  readonly fence?: boolean;
   readonly onProgress?: OnProgress;
 }
 
@@ -34,13 +37,15 @@ export interface Exported extends Rescued {
 
 /** Writes the data of a stopped server as a ZooKeeper data directory. */
 export async function exportZooKeeper(options: ExportOptions): Promise<Exported> {
-  const { disk, from, into, onProgress } = options;
+  const { disk, from, into, fence = true, onProgress } = options;
   const directory = `${into}/${VERSION_DIRECTORY}`;
   await requireData(disk, from.dataDir);
   await refuseUnfinished(disk, from.dataDir);
   await prepare(disk, into, directory);
   onProgress?.({ step: `reading ${from.dataDir}`, done: 0, total: 0 });
-  const { state, ...position } = await loadStopped(options, from);
+  const { state, ...position } = await loadStopped(options, from, async () => {
+    if (fence) await markExported(disk, from.dataDir);
+  });
   // The zxid stays exact: ZooKeeper servers with equal zxids assume that their trees are equal.
   const { zxid } = state;
   if (state.membership !== null) state.disband();
@@ -55,6 +60,7 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
   });
   for (const name of ['acceptedEpoch', 'currentEpoch'])
     await writeMarker(disk, directory, name, String(epochOf(zxid)));
+  await copyMyid(disk, from.dataDir, into);
   await disk.remove(`${directory}/${UNFINISHED}`);
   await disk.syncDirectory(directory);
   return { ...position, zxid, sessions: state.sessions.size, requiredFlags: requiredFlags(state) };

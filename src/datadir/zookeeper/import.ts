@@ -1,8 +1,13 @@
 import type { Disk } from '../../io/disk.ts';
 import { FENCE_NAME, findZooKeeperFile } from '../../storage/zookeeper-fence.ts';
-import { type Directories, type OfflineIo, unusable } from '../offline.ts';
+import { copyMyid, type Directories, type OfflineIo, unusable } from '../offline.ts';
 import { seedDirectory } from '../seed.ts';
-import { listFiles, locateDirectories, type ZooKeeperDirectories } from './directory.ts';
+import {
+  listFiles,
+  locateDirectories,
+  VERSION_DIRECTORY,
+  type ZooKeeperDirectories,
+} from './directory.ts';
 import { ZXIDS_PER_EPOCH } from './format.ts';
 import { type ZooKeeperData, ZooKeeperReader, type ZooKeeperReaderOptions } from './reader.ts';
 
@@ -28,6 +33,7 @@ export async function importZooKeeper(options: ImportOptions): Promise<ZooKeeper
   }
   return await seedDirectory(options, { dataDir: into }, 'import', async () => {
     const data = await read(options);
+    await copyMyid(disk, options.from.dataDir, into);
     const { state, zxid, currentEpoch, acceptedEpoch } = data;
     // Clients refuse a server with a lower zxid than they have seen, and an election raises theirs.
     state.zxid = (acceptedEpoch + 1) * ZXIDS_PER_EPOCH;
@@ -53,6 +59,18 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
       from.dataDir,
       'directory contains no transaction log',
       'Specify --data-log-dir. To import only the snapshot, set it to this directory',
+    );
+  }
+  // ZooKeeper creates version-2 at startup, so it has never used this directory.
+  if (
+    !hasLogs &&
+    directories.logs !== directories.snapshots &&
+    !directories.logs.endsWith(VERSION_DIRECTORY)
+  ) {
+    throw unusable(
+      directories.logs,
+      'directory contains no transaction log',
+      'Check dataLogDir, and that its volume is mounted',
     );
   }
   const data = await new ZooKeeperReader({ ...options, directories }).finish();

@@ -1,6 +1,7 @@
 import { deflateSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { viewOf } from '../../base/bytes.ts';
+import { Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { openingBody } from '../../state/testing/commands.ts';
 import { Harness } from '../../state/testing/harness.ts';
@@ -34,6 +35,25 @@ describe('reading a stopped ZooKeeper', () => {
     expect(Buffer.from(sessionPassword(0x01000011, 0x94de0000 | 0)).toString('hex')).toBe(
       '409287d7cdf6b3b11e0f594c5eacca0e',
     );
+  });
+
+  it('reports the servers of a reconfig, and keeps them out of the tree', async () => {
+    const config = 'server.4=d:2888:3888:participant\nversion=200000006';
+    const changed = sample();
+    const zxid = changed.add(Op.reconfig, (record) => {
+      record.ustring('/zookeeper/config');
+      record.ustring(config);
+      record.i32(-1);
+    });
+    // ZooKeeper's digest omits this znode.
+    const [before, after] = changed.entries.slice(-2).map(({ bytes }) => bytes.slice(-8));
+    expect(after).toEqual(before);
+    const { znodes } = contents((await read(history.files())).state);
+    for (const snapshotAt of [0, zxid]) {
+      const data = await read(changed.files({ snapshotAt }));
+      expect(data).toMatchObject({ zxid, verifiedZxid: zxid, config });
+      expect(contents(data.state).znodes).toEqual(znodes);
+    }
   });
 
   it('reads a log without a snapshot, and recounts quotas', async () => {

@@ -94,6 +94,7 @@ export class ZooKeeperReader {
   private readonly stateOptions: StateOptions;
   private readonly directories: ZooKeeperDirectories;
   private load: Load | null = null;
+  private finishedAt: Load['log'] = null;
 
   constructor(options: ZooKeeperReaderOptions) {
     const { secrets, maxTreeBytes, levelSupported } = options;
@@ -121,6 +122,7 @@ export class ZooKeeperReader {
     const { secrets, dropSessions = false } = this.options;
     const load = await this.catchUp('final');
     this.load = null;
+    this.finishedAt = load.log;
     const status = await this.describe(load);
     const { builder, zxid } = load.replay;
     const deleted = convert(builder, zxid, secrets, dropSessions);
@@ -128,6 +130,18 @@ export class ZooKeeperReader {
     const warnings = [...status.warnings];
     if (deleted > 0) warnings.push(`ephemeral znodes deleted for lack of a session: ${deleted}`);
     return { ...status, znodes: state.tree.count, sessions: state.sessions.size, warnings, state };
+  }
+
+  /** True if the log has grown since `finish`, or since the previous call. */
+  async hasGrown(): Promise<boolean> {
+    const { disk } = this.options;
+    const newest = (await listFiles(disk, this.directories.logs, 'log')).at(-1);
+    if (newest === undefined) return false;
+    if (newest.zxid !== this.finishedAt?.zxid) return true;
+    const { cursor } = this.finishedAt;
+    const { offset } = cursor;
+    await withFile(disk, newest.path, (file) => cursor.read(file, { onTransaction: () => {} }));
+    return cursor.offset > offset;
   }
 
   private async catchUp(pass: Pass): Promise<Load> {

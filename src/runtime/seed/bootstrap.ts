@@ -21,12 +21,15 @@ import { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
 
 const EPOCH = 2 ** 32;
+const VERIFY_EVERY_MS = 200;
 
 /** The existing data with which a server starts. */
 export interface Offer {
   readonly seed: Seed;
   /** Null if the state is only in the data directory, or that of a peer has been chosen. */
   state: State | null;
+  /** Throws if the source has changed since it was read. */
+  readonly verify?: () => Promise<void>;
 }
 
 /** What import or restore has left in the directory. Call it before the role reads its identity. */
@@ -93,7 +96,7 @@ async function bootstrapMember(
   const zxid = `0x${seed.zxid.toString(16)}`;
   logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
   role.seed = seed;
-  const result = await abortable(io.stopped, role.negotiate());
+  const result = await whileCurrent(io, offer, abortable(io.stopped, role.negotiate()));
   if (result.kind === 'enter') {
     offer.state = null;
     logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
@@ -120,6 +123,28 @@ async function bootstrapMember(
     await beginHistory(io, storage, addMembers(stored.state, storage.identity.clusterId));
   });
   await writeSeed(disk, config.dataDir, SPENT);
+}
+
+/**
+ * The fence does not stop a ZooKeeper that is already running. A write that it acknowledges during
+ * the wait is in the logs of a quorum, so a quorum of the servers fails here and none serves.
+ */
+async function whileCurrent<T>({ clock }: Io, { verify }: Offer, task: Promise<T>): Promise<T> {
+  if (verify === undefined) return task;
+  let isSettled = false;
+  let wake = (): void => {};
+  void Promise.allSettled([task]).then(() => {
+    isSettled = true;
+    wake();
+  });
+  while (!isSettled) {
+    await new Promise<void>((resolve) => {
+      wake = resolve;
+      clock.after(VERIFY_EVERY_MS, resolve);
+    });
+    await verify();
+  }
+  return task;
 }
 
 /** After an election without writes, clients have seen an epoch that no log contains. */

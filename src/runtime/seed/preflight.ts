@@ -1,11 +1,12 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
-import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { VERSION_DIRECTORY, zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { ZooKeeperReader, type ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
+import { listIfThere } from '../../storage/files.ts';
 import type { Io } from '../io.ts';
 
 const MIB = 1_048_576;
@@ -52,6 +53,15 @@ export async function inspect(
   const warn = (what: string, advice: string): void => {
     findings.push({ severity: 'warning', what, advice });
   };
+  // ZooKeeper creates it at startup. Nothing in a snapshot shows that later transactions exist.
+  if (!(await listIfThere(disk, config.dataLogDir)).includes(VERSION_DIRECTORY)) {
+    const what = `ZooKeeper's transaction log is missing: ${config.dataLogDir} has no ${VERSION_DIRECTORY}`;
+    findings.push({
+      severity: 'error',
+      what,
+      advice: 'Check dataLogDir, and that its volume is mounted',
+    });
+  }
   const size = `${Math.ceil(status.bytesUsed / MIB)} MiB`;
   const { freeBytes } = await disk.space(config.dataDir);
   if (freeBytes < status.bytesUsed) {

@@ -3,16 +3,19 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { writeSeed } from '../../datadir/seed.ts';
+import type { ZooKeeperData, ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { zooKeeperDataError } from '../../storage/format.ts';
+import { removeIdentity } from '../../storage/identity.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import {
   type Fence,
   fencePath,
   findZooKeeperFile,
   readFence,
+  removeFence,
   writeFence,
 } from '../../storage/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
@@ -22,6 +25,7 @@ import { inspect, openReader, twoHistoriesError } from './preflight.ts';
 import { preload } from './preload.ts';
 
 const PROGRESS_EVERY_MS = 5_000;
+const GROWING = 'the transaction log is still growing';
 
 /**
  * The existing data with which the server starts; null if there is none. With quoll.takeOver this
@@ -99,7 +103,6 @@ async function takeOver(
   }
   // Before the fence, so that ZooKeeper can simply be restarted if its files are unusable.
   const zxidAtStop = preloads ? await reader.follow() : await check();
-  await writeFence(disk, dataLogDir, 'pending');
   const {
     state,
     zxid,
@@ -108,12 +111,7 @@ async function takeOver(
     znodes,
     sessions,
     warnings,
-  } = await reader.finish();
-  if (zxid !== zxidAtStop) {
-    // A free port proves nothing if ZooKeeper runs in another network namespace.
-    if (fence === null) await disk.remove(fencePath(dataLogDir));
-    throw stillRunning(dataDir, 'the transaction log is still growing');
-  }
+  } = await fenceAndFinish(config, io, reader, zxidAtStop);
   const fields = {
     zxid: `0x${zxid.toString(16)}`,
     znodes,
@@ -122,7 +120,34 @@ async function takeOver(
     fence: fencePath(dataLogDir),
   };
   logger.info(fields, "take-over: ZooKeeper's files are loaded and fenced");
-  return { seed: { kind: 'take-over', epoch, acceptedEpoch, zxid }, state };
+  const verify = async (): Promise<void> => {
+    if (!(await reader.hasGrown())) return;
+    // An ensemble that lists this identity has compared the outdated seed, and must not be entered.
+    await removeIdentity(disk, dataDir);
+    await disk.syncDirectory(pathsOf(dataDir).own);
+    throw stillRunning(dataDir, GROWING);
+  };
+  return { seed: { kind: 'take-over', epoch, acceptedEpoch, zxid }, state, verify };
+}
+
+/** A failure lifts a new fence. An earlier one stays, because peers may rely on that attempt. */
+async function fenceAndFinish(
+  { dataDir, dataLogDir }: ServerConfig,
+  { disk }: Io,
+  reader: ZooKeeperReader,
+  zxidAtStop: number,
+): Promise<ZooKeeperData> {
+  const isNew = (await readFence(disk, dataLogDir)) === null;
+  await writeFence(disk, dataLogDir, 'pending');
+  try {
+    const data = await reader.finish();
+    // A free port proves nothing if ZooKeeper runs in another network namespace.
+    if (data.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
+    return data;
+  } catch (error) {
+    if (isNew) await removeFence(disk, dataLogDir);
+    throw error;
+  }
 }
 
 /** False while another process listens on a client port. */

@@ -99,6 +99,12 @@ describe('a take-over', { timeout: 300_000 }, () => {
     for (const [options, files, error] of [
       [{ lines: [] }, newest, '--take-over'],
       [{}, corrupt, 'log.100000001, byte 16'],
+      [{}, { ...lagging, 'snapshot.100000002': history.snapshot() }, 'but the log ends at'],
+      [
+        { lines: ['quoll.takeOver=true', 'dataLogDir=/unmounted'] },
+        { 'snapshot.0': history.snapshot(0) },
+        'transaction log is missing',
+      ],
     ] as const) {
       const migration = await new Migration(options).install(files);
       const before = migration.servers[0].disk.paths();
@@ -178,6 +184,23 @@ describe('a running ZooKeeper', () => {
     migration.start();
     expect(await migration.errorOf(1)).toContain('ZooKeeper seems to be running');
     expect(await fenceOf(migration, migration.servers[0])).toBeNull();
+  });
+
+  it.each([
+    ['the same log', newest],
+    ['a new log', { 'log.200000001': history.log(2 * EPOCH) }],
+  ])('loses no write that it adds to %s while Quoll waits for its peers', async (_, files) => {
+    const migration = await new Migration().install(lagging, lagging, lagging);
+    for (const server of migration.servers.slice(1)) server.start();
+    await migration.world.run(2_000_000);
+    await migration.install(null, files, files);
+    migration.servers[0].start();
+    for (const id of [2, 3]) expect(await migration.errorOf(id)).toContain('still growing');
+    await migration.world.run(3_000_000);
+    expect(migration.servers[0].isServing).toBe(false);
+    loseQuollData(migration.servers[0]);
+    migration.start();
+    await expectTakenOver(migration);
   });
 
   it('is followed through a restart, and taken over only after a cutover', async () => {

@@ -1,0 +1,22 @@
+import type { Disk } from '../io/disk.ts';
+import { listIfThere, pathsOf } from '../storage/files.ts';
+import { writeMarker } from '../storage/marker.ts';
+import { unusable } from './offline.ts';
+
+const NAME = 'exported';
+const TEXT = 'This data was exported to ZooKeeper. This file keeps Quoll from starting on it.\n';
+
+/** Keeps a restarted Quoll from serving a second history next to ZooKeeper's. */
+export function markExported(disk: Disk, dataDir: string): Promise<void> {
+  return writeMarker(disk, pathsOf(dataDir).own, NAME, TEXT);
+}
+
+export async function refuseExported(disk: Disk, dataDir: string): Promise<void> {
+  const { own } = pathsOf(dataDir);
+  if (!(await listIfThere(disk, own)).includes(NAME)) return;
+  throw unusable(
+    dataDir,
+    'the data was exported to ZooKeeper, which may have newer writes',
+    `To serve it anyway, stop ZooKeeper and remove ${own}/${NAME}. To take over again, move the "quoll" directories away`,
+  );
+}
