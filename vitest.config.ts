@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 
 /** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
@@ -13,7 +14,8 @@ const SEEDED = [
   'src/gossip/{cluster,gossip.fuzz}.test.ts',
   'src/paxos/planted-bugs.test.ts',
   'src/sim/{simulation,recipes}.test.ts',
-  'src/storage/torn.test.ts',
+  'src/sim/scenarios/*.test.ts',
+  'src/storage/{torn,crash-switch,repair}.test.ts',
   ...(process.env.QUOLL_SEEDED === 'full' ? testsContaining('/runs.test-helper.ts') : []),
 ];
 
@@ -57,6 +59,8 @@ export default defineConfig({
             'bench/**/*.test.mjs',
           ],
           exclude: ['**/node_modules/**', ...PURE, ...SEEDED, ...MOCKING],
+          // Servers in these tests mostly wait for each other.
+          maxWorkers: Math.max(4, availableParallelism()),
           sequence: { groupOrder: 2 },
         },
       },

@@ -105,6 +105,18 @@ it('streams a snapshot to the super user, once per interval', async () => {
   expect((await admin.get('/commands/snapshot')).status).toBe(429);
 });
 
+it.each([
+  ['admin.rateLimiterIntervalInMS=0', true],
+  ['admin.snapshot.enabled=false', false],
+])('applies %s to snapshot requests', async (line, isServed) => {
+  const { http } = await startHttp(line);
+  const admin = http.with({ headers: { authorization: 'digest super:pw' } });
+  for (let i = 0; i < 2; i++) {
+    const { status } = await admin.get('/commands/snapshot?streaming=false');
+    expect(status).toBe(isServed ? 200 : 503);
+  }
+});
+
 it('follows an ensemble through failover and quorum loss', async () => {
   const ensemble = await TestEnsemble.start(HTTP_LINES);
   onTestFinished(() => ensemble.end());

@@ -49,6 +49,13 @@ const QUORUM_KEYS = [
   ...['sslQuorum', 'portUnification', 'fips-mode'],
   ...CONFIG_KEYS.map(({ name }) => name).filter((name) => name.startsWith('quorum.auth.')),
 ];
+const HTTP_KEYS = [
+  ...['admin.enableServer', 'admin.serverAddress', 'admin.serverPort', 'admin.commandURL'],
+  ...['admin.forceHttps', 'admin.needClientAuth', 'admin.portUnification', 'admin.idleTimeout'],
+  ...['admin.snapshot.enabled', 'admin.rateLimiterIntervalInMS'],
+  ...['metricsProvider.className', 'metricsProvider.httpHost', 'metricsProvider.httpPort'],
+  ...['quoll.http.allowedHosts', 'quoll.http.api'],
+];
 const SNAPSHOT_WRITTEN = 'snapshot written';
 
 function withAcl(path: string, perms: number, scheme: string, id: string): (w: Writer) => void {
@@ -551,6 +558,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
+  ...Object.fromEntries(HTTP_KEYS.map((key) => [key, 'src/entry/http*.test.ts'])),
   'audit.enable': 'src/runtime/audit.test.ts',
   'quoll.auditLogFile': 'src/runtime/audit.test.ts',
   ...Object.fromEntries(QUORUM_KEYS.map((key) => [key, 'src/runtime/quorum-security.test.ts'])),

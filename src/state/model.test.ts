@@ -93,7 +93,7 @@ describe('apply against the model', () => {
         for (const intended of sequence) seen.add(pair.run(intended).error);
         expect(dumpState(pair.harness.state)).toEqual(dumpModel(pair.model));
       }),
-      { numRuns: sampleOf(500) },
+      { numRuns: 500 },
     );
     // Without this the property could pass because nothing much ever happened.
     expect([...seen].sort((a, b) => b - a)).toEqual(ALL_CODES);

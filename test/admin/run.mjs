@@ -20,9 +20,9 @@ const ALIASES =
     ' ',
   );
 const SPECIAL = ['nosuch', 'stmk?traceMask=x', 'stmk?traceMask=7'];
-/** Only the types of these fields are compared. */
+/** Only the types of these fields are compared. ZooKeeper counts `non_mtls*` only with Netty. */
 const VARYING =
-  /version|_dir$|_size$|latency|packets|uptime|zxid|established|response_time|timestamp|remote_socket|^zab_|^expiry_|^digests|^num_alive|^fsync_/;
+  /version|_dir$|_size$|latency|packets|uptime|zxid|established|response_time|timestamp|remote_socket|^zab_|^expiry_|^digests|^num_alive|^fsync_|^non_mtls/;
 /** The other fields of these commands describe the JVM or parts that Quoll does not have. */
 const SUBSETS = {
   // ZooKeeper answers null here when it runs as a member.
