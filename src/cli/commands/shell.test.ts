@@ -52,6 +52,7 @@ it('exits with the code of the last command, or the first failure with --fail-fa
 
 it.each([
   ['set -b /a ???', 'must be base64'],
+  ['set -b /a Q==', 'must be base64'],
   ['set /a x -v', 'Missing argument'],
   ['set /a x -v one', 'must be an int'],
   ['set /a x -v 4294967296', 'version'],

@@ -100,13 +100,16 @@ async function get(call: Invocation): Promise<void> {
   printStatIfAsked(call, stat);
 }
 
+/** Buffer.from would skip invalid characters and incomplete groups, and decode the rest. */
+function isBase64(text: string): boolean {
+  const rest = text.length % 4;
+  return /^[A-Za-z\d+/]*={0,2}$/.test(text) && (text.endsWith('=') ? rest === 0 : rest !== 1);
+}
+
 async function set(call: Invocation): Promise<void> {
   const { zk, path, options } = call;
   const [, text = ''] = call.operands;
-  // Buffer.from would skip invalid characters and store the rest.
-  if (options.has('b') && (!/^[A-Za-z\d+/]*={0,2}$/.test(text) || text.length % 4 === 1)) {
-    throw new CommandError('-b data must be base64');
-  }
+  if (options.has('b') && !isBase64(text)) throw new CommandError('-b data must be base64');
   const data = Buffer.from(text, options.has('b') ? 'base64' : 'utf8');
   printStatIfAsked(call, await zk.setData(path, data, expectedVersion(options.get('v'))));
 }
