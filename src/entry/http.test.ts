@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
-import { assert, expect, it, onTestFinished } from 'vitest';
+import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import type { Member } from '../admin/http/api-types.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
@@ -239,4 +239,19 @@ it('answers probes at the limits, and recovers when the callers leave', async ()
   await expect.poll(() => sockets[0]?.closed, SLOW).toBe(true);
   for (const socket of sockets) socket.destroy();
   await expect.poll(status, SLOW).toBe(404);
+});
+
+it('answers GET and HEAD without web streams, which deoptimize the request path', async () => {
+  const { http } = await startHttp();
+  const enqueue = vi.spyOn(ReadableByteStreamController.prototype, 'enqueue');
+  onTestFinished(() => enqueue.mockRestore());
+  for (const path of ['/metrics', '/readyz', '/commands/ruok', 'children', '/absent']) {
+    const status = path === '/absent' ? 404 : 200;
+    const head = await http.open('HEAD', path);
+    expect([head.statusCode, await text(head)]).toEqual([status, '']);
+    expect((await http.get(path)).status).toBe(status);
+  }
+  expect(enqueue).not.toHaveBeenCalled();
+  await new Response('control').text();
+  expect(enqueue).toHaveBeenCalled();
 });

@@ -1,3 +1,4 @@
+import type { ServerResponse } from 'node:http';
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { accessOf } from '../../security/access.ts';
@@ -11,6 +12,7 @@ import { HttpError, notServing } from './errors.ts';
 import { checkHost, checkOrigin } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import { metricsResponse } from './prometheus.ts';
+import { sendJson } from './send.ts';
 
 export type App = Hono<{ Bindings: HttpBindings }>;
 
@@ -24,7 +26,7 @@ interface Endpoint {
 export function metricsApp(host: HttpHost): App {
   const app = createApp(host);
   if (accessOf('route', 'GET /metrics') === 'open')
-    app.get('/metrics', () => metricsResponse(host));
+    app.get('/metrics', ({ env }) => metricsResponse(host, env.outgoing));
   return rejectOtherMethods(app);
 }
 
@@ -46,11 +48,15 @@ export function adminApp(port: AdminPort, consoleDirectory: URL): App {
 export function endpoints(consoleDirectory: URL): Endpoint[] {
   const commands = createCommands();
   const command: Endpoint['handle'] = (call, name) => runCommand(commands, call, name);
-  const file: Endpoint['handle'] = (_, name) => consoleFile(consoleDirectory, name || 'index.html');
+  const file: Endpoint['handle'] = ({ outgoing }, name) =>
+    consoleFile(outgoing, consoleDirectory, name || 'index.html');
   return [
-    { name: 'GET /livez', handle: ({ port }) => Response.json({ phase: port.status.phase }) },
+    {
+      name: 'GET /livez',
+      handle: ({ port, outgoing }) => sendJson(outgoing, { phase: port.status.phase }),
+    },
     { name: 'GET /readyz', handle: readiness },
-    { name: 'GET /metrics', handle: ({ port }) => metricsResponse(port) },
+    { name: 'GET /metrics', handle: ({ port, outgoing }) => metricsResponse(port, outgoing) },
     { name: 'GET /commands', handle: (call) => listCommands(commands, call) },
     { name: 'GET /commands/:name', handle: command },
     { name: 'POST /commands/:name', handle: command },
@@ -59,7 +65,7 @@ export function endpoints(consoleDirectory: URL): Endpoint[] {
     {
       name: `GET ${API_PREFIX}/openapi.json`,
       guard: guardConsole,
-      handle: () => Response.json(openApiDocument()),
+      handle: ({ outgoing }) => sendJson(outgoing, openApiDocument()),
     },
     ...ROUTES.map(({ method, path, handle }) => ({
       name: `${method} ${API_PREFIX}${path}`,
@@ -69,9 +75,9 @@ export function endpoints(consoleDirectory: URL): Endpoint[] {
   ];
 }
 
-function readiness({ port: { status } }: Call): Response {
+function readiness({ port: { status }, outgoing }: Call): Response {
   if (!status.serving() || status.mode() === 'read-only') throw notServing();
-  return Response.json({ mode: status.mode() });
+  return sendJson(outgoing, { mode: status.mode() });
 }
 
 /** Other sites may link to the console, so only the API checks the origin. */
@@ -93,11 +99,14 @@ function guardApi(call: Call): void {
 
 function createApp({ logger }: HttpHost): App {
   const app: App = new Hono({ strict: false });
-  app.notFound(() => respond(new HttpError(404, 'notFound', 'no such route')));
-  return app.onError((error) => {
-    if (error instanceof HttpError) return respond(error);
+  app.notFound(({ env }) => respond(env.outgoing, new HttpError(404, 'notFound', 'no such route')));
+  return app.onError((error, { env }) => {
+    if (error instanceof HttpError) return respond(env.outgoing, error);
     logger.error({ error }, 'HTTP request failed');
-    return respond(new HttpError(500, 'internal', 'internal error; see the server log'));
+    return respond(
+      env.outgoing,
+      new HttpError(500, 'internal', 'internal error; see the server log'),
+    );
   });
 }
 
@@ -105,11 +114,14 @@ function rejectOtherMethods(app: App): App {
   const routes = [...app.routes];
   for (const path of new Set(routes.map((route) => route.path))) {
     const allow = routes.flatMap((route) => (route.path === path ? [route.method] : [])).join(', ');
-    app.all(path, () => respond(new HttpError(405, 'badMethod', `use ${allow}`), { allow }));
+    app.all(path, ({ env }) => {
+      env.outgoing.setHeader('allow', allow);
+      return respond(env.outgoing, new HttpError(405, 'badMethod', `use ${allow}`));
+    });
   }
   return app;
 }
 
-function respond(error: HttpError, headers: Record<string, string> = {}): Response {
-  return Response.json(error, { status: error.status, headers });
+function respond(outgoing: ServerResponse, error: HttpError): Response {
+  return sendJson(outgoing, error, error.status);
 }

@@ -1,11 +1,16 @@
+import type { ServerResponse } from 'node:http';
 import type { Histogram, Summary } from '../../base/summary.ts';
 import type { MetricsSink } from '../metrics/sink.ts';
 import type { HttpHost } from './host.ts';
+import { send } from './send.ts';
 
 const QUANTILES = [0.5, 0.9, 0.99];
 
 /** `/metrics`. It also answers without a leader, when alerts need it most. */
-export function metricsResponse({ status, config, emitMetrics }: HttpHost): Response {
+export function metricsResponse(
+  { status, config, emitMetrics }: HttpHost,
+  outgoing: ServerResponse,
+): Response {
   const sink = new PrometheusText();
   const mode = status.serving() ? status.mode() : 'none';
   const [version = ''] = status.version.split(',');
@@ -24,8 +29,7 @@ export function metricsResponse({ status, config, emitMetrics }: HttpHost): Resp
   sink.gauge('process_max_fds', status.maxFileDescriptors());
   sink.gauge('quoll_tree_limit_bytes', config.maxTreeBytes);
   if (status.clients !== null) emitMetrics(status, status.clients.context, sink);
-  const headers = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
-  return new Response(sink.toString(), { headers });
+  return send(outgoing, 'text/plain; version=0.0.4; charset=utf-8', sink.toString());
 }
 
 /** Not prom-client, whose summaries cannot be set from values that are already aggregated. */

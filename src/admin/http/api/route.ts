@@ -1,6 +1,7 @@
 import type * as z from 'zod';
 import type { Call } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
+import { sendJson } from '../send.ts';
 
 /** Describes a route for both validation and the OpenAPI document. */
 interface Spec<Q, B, R> {
@@ -30,8 +31,9 @@ export function route<Q, B, R>(
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     const result = await run(call, query as Q, body as B);
     if (result instanceof Response) return result;
-    const init = { status: spec.status ?? 200 };
-    return spec.response === undefined ? new Response(null, init) : Response.json(result, init);
+    const status = spec.status ?? 200;
+    if (spec.response === undefined) return new Response(null, { status });
+    return sendJson(call.outgoing, result, status);
   };
   return { ...spec, handle };
 }

@@ -5,15 +5,16 @@ import { NOT_SERVING } from '../../four-letter/words.ts';
 import type { Call } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import { checkHost, checkOrigin, principalOf } from '../guards.ts';
+import { send } from '../send.ts';
 import { type Fields, jacksonText } from './json.ts';
 import type { Command } from './table.ts';
 
-export function listCommands(commands: readonly Command[], { port }: Call): Response {
+export function listCommands(commands: readonly Command[], { port, outgoing }: Call): Response {
   const names = commands.map((command) => command.names[0]).sort();
   const links = names.map(
     (name) => html`<a href="${port.admin.commandPath}/${name}">${name}</a>\n<br/>\n`,
   );
-  return new Response(links.join(''), { headers: { 'content-type': 'text/html; charset=utf-8' } });
+  return send(outgoing, 'text/html; charset=utf-8', links.join(''));
 }
 
 /** As in ZooKeeper, an unknown command and a server without a leader answer 200 with an error. */
@@ -23,19 +24,19 @@ export async function runCommand(
   name: string,
 ): Promise<Response> {
   const command = commands.find(({ names }) => names.includes(name));
-  if (command === undefined) return respond(name, { error: `Unknown command: ${name}` });
+  if (command === undefined) return respond(call, name, { error: `Unknown command: ${name}` });
   const [primary] = command.names;
   const access = accessOf('command', primary);
   try {
     if (access !== 'open') guard(command, access, call);
     const result = await call.authorize(access, () => command.run(call));
-    return result instanceof Response ? result : respond(primary, result);
+    return result instanceof Response ? result : respond(call, primary, result);
   } catch (error) {
     if (!(error instanceof HttpError)) throw error;
     // A backup script must not save an error as a snapshot.
     if (error.code === 'notServing' && access !== 'admin')
-      return respond(primary, { error: NOT_SERVING });
-    return respond(primary, { error: error.message }, error.status);
+      return respond(call, primary, { error: NOT_SERVING });
+    return respond(call, primary, { error: error.message }, error.status);
   }
 }
 
@@ -59,9 +60,11 @@ function guard(command: Command, access: Access, { port, request, socket }: Call
   );
 }
 
-function respond(command: string, { error = null, ...fields }: Fields, status = 200): Response {
-  return new Response(jacksonText({ ...fields, command, error }), {
-    status,
-    headers: { 'content-type': 'application/json' },
-  });
+function respond(
+  { outgoing }: Call,
+  command: string,
+  { error = null, ...fields }: Fields,
+  status = 200,
+): Response {
+  return send(outgoing, 'application/json', jacksonText({ ...fields, command, error }), status);
 }

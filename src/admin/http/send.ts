@@ -1,0 +1,24 @@
+import type { ServerResponse } from 'node:http';
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+
+/**
+ * Sends a complete response. A `Response` with a body would pass it through a web stream, which
+ * detaches an ArrayBuffer. The first detach makes V8 discard all optimized code that uses typed
+ * arrays, including the client request path, and add checks to that code from then on.
+ */
+export function send(
+  outgoing: ServerResponse,
+  type: string,
+  body: string | Uint8Array,
+  status = 200,
+): Response {
+  const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body) };
+  // A handler that streams can fail after it has started its response.
+  if (outgoing.headersSent) outgoing.destroy();
+  else outgoing.writeHead(status, headers).end(body);
+  return RESPONSE_ALREADY_SENT;
+}
+
+export function sendJson(outgoing: ServerResponse, value: unknown, status = 200): Response {
+  return send(outgoing, 'application/json', JSON.stringify(value), status);
+}
