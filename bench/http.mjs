@@ -1,6 +1,8 @@
 // Throughput at a million znodes, with and without a scrape and an open console's requests each
 // second. Rounds alternate on one server. It also times the scans that the console runs on demand.
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
@@ -35,10 +37,12 @@ const config = writeConfig(directory, port, {
 });
 const server = await startServer('quoll', config, port, { env: environment });
 
+/** `fetch` uses more CPU than the server needs to answer, and shares its cores. */
 async function get(path) {
-  const response = await fetch(`http://127.0.0.1:${httpPort}${path}`);
-  const text = await response.text();
-  if (!response.ok) throw new Error(`${path}: ${text}`);
+  const sent = request({ host: '127.0.0.1', port: httpPort, path }).end();
+  const [response] = await once(sent, 'response');
+  await once(response.resume(), 'end');
+  if (response.statusCode !== 200) throw new Error(`${path}: status ${response.statusCode}`);
 }
 
 async function measure(readPercent, paths) {
@@ -59,6 +63,8 @@ try {
   console.log('| Case | Idle HTTP port | Console and scrapes | Change | Goal |');
   console.log('| --- | --- | --- | --- | --- |');
   for (const [title, readPercent] of Object.entries({ reads: 100, writes: 0 })) {
+    // V8 is still compiling during the first seconds of each load.
+    await measure(readPercent, POLLED);
     const samples = [[], []];
     for (let round = 0; round < Number(options.rounds); round++) {
       for (const i of round % 2 ? [1, 0] : [0, 1])

@@ -118,8 +118,7 @@ try {
   await runNode('dist/quoll.cjs', 'certs', '--dir', directory);
   for (const kind of ['quoll', 'zookeeper-3.9.5']) {
     servers.push(await start(kind));
-    // The JVM needs much longer to compile its hot code.
-    await measure(servers.at(-1), 50, options['warm-up'] / (kind === 'quoll' ? 10 : 1));
+    await measure(servers.at(-1), 50, options['warm-up']);
   }
   await compare(servers);
   servers[0].kill('SIGCONT');
