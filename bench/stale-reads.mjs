@@ -34,7 +34,7 @@ async function measure(writer, reader, prefix) {
     if (node !== null) continue;
     stale++;
     // Each try starts from a server that is up to date.
-    await reader.sync();
+    while ((await reader.getData(path)) === null);
   }
   return [(100 * stale) / tries, median(writesMs), median(readsMs)];
 }
