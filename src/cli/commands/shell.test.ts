@@ -43,6 +43,14 @@ it.each(['utf8', 'utf16le'] as const)('reads a %s script with a BOM and CRLF', a
   });
 });
 
+it('refuses a Latin-1 script instead of storing replacement characters', async () => {
+  expect(await script(Buffer.from('create /latin1 é\n', 'latin1'))).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('save it as UTF-8'),
+  });
+  expect((await script('get /latin1')).code).toBe(1);
+});
+
 it('exits with the code of the last command, or the first failure with --fail-fast', async () => {
   expect((await script('get /none\nls /')).code).toBe(0);
   expect((await script('get /none\nquit\nls /')).code).toBe(1);
