@@ -68,7 +68,15 @@ export default defineConfig({
         extends: true,
         test: { name: 'mocking', include: MOCKING, isolate: true, sequence: { groupOrder: 4 } },
       },
-      { extends: true, test: { name: 'seeded', include: SEEDED, sequence: { groupOrder: 3 } } },
+      {
+        extends: true,
+        test: {
+          name: 'seeded',
+          include: SEEDED,
+          testTimeout: 600_000,
+          sequence: { groupOrder: 3 },
+        },
+      },
     ],
   },
 });

@@ -48,8 +48,11 @@ const orders = {
     await upgrade(scenario, 'leader', leader);
     await upgrade(scenario, 'voter', second);
     await restart(scenario, 'crash and restart released voter', last, 'released', 'SIGKILL');
+    // The feature level rises without waiting for dynamic observers, so they precede the last voter.
+    const [configured, dynamic] = observers;
+    await upgrade(scenario, 'observer', dynamic);
     await upgrade(scenario, 'voter', last);
-    for (const id of observers) await upgrade(scenario, 'observer', id);
+    await upgrade(scenario, 'observer', configured);
   },
 };
 
