@@ -3,7 +3,12 @@ import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
 import { createWhole, removeIfThere, withFile, writeAll } from './files.ts';
-import { createSuperblocks, readSuperblocks, SUPERBLOCK_COPIES } from './superblock.ts';
+import {
+  createSuperblocks,
+  readSuperblocks,
+  SUPERBLOCK_COPIES,
+  superblockName,
+} from './superblock.ts';
 
 const NAME = 'identity';
 const ID_BYTES = 16;
@@ -58,17 +63,18 @@ export async function claimDirectory(
   const directory = `${dataDir}/quoll`;
   const lock = await disk.lock(directory);
   try {
-    const { newest } = await readSuperblocks(disk, checksums, directory);
+    const { newest, outdated } = await readSuperblocks(disk, checksums, directory);
     if (newest === null || (await readIdentity(disk, checksums, `${directory}/${NAME}`)) !== null)
       return;
     const copies = Array.from({ length: SUPERBLOCK_COPIES }, (_, copy) => copy);
-    await createSuperblocks(
-      disk,
-      checksums,
-      directory,
-      { ...newest, replicaId, sequence: newest.sequence + 1 },
-      copies,
-    );
+    // Copies with different identities stop a start, so the identity changes while only one exists.
+    const kept = copies.filter((copy) => !outdated.includes(copy)).slice(0, 1);
+    const others = copies.filter((copy) => !kept.includes(copy));
+    for (const copy of others) await removeIfThere(disk, `${directory}/${superblockName(copy)}`);
+    await disk.syncDirectory(directory);
+    const claimed = { ...newest, replicaId, sequence: newest.sequence + 1 };
+    await createSuperblocks(disk, checksums, directory, claimed, kept);
+    await createSuperblocks(disk, checksums, directory, claimed, others);
     await writeIdentity(disk, checksums, directory, replicaId);
   } finally {
     await lock.release();
