@@ -1,5 +1,5 @@
 /** `npm test` runs a sample of each seeded test; `npm run test:seeded` sets this and runs all. */
-export const IS_FULL: boolean = process.env.QUOLL_SEEDED === 'full';
+const IS_FULL = process.env.QUOLL_SEEDED === 'full';
 const SAMPLE_DIVISOR = 10;
 
 /** The number of generated cases to run, of the `full` number that CI runs. */

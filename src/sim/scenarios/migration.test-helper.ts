@@ -208,8 +208,8 @@ export class Migration {
   }
 }
 
-/** Numbers of disk operations: every one in a full run, else a sample. The caller ends the loop. */
-export function* crashPoints(isFull: boolean): Generator<number> {
-  const step = isFull ? 1 : 29;
+/** Numbers of disk operations: all in `test:crash:long`, else a sample. The caller ends the loop. */
+export function* crashPoints(): Generator<number> {
+  const step = Number(process.env.QUOLL_CRASH_STRIDE ?? 11);
   for (let operation = 1; ; operation += step) yield operation;
 }

@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { IS_FULL } from '../../base/testing/runs.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { restore } from '../../datadir/restore.ts';
@@ -123,7 +122,7 @@ describe('a restored backup', { timeout: 300_000 }, () => {
   });
 
   it('is completed by a second run after a power failure at any disk operation', async () => {
-    for (const operation of crashPoints(IS_FULL)) {
+    for (const operation of crashPoints()) {
       const migration = await restored([null], { seed: operation });
       const [server] = migration.servers;
       const { disk } = server;
@@ -147,7 +146,7 @@ describe('a restored backup', { timeout: 300_000 }, () => {
   it.each([0, 1])(
     'survives a power failure at any disk operation of the first start of voter %i',
     async (index) => {
-      for (const operation of crashPoints(IS_FULL)) {
+      for (const operation of crashPoints()) {
         const migration = await restored(Array(3).fill(first), { seed: operation });
         const hasCrashed = await migration.crashAt(
           migration.servers[index] as SimServer,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fuzzCount, IS_FULL } from '../../base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { History } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
@@ -134,7 +134,7 @@ describe('a take-over', { timeout: 300_000 }, () => {
     ['the voter with the newest data', [newest, lagging, deposed]],
     ['another voter', [deposed, newest, lagging]],
   ])('survives a power failure at any disk operation of %s', async (_, files) => {
-    for (const operation of crashPoints(IS_FULL)) {
+    for (const operation of crashPoints()) {
       const migration = await new Migration({ seed: operation, voters: files.length }).install(
         ...files,
       );
