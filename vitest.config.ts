@@ -15,8 +15,17 @@ const SEEDED = [
   'src/paxos/planted-bugs.test.ts',
   'src/sim/{simulation,recipes}.test.ts',
   'src/sim/scenarios/*.test.ts',
+  'src/state/{model,tree/image,tree/tree.property}.test.ts',
+  'src/datadir/zookeeper/crash.test.ts',
   'src/storage/{torn,crash-switch,repair}.test.ts',
   ...(process.env.QUOLL_SEEDED === 'full' ? testsContaining('/runs.test-helper.ts') : []),
+];
+
+/** Tests that start many real servers. `npm run test:servers` runs them. */
+const SERVERS = [
+  'src/runtime/{deployments,ensemble-keys,gossip,honoured-keys,join}.test.ts',
+  'src/runtime/{quorum-security,read-only}.test.ts',
+  'src/{client/members,client/resilience,datadir/rescue,recipes/leaks}.test.ts',
 ];
 
 /** A module mock has no effect on modules that an earlier test file has loaded. */
@@ -58,9 +67,9 @@ export default defineConfig({
             'test/{unit,budgets,release}/**/*.test.{ts,mjs}',
             'bench/**/*.test.mjs',
           ],
-          exclude: ['**/node_modules/**', ...PURE, ...SEEDED, ...MOCKING],
+          exclude: ['**/node_modules/**', ...PURE, ...SEEDED, ...MOCKING, ...SERVERS],
           // Servers in these tests mostly wait for each other.
-          maxWorkers: Math.max(4, availableParallelism()),
+          maxWorkers: Math.max(3, availableParallelism()),
           sequence: { groupOrder: 2 },
         },
       },
@@ -68,6 +77,7 @@ export default defineConfig({
         extends: true,
         test: { name: 'mocking', include: MOCKING, isolate: true, sequence: { groupOrder: 4 } },
       },
+      { extends: true, test: { name: 'servers', include: SERVERS, sequence: { groupOrder: 5 } } },
       {
         extends: true,
         test: {
