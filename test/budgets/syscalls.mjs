@@ -102,6 +102,9 @@ function drive(connection, { kind, depth }) {
     let [sent, answered] = [0, 0];
     const next = () => {
       sent += 1;
+      // Requests of one tick leave together, so the server's reads do not depend on scheduling.
+      connection.socket.cork();
+      process.nextTick(() => connection.socket.uncork());
       connection.send(type, body, ({ err }) => {
         answered += 1;
         if (err !== 0) failed(new Error(`code ${err}`));
