@@ -62,9 +62,22 @@ export const COMMANDS_PENDING_BYTES_MAX = 67_108_864;
  */
 export const REQUESTS_DEFERRED_MAX = 64;
 
-/** Output buffers kept for reuse, and the size above which one is left to the collector. */
-export const OUTPUT_POOL_BUFFERS = 256;
-export const OUTPUT_POOL_BUFFER_MAX_BYTES = 262_144;
+/** Output buffers kept for reuse: how many small ones, and the total size of those that grew. */
+export const OUTPUT_POOL_SMALL_BUFFERS = 16_384;
+export const OUTPUT_POOL_BYTES = 33_554_432;
+/** A larger output buffer is left to the garbage collector. */
+export const OUTPUT_POOL_BUFFER_MAX_BYTES = 1_048_576;
+
+/** Bytes of requests and encoded replies after which a connection waits for the next turn. */
+export const CONNECTION_BYTES_PER_TURN = 524_288;
+/** A connection with more output than this sends within the bulk budget. */
+export const PROMPT_REPLY_BYTES_MAX = 32_768;
+/** Long replies and watch events that all connections together send in one turn. */
+export const BULK_BYTES_PER_TURN = 2_097_152;
+
+/** Entries and total size of the getChildren cache. */
+export const CHILD_LISTS_MAX = 4_096;
+export const CHILD_LISTS_BYTES_MAX = 67_108_864;
 
 /**
  * File descriptors that clients leave to the log, snapshots and other servers; half of them where

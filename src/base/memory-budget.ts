@@ -1,4 +1,5 @@
 import {
+  CHILD_LISTS_BYTES_MAX,
   COMMANDS_PENDING_BYTES_MAX,
   FOUR_LETTER_ANSWER_CHARS_MAX,
   OUTPUT_ALL_MAX_BYTES,
@@ -18,6 +19,7 @@ export interface MemoryBudget {
   readonly aclBytes: number;
   readonly pendingWriteBytes: number;
   readonly unreadBytes: number;
+  readonly childListBytes: number;
   readonly answerChars: number;
 }
 
@@ -35,6 +37,7 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
     // Writes in flight pass the ACL limit unchecked, and grow about sixfold on the heap.
     pendingWriteBytes: Math.min(heap / 64, COMMANDS_PENDING_BYTES_MAX),
     unreadBytes: Math.min(totalBytes / 16, OUTPUT_ALL_MAX_BYTES),
+    childListBytes: Math.min(totalBytes / 32, CHILD_LISTS_BYTES_MAX),
     answerChars: Math.min(heap / 128, FOUR_LETTER_ANSWER_CHARS_MAX),
   };
 }

@@ -22,6 +22,8 @@ export interface Stream {
   readonly credentials?: PeerCredentials | undefined;
   /** Hands over bytes. True: they are gone and the buffer is free. False: not before `onDrain`. */
   write(bytes: Uint8Array): boolean;
+  /** As `write`, for several buffers in one system call. */
+  writev?(parts: readonly Uint8Array[]): boolean;
   /** Stops `onData` until `resume`; what the sender sends meanwhile waits in the kernel. */
   pause(): void;
   resume(): void;

@@ -20,6 +20,8 @@ export class Turn {
   private readonly run: () => void = () => this.runNow();
   /** When the flushes of the last turn began, on the monotonic clock. */
   nowMs = 0;
+  /** Counts the turns, from when their flushes begin. It wraps around. */
+  number = 0;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -54,6 +56,7 @@ export class Turn {
       this.first?.();
     }
     this.nowMs = this.clock.monotonicMs();
+    this.number = (this.number + 1) | 0;
     // What `first` has made dirty leaves here too, and needs no turn of its own.
     const { dirty } = this;
     this.dirty = this.spare;

@@ -7,11 +7,13 @@ import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import { Authenticator, type AuthOptions } from '../server/auth.ts';
+import { ChildLists } from '../server/child-lists.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
-import { OutputPool } from '../server/output.ts';
+import { OutputPool } from '../server/output-pool.ts';
 import { InFlight } from '../server/pending.ts';
 import { Refusals } from '../server/refusals.ts';
+import { SendQueue } from '../server/send-queue.ts';
 import { Counters, Traffic } from '../server/stats.ts';
 import type { State } from '../state/state.ts';
 import type { Availability } from './roles/availability.ts';
@@ -62,6 +64,8 @@ export function createContext(options: {
     authenticator: new Authenticator(authOptionsOf(config, localToken), secrets),
     secrets,
     sasl: options.sasl ?? null,
+    sendQueue: new SendQueue(replica.turn),
+    childLists: new ChildLists(replica.state.tree, memory.childListBytes),
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,
     onRequest: null,

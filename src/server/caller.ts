@@ -45,6 +45,8 @@ export interface Caller extends Client, Asker {
   /** Monotonic time at which the current input arrived or reading resumed. */
   nowMs: number;
   lastOpcode: number;
+  /** Schedules a flush, after which a paused connection tries to read again. */
+  markDirty(): void;
   /** Sends the replies written so far, then closes. Pending requests get no reply. */
   leave(): void;
   /** Closes immediately. */

@@ -1,7 +1,6 @@
 import type { Stream, StreamHandler } from '../io/network.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
-import type { Flushable } from '../replica/turn.ts';
 import type { PathWatch } from '../replica/watches.ts';
 import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
@@ -21,7 +20,7 @@ import type { Traffic } from './stats.ts';
  * One client connection: owns its state and lifecycle, and passes the events of the socket and the
  * replica to the request pipeline.
  */
-export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable {
+export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly context: PortServices<Connection>;
   readonly stream: Stream;
   readonly pending: Pending;
@@ -41,10 +40,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
   phase: Phase = 'greeting';
   nowMs: number;
   lastOpcode = 0;
+  isPrompt = false;
+  isBulk = false;
   private readonly handshake: Handshake;
   private readonly frames: FrameReader;
   private readonly output: Output;
-  private dirty = false;
   private readonly onClosed: () => void;
 
   constructor(context: PortServices<Connection>, stream: Stream, onClosed: () => void) {
@@ -93,9 +93,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
   }
 
   onDrain(): void {
-    const nowMs = this.context.replica.clock.monotonicMs();
-    if (this.phase === 'leaving') this.leftMs = nowMs;
-    if (this.frames.isPaused && this.phase !== 'closed') recordReadProgress(this, nowMs);
+    this.recordProgress();
     this.output.drained();
     // What has gathered meanwhile may have to wait, as at the end of any turn.
     this.markDirty();
@@ -192,18 +190,31 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, Flushable 
     this.replies.resetStats();
   }
 
-  flush(): void {
-    this.dirty = false;
-    if (this.phase === 'closed' || isMute(this)) return;
-    this.replies.flush();
+  get unsentBytes(): number {
+    return this.output.bytes;
+  }
+
+  send(budgetBytes: number): number {
+    if (this.phase === 'closed' || isMute(this)) return 0;
+    const sent = this.replies.flush(budgetBytes);
+    if (this.output.canSend) {
+      this.recordProgress();
+      this.context.sendQueue.addBulk(this);
+    }
     if (this.phase === 'leaving' && this.output.bytes === 0) this.stream.end();
     this.frames.resume();
+    return sent;
   }
 
   markDirty(): void {
-    if (this.dirty || this.phase === 'closed') return;
-    this.dirty = true;
-    this.context.replica.turn.add(this);
+    if (this.phase !== 'closed') this.context.sendQueue.add(this);
+  }
+
+  /** The kernel has taken a part of a long reply. */
+  private recordProgress(): void {
+    const nowMs = this.context.replica.clock.monotonicMs();
+    if (this.phase === 'leaving') this.leftMs = nowMs;
+    if (this.frames.isPaused && this.phase !== 'closed') recordReadProgress(this, nowMs);
   }
 
   /** As a selector's interest set: 1 reading, 4 waiting to write. */

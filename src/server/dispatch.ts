@@ -4,6 +4,7 @@ import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
 import { needsLeader, type Operation, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
+import { isWideListing } from './reads.ts';
 
 /**
  * Authorizes one request of an established session, then runs or defers it. The reader is at the
@@ -68,6 +69,7 @@ export function drainPending(caller: Caller, reader: Reader, nowMs: number): voi
 function defer(caller: Caller, reader: Reader, from: number, kind: number): void {
   caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind);
   caller.deferredIdentities.push(caller.identities);
+  if (isWideListing(caller, reader, caller.lastOpcode)) caller.pending.hasCostlyRead = true;
 }
 
 function runDeferred(caller: Caller, reader: Reader): void {

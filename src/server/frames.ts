@@ -1,4 +1,5 @@
 import { viewOf } from '../base/bytes.ts';
+import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import type { Stream } from '../io/network.ts';
 import { exceedsLimits, isStalled, waitsForBarrier } from './back-pressure.ts';
@@ -6,6 +7,9 @@ import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
 import type { Handshake } from './handshake.ts';
 import { Input } from './input.ts';
+
+/** What a request counts towards its connection's share of a turn, in addition to its size. */
+const REQUEST_COST_BYTES = 256;
 
 /** The frame stage: splits a stream into frames in place, and pauses it under back-pressure. */
 export class FrameReader {
@@ -16,6 +20,9 @@ export class FrameReader {
   private readonly input = new Input();
   private paused = false;
   private stopped = false;
+  /** The turn in which `requestBytes` were handled. */
+  private turnNumber = 0;
+  private requestBytes = 0;
 
   constructor(caller: Caller, stream: Stream, handshake: Handshake) {
     this.caller = caller;
@@ -96,10 +103,26 @@ export class FrameReader {
         this.pause();
         break;
       }
+      if (this.hasUsedShare()) {
+        this.pause();
+        this.caller.markDirty();
+        break;
+      }
+      this.requestBytes += length + REQUEST_COST_BYTES;
       at += 4 + length;
       this.handleFrame(bytes, view, at - length, at);
     }
     return at;
+  }
+
+  private hasUsedShare(): boolean {
+    const { replies, context } = this.caller;
+    const { number } = context.replica.turn;
+    if (number !== this.turnNumber) {
+      this.turnNumber = number;
+      this.requestBytes = replies.encodedBytes = 0;
+    }
+    return this.requestBytes + replies.encodedBytes >= CONNECTION_BYTES_PER_TURN;
   }
 
   private handleFrame(bytes: Uint8Array, view: DataView, from: number, to: number): void {

@@ -1,50 +1,27 @@
-import {
-  OUTPUT_ALL_MAX_BYTES,
-  OUTPUT_HIGH_WATER_BYTES,
-  OUTPUT_MAX_BYTES,
-  OUTPUT_PART_BYTES,
-  OUTPUT_POOL_BUFFER_MAX_BYTES,
-  OUTPUT_POOL_BUFFERS,
-} from '../base/limits.ts';
-import { Writer } from '../base/writer.ts';
+import { OUTPUT_HIGH_WATER_BYTES, OUTPUT_MAX_BYTES, OUTPUT_PART_BYTES } from '../base/limits.ts';
+import type { Writer } from '../base/writer.ts';
 import type { Stream } from '../io/network.ts';
-
-/** Buffers for replies, shared by all connections: an idle connection holds none. */
-export class OutputPool {
-  /** What all connections had left with the kernel, or before it, when each was last flushed. */
-  unreadBytes = 0;
-  readonly unreadBytesMax: number;
-  private readonly free: Writer[] = [];
-
-  constructor(unreadBytesMax: number = OUTPUT_ALL_MAX_BYTES) {
-    this.unreadBytesMax = unreadBytesMax;
-  }
-
-  acquire(): Writer {
-    return this.free.pop() ?? new Writer(16 * 1024);
-  }
-
-  release(writer: Writer): void {
-    writer.clear();
-    if (this.free.length >= OUTPUT_POOL_BUFFERS) return;
-    if (writer.bytes.length <= OUTPUT_POOL_BUFFER_MAX_BYTES) this.free.push(writer);
-  }
-}
+import { OutputBatch } from './output-batch.ts';
+import type { OutputPool } from './output-pool.ts';
 
 /**
- * What one connection has to say: replies gather in one buffer and leave in one write a turn, or in
- * several if they are long. While the buffer before is leaving, the next one gathers and waits.
+ * The unsent replies of one connection. They collect in one batch while the previous batch is sent,
+ * in one write or, if it is long, in several parts.
  */
 export class Output {
   private readonly pool: OutputPool;
   private readonly stream: Stream;
-  private gathering: Writer | null = null;
-  private leaving: Writer | null = null;
+  private gathering = new OutputBatch();
+  private leaving = new OutputBatch();
+  /** The current part in one piece, for a stream without `writev`. */
+  private joined: Writer | null = null;
   /** How much of `leaving` the kernel has, and where the part ends that it has yet to take. */
   private taken = 0;
   private given = 0;
-  /** This connection's part in `unreadBytes` of the pool. */
+  /** `bytes` at the last flush. */
   private unreadBytes = 0;
+  /** This connection's part in `unreadBytes` of the pool. */
+  private countedBytes = 0;
 
   constructor(pool: OutputPool, stream: Stream) {
     this.pool = pool;
@@ -53,13 +30,18 @@ export class Output {
 
   /** Where the next reply goes. */
   get writer(): Writer {
-    this.gathering ??= this.pool.acquire();
-    return this.gathering;
+    this.gathering.writer ??= this.pool.acquire();
+    return this.gathering.writer;
   }
 
   /** Bytes that the kernel has not taken yet. */
   get bytes(): number {
-    return (this.gathering?.at ?? 0) + (this.leaving?.at ?? 0) - this.taken;
+    return this.gathering.length + this.leaving.length - this.taken;
+  }
+
+  /** True if there is output and the stream would accept a write. */
+  get canSend(): boolean {
+    return this.taken === this.given && this.bytes > 0;
   }
 
   /** The client does not read, and others need the memory. */
@@ -71,54 +53,75 @@ export class Output {
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;
   }
 
-  /** Brings the pool's total up to date before the next flush. */
-  recount(): void {
-    this.count(this.bytes);
+  /** Appends `bytes` without copying them. They must never change. */
+  share(bytes: Uint8Array): void {
+    this.gathering.share(this.writer.at, bytes, this.pool);
   }
 
-  flush(): void {
-    if (this.leaving === null) {
-      this.leaving = this.gathering;
-      this.gathering = null;
-    }
-    while (this.leaving !== null && this.taken === this.given) this.write(this.leaving);
-    if (this.leaving !== null || this.unreadBytes > 0) this.count(this.bytes);
+  /** Brings the pool's total up to date before the next flush. */
+  recount(): void {
+    const copied = (this.gathering.writer?.at ?? 0) + (this.leaving.writer?.at ?? 0);
+    this.unreadBytes = this.bytes;
+    const counted = Math.min(copied + (this.joined?.at ?? 0), this.unreadBytes);
+    this.pool.unreadBytes += counted - this.countedBytes;
+    this.countedBytes = counted;
+  }
+
+  /** Writes parts until the stream is full or `budgetBytes` is reached. Returns their size. */
+  flush(budgetBytes: number = Number.POSITIVE_INFINITY): number {
+    let sent = 0;
+    while (sent < budgetBytes && this.canSend) sent += this.writePart();
+    if (this.unreadBytes > 0 || this.bytes > 0) this.recount();
+    return sent;
   }
 
   /** The kernel has taken the last part; `flush` goes on with the next. */
   drained(): void {
-    this.taken = this.given;
-    if (this.leaving !== null && this.taken === this.leaving.at) this.finish(this.leaving);
-    this.count(this.bytes);
+    this.finishPart();
+    this.recount();
   }
 
   /** The connection is gone. A buffer that the socket may still hold is not reused. */
   discard(): void {
-    if (this.gathering !== null) this.pool.release(this.gathering);
-    this.gathering = null;
-    this.leaving = null;
+    this.leaving.writer = this.joined = null;
+    this.leaving.clear(this.pool);
+    this.gathering.clear(this.pool);
     this.taken = this.given = 0;
-    this.count(0);
+    this.recount();
   }
 
-  private write(writer: Writer): void {
-    const { at } = writer;
-    this.given = Math.min(at, this.taken + OUTPUT_PART_BYTES);
-    const isWhole = this.given - this.taken === at;
-    const part = isWhole ? writer.lend() : writer.bytes.subarray(this.taken, this.given);
-    if (at > 0 && !this.stream.write(part)) return;
+  private writePart(): number {
+    if (this.leaving.writer === null) {
+      const empty = this.leaving;
+      this.leaving = this.gathering;
+      this.gathering = empty;
+    }
+    const { leaving, taken } = this;
+    const count = Math.min(leaving.length - taken, OUTPUT_PART_BYTES);
+    this.given = taken + count;
+    const isSent =
+      leaving.sharedBytes === 0 && count === leaving.length
+        ? this.stream.write((leaving.writer as Writer).lend())
+        : this.writeViews(leaving.slice(taken, this.given));
+    if (isSent) this.finishPart();
+    return count;
+  }
+
+  private writeViews(views: Uint8Array[]): boolean {
+    if (views.length === 1) return this.stream.write(views[0] as Uint8Array);
+    if (this.stream.writev !== undefined) return this.stream.writev(views);
+    this.joined = this.pool.acquire();
+    this.joined.reserve(this.given - this.taken);
+    for (const view of views) this.joined.raw(view);
+    return this.stream.write(this.joined.lend());
+  }
+
+  private finishPart(): void {
     this.taken = this.given;
-    if (this.taken === at) this.finish(writer);
-  }
-
-  private finish(writer: Writer): void {
-    this.pool.release(writer);
-    this.leaving = null;
+    if (this.joined !== null) this.pool.release(this.joined);
+    this.joined = null;
+    if (this.taken < this.leaving.length) return;
+    this.leaving.clear(this.pool);
     this.taken = this.given = 0;
-  }
-
-  private count(unreadBytes: number): void {
-    this.pool.unreadBytes += unreadBytes - this.unreadBytes;
-    this.unreadBytes = unreadBytes;
   }
 }

@@ -12,6 +12,8 @@ export const PendingKind = {
 } as const;
 
 const FIELDS = 4;
+const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = viewOf(NO_BYTES);
 
 /** Since `arrivedUs`, which is a time in µs modulo 2^32: what waits half an hour is long gone. */
 export function elapsedMs(nowMs: number, arrivedUs: number): number {
@@ -37,8 +39,10 @@ export class Pending {
   requests = 0;
   /** Those among them that wait for a barrier. */
   barriers = 0;
-  bytes: Uint8Array = new Uint8Array(0);
-  view: DataView = viewOf(this.bytes);
+  /** Deferred requests all run in one turn, so none is read after a costly one until it has run. */
+  hasCostlyRead = false;
+  bytes: Uint8Array = NO_BYTES;
+  view: DataView = NO_VIEW;
   private bytesFrom = 0;
   private bytesTo = 0;
   private popped = 0;
@@ -129,7 +133,10 @@ export class Pending {
     if (this.kind === PendingKind.request) {
       this.bytesFrom = this.extra;
       this.requests--;
-      if (this.requests === 0) this.bytesFrom = this.bytesTo = 0;
+      if (this.requests === 0) {
+        this.bytesFrom = this.bytesTo = 0;
+        this.hasCostlyRead = false;
+      }
     }
     if (this.large[0] === this.popped) this.releaseLarge();
     this.head = (this.head + FIELDS) % this.ring.length;

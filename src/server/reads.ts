@@ -5,6 +5,18 @@ import { WatchMode } from '../replica/watches.ts';
 import type { Caller } from './caller.ts';
 import { exceedsWatchLimit } from './watch-requests.ts';
 
+/** Encoding a list of this many children takes about a connection's share of a turn. */
+const WIDE_CHILDREN_MIN = 4_096;
+
+/** True if the request at the reader's position lists very many children. */
+export function isWideListing({ context }: Caller, reader: Reader, opcode: number): boolean {
+  if (opcode !== Op.getChildren && opcode !== Op.getChildren2) return false;
+  const length = reader.remaining >= 4 ? reader.view.getInt32(reader.at) : 0;
+  if (length <= 0 || length > reader.remaining - 4) return false;
+  const row = context.state.find(reader.bytes, reader.at + 4, reader.at + 4 + length);
+  return row !== 0 && context.state.tree.childCount(row) >= WIDE_CHILDREN_MIN;
+}
+
 export function multiRead(caller: Caller, reader: Reader): number {
   return caller.context.state.query.multiRead(reader, caller, caller.replies.writer);
 }
@@ -41,11 +53,11 @@ function queryWatchable(
     case Op.exists:
       return query.exists(bytes, from, to, caller, out);
     case Op.getData:
-      return query.getData(bytes, from, to, caller, out);
+      return query.getData(bytes, from, to, caller, out, caller.replies);
     case Op.getChildren:
-      return query.getChildren(bytes, from, to, caller, out);
+      return query.getChildren(bytes, from, to, caller, out, caller.replies);
     default:
-      return query.getChildren2(bytes, from, to, caller, out);
+      return query.getChildren2(bytes, from, to, caller, out, caller.replies);
   }
 }
 

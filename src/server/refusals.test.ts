@@ -3,7 +3,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import { type LogFields, silentLogger } from '../io/logger.ts';
 import { Op } from '../protocol/constants.ts';
 import type { ServerLimits } from './context.ts';
-import { OutputPool } from './output.ts';
+import { OutputPool } from './output-pool.ts';
 import { Refusals } from './refusals.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';

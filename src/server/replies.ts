@@ -3,8 +3,11 @@ import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { Err, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { Outcome } from '../state/outcome.ts';
+import type { BodyWriter } from '../state/query.ts';
+import type { Row } from '../state/tree/layout.ts';
 import type { Output } from './output.ts';
 import { elapsedMs } from './pending.ts';
+import type { Sender } from './send-queue.ts';
 import type { Services } from './services.ts';
 import { Traffic } from './stats.ts';
 
@@ -14,9 +17,13 @@ const SLOW =
   'connection closed: output buffer limit exceeded because the client is not reading its replies';
 /** The length itself is not counted into the length of a frame. */
 const LENGTH_BYTES = 4;
+/** Fewer children are encoded faster than a cache entry is allocated. */
+const CACHED_CHILDREN_MIN = 32;
+/** A shorter list is copied faster than it is passed to `writev`. */
+const SHARED_BYTES_MIN = 16_384;
 
 /** What `Replies` needs of its connection. */
-export interface ReplyOwner {
+export interface ReplyOwner extends Sender {
   readonly context: Services;
   readonly remoteAddress: string;
   readonly nowMs: number;
@@ -26,15 +33,19 @@ export interface ReplyOwner {
 }
 
 /** The reply stage: encodes a connection's replies and watch events and keeps their statistics. */
-export class Replies {
+export class Replies implements BodyWriter {
   readonly output: Output;
   readonly traffic: Traffic = new Traffic();
   lastXid = -1;
   lastZxid = -1;
   lastReplyMs = 0;
   lastLatencyMs = 0;
+  /** The work that replies took, as bytes encoded. The frame stage resets it in each turn. */
+  encodedBytes = 0;
   private readonly owner: ReplyOwner;
   private replyAt = 0;
+  /** Bytes of the current reply that are not in the writer. */
+  private sharedBytes = 0;
   /** Replies of this turn whose latency is recorded at the flush. */
   private untimed = 0;
 
@@ -52,9 +63,32 @@ export class Replies {
   begin(): Writer {
     const writer = this.output.writer;
     this.replyAt = writer.at;
+    this.sharedBytes = 0;
     writer.reserve(REPLY_HEADER_BYTES + 96);
     writer.at += REPLY_HEADER_BYTES;
     return writer;
+  }
+
+  writeData(row: Row, out: Writer): void {
+    const { tree } = this.owner.context.state;
+    const bytes = tree.sharedData(row);
+    if (bytes === null) tree.writeData(row, out);
+    else this.share(bytes);
+  }
+
+  writeChildren(row: Row, out: Writer): void {
+    const { state, childLists } = this.owner.context;
+    if (state.tree.childCount(row) < CACHED_CHILDREN_MIN) {
+      state.tree.writeChildren(row, out);
+      return;
+    }
+    let bytes = childLists.find(row);
+    if (bytes === null) {
+      bytes = childLists.encode(row);
+      this.encodedBytes += bytes.length;
+    }
+    if (bytes.length < SHARED_BYTES_MIN) out.raw(bytes);
+    else this.share(bytes);
   }
 
   /** Ends the reply; with an error the body, if any was written, is taken back. */
@@ -68,6 +102,7 @@ export class Replies {
     this.begin().buffer(token);
     this.untimed++;
     this.recordReply(xid, 0);
+    this.owner.markDirty();
     this.finishFrame(xid, 0, error);
   }
 
@@ -106,7 +141,10 @@ export class Replies {
     writer.i32(STATE_SYNC_CONNECTED);
     writer.i32(to - from);
     writer.raw(path, from, to);
-    this.owner.context.counters.watchBytes += writer.at - this.replyAt - LENGTH_BYTES;
+    const { counters, sendQueue } = this.owner.context;
+    const bytes = writer.at - this.replyAt - LENGTH_BYTES;
+    counters.watchBytes += bytes;
+    sendQueue.addEvent(this.owner, bytes);
     this.finishFrame(Xid.notification, zxid, Err.ok);
   }
 
@@ -116,9 +154,9 @@ export class Replies {
     this.addLatencies(waitedMs, 1, this.owner.context.counters.readLatencyMs);
   }
 
-  flush(): void {
+  flush(budgetBytes: number): number {
     if (this.untimed > 0) this.timeReplies();
-    this.output.flush();
+    return this.output.flush(budgetBytes);
   }
 
   resetStats(): void {
@@ -129,12 +167,20 @@ export class Replies {
     this.lastLatencyMs = 0;
   }
 
+  /** A shared body cannot be taken back, so its reply must succeed. */
+  private share(bytes: Uint8Array): void {
+    this.output.share(bytes);
+    this.sharedBytes += bytes.length;
+  }
+
   private closeReply(xid: number, zxid: number, error: number): void {
     if (error !== Err.ok) this.output.writer.at = this.replyAt + REPLY_HEADER_BYTES;
     this.recordReply(xid, zxid);
     const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
+    this.encodedBytes += bytes;
+    this.owner.markDirty();
     this.finishFrame(xid, zxid, error);
-    this.owner.context.counters.responseBytes.record(bytes);
+    this.owner.context.counters.responseBytes.record(bytes + this.sharedBytes);
   }
 
   private recordReply(xid: number, zxid: number): void {
@@ -162,7 +208,7 @@ export class Replies {
     const { writer } = this.output;
     const { at: end, view } = writer;
     const at = this.replyAt;
-    view.setInt32(at, end - at - 4);
+    view.setInt32(at, end - at - LENGTH_BYTES + this.sharedBytes);
     view.setInt32(at + 4, xid);
     writer.at = at + 8;
     writer.i64(zxid);
@@ -170,7 +216,6 @@ export class Replies {
     writer.at = end;
     this.traffic.packetsSent++;
     this.owner.context.traffic.packetsSent++;
-    this.owner.markDirty();
     if (this.output.isTooMuch) this.dropSlowClient();
   }
 

@@ -38,6 +38,7 @@ export class ClientPort {
   quiesce(): void {
     this.accepting = false;
     this.stopSweep();
+    this.context.sendQueue.removeBudget();
     for (const connection of this.context.connections) connection.stopReading();
   }
 

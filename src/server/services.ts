@@ -6,10 +6,12 @@ import type { SaslService } from '../security/sasl/service.ts';
 import type { State } from '../state/state.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
+import type { ChildLists } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
-import type { OutputPool } from './output.ts';
+import type { OutputPool } from './output-pool.ts';
 import type { InFlight } from './pending.ts';
 import type { Refusals } from './refusals.ts';
+import type { SendQueue } from './send-queue.ts';
 import type { Counters, Traffic } from './stats.ts';
 
 /** What a server is configured to allow. */
@@ -56,6 +58,8 @@ export interface Services {
   readonly audit: AuditLog | null;
   readonly secrets: Secrets;
   readonly pool: OutputPool;
+  readonly sendQueue: SendQueue;
+  readonly childLists: ChildLists;
   readonly traffic: Traffic;
   readonly counters: Counters;
   readonly inFlight: InFlight;

@@ -4,11 +4,13 @@ import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Authenticator } from './auth.ts';
+import { ChildLists } from './child-lists.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
-import { OutputPool } from './output.ts';
+import { OutputPool } from './output-pool.ts';
 import { InFlight } from './pending.ts';
 import { Refusals } from './refusals.ts';
+import { SendQueue } from './send-queue.ts';
 import { Counters, Traffic } from './stats.ts';
 
 export const THROTTLE_OFF: ConnectionThrottleLimits = {
@@ -56,6 +58,8 @@ export function createServerContext(
     sasl: null,
     openBackup: () => Promise.reject(new Error('no storage')),
     audit: null,
+    sendQueue: new SendQueue(replica.turn),
+    childLists: new ChildLists(replica.state.tree),
     pool: new OutputPool(),
     traffic: new Traffic(),
     counters: new Counters(),

@@ -20,6 +20,12 @@ export interface Asker {
   readonly flags: number;
 }
 
+/** Writes the parts of a reply that can be large. It is called after the ACL check. */
+export interface BodyWriter {
+  writeData(row: Row, out: Writer): void;
+  writeChildren(row: Row, out: Writer): void;
+}
+
 /**
  * The reads. Each encodes the body of its reply, or returns an error code having written nothing.
  * A path is `bytes[from, to)`.
@@ -31,12 +37,19 @@ export class Query {
     this.context = context;
   }
 
-  getData(bytes: Uint8Array, from: number, to: number, asker: Asker, out: Writer): number {
+  getData(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    asker: Asker,
+    out: Writer,
+    bodies: BodyWriter = this.context.tree,
+  ): number {
     const { tree } = this.context;
     const row = this.access(bytes, from, to, Perm.read, asker);
     if (row < 0) return row;
     out.i32(tree.dataLength(row));
-    tree.writeData(row, out);
+    bodies.writeData(row, out);
     tree.writeStat(row, out);
     return Err.ok;
   }
@@ -49,17 +62,31 @@ export class Query {
     return Err.ok;
   }
 
-  getChildren(bytes: Uint8Array, from: number, to: number, asker: Asker, out: Writer): number {
+  getChildren(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    asker: Asker,
+    out: Writer,
+    bodies: BodyWriter = this.context.tree,
+  ): number {
     const row = this.access(bytes, from, to, Perm.read, asker);
     if (row < 0) return row;
-    this.writeChildren(row, out);
+    bodies.writeChildren(row, out);
     return Err.ok;
   }
 
-  getChildren2(bytes: Uint8Array, from: number, to: number, asker: Asker, out: Writer): number {
+  getChildren2(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    asker: Asker,
+    out: Writer,
+    bodies: BodyWriter = this.context.tree,
+  ): number {
     const row = this.access(bytes, from, to, Perm.read, asker);
     if (row < 0) return row;
-    this.writeChildren(row, out);
+    bodies.writeChildren(row, out);
     this.context.tree.writeStat(row, out);
     return Err.ok;
   }
@@ -166,15 +193,6 @@ export class Query {
       writeErrorResult(out, error);
     }
     return true;
-  }
-
-  private writeChildren(row: Row, out: Writer): void {
-    const { tree } = this.context;
-    out.i32(tree.childCount(row));
-    for (let child = tree.firstChild(row); child !== 0; child = tree.nextSibling(child)) {
-      out.i32(tree.nameLength(child));
-      tree.writeName(child, out);
-    }
   }
 
   /** The row if it exists and any of `perm` is granted; else a negative error code. */

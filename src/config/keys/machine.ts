@@ -1,7 +1,6 @@
 import { accepted, boolean, fileKey, int, type KeySection, long, text } from '../key.ts';
 
 const ONE_LOOP = 'Quoll uses a single event loop instead of these threads';
-const NO_CACHE = 'responses are written directly from the tree, without a cache';
 const NO_CLEANER = 'watches of closed connections are removed immediately';
 const NO_JVM = 'Quoll does not run on a JVM';
 const OWN_LOG = 'Quoll logs to standard error: see quoll.logLevel and quoll.logFormat';
@@ -75,14 +74,14 @@ export const machine: KeySection = {
       int(-1),
       '400',
       'Size of the getData response cache.',
-      NO_CACHE,
+      'data is sent directly from the tree, without a cache',
     ),
     accepted(
       'maxGetChildrenResponseCacheSize',
       int(-1),
       '400',
       'Size of the getChildren response cache.',
-      NO_CACHE,
+      'the cache is sized from the available memory',
     ),
     accepted(
       'watchManagerName',

@@ -47,10 +47,14 @@ export class SimClock implements Clock {
   settle(): void {
     for (let turns = 0; this.tasks.length > 0; turns++) {
       if (turns > 100_000) throw new Error('the event loop is still busy after 100,000 turns');
-      const tasks = this.tasks;
-      this.tasks = [];
-      for (const task of tasks) task();
+      this.runTurn();
     }
+  }
+
+  runTurn(): void {
+    const tasks = this.tasks;
+    this.tasks = [];
+    for (const task of tasks) task();
   }
 
   /** Moves on, firing the timers that fall due, each at its time. */

@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs';
+import { writeSync, writevSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { partOf } from '../../base/bytes.ts';
 import type { WriteNow } from './socket-stream.ts';
@@ -71,7 +71,9 @@ export function writerPastStream(socket: Socket): WriteNow | null {
     // The socket lets go of its handle as it closes it; the next connection may get the descriptor.
     if (owner._handle !== handle) return 0;
     try {
-      return writeSync(descriptor, bytes);
+      return ArrayBuffer.isView(bytes)
+        ? writeSync(descriptor, bytes)
+        : writevSync(descriptor, bytes);
     } catch {
       return 0;
     }

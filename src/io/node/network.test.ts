@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
@@ -115,5 +116,22 @@ test('a stream that nobody accepts is closed', async () => {
   const socket = connect(listener.port);
   socket.on('error', () => {});
   await once(socket, 'close');
+  await listener.close();
+});
+
+test('writev queues what the kernel does not take, and reports one drain', async () => {
+  const { listener, peers } = await listen();
+  const socket = connect(listener.port);
+  await expect.poll(() => peers.length).toBe(1);
+  const [peer] = peers as [Peer];
+  const parts = [7, 300_001, 68].map((length) => randomBytes(length));
+  const sent = [...parts];
+  while (peer.stream.writev?.(parts)) sent.push(...parts);
+  const received: Buffer[] = [];
+  socket.on('data', (bytes: Buffer) => received.push(bytes));
+  await expect.poll(() => peer.drained, { timeout: 10_000 }).toBe(1);
+  peer.stream.end();
+  await once(socket, 'end');
+  expect(Buffer.concat(received).equals(Buffer.concat(sent))).toBe(true);
   await listener.close();
 });

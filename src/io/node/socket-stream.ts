@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Stream, StreamHandler } from '../network.ts';
 
 /** Hands bytes to the kernel and returns how many it took; 0 if that fails or all is closed. */
-export type WriteNow = (bytes: Uint8Array) => number;
+export type WriteNow = (bytes: Uint8Array | readonly Uint8Array[]) => number;
 
 /** A socket of `node:net` or `node:tls` as a stream. */
 export class SocketStream implements Stream {
@@ -42,6 +42,20 @@ export class SocketStream implements Stream {
     this.socket.write(written === 0 ? bytes : bytes.subarray(written), this.onWritten);
     // libuv tries at once: when nothing is left queued the kernel has it all and `bytes` is free.
     this.waiting = this.socket.writableLength > 0;
+    return !this.waiting;
+  }
+
+  writev(parts: readonly Uint8Array[]): boolean {
+    const { socket } = this;
+    let written = this.waiting || this.writeNow === null ? 0 : this.writeNow(parts);
+    if (socket.destroyed) return true;
+    socket.cork();
+    for (const part of parts) {
+      if (written < part.length) socket.write(part.subarray(written), this.onWritten);
+      written = Math.max(written - part.length, 0);
+    }
+    socket.uncork();
+    this.waiting = socket.writableLength > 0;
     return !this.waiting;
   }
 

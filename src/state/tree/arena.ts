@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { viewOf } from '../../base/bytes.ts';
+import { partOf, viewOf } from '../../base/bytes.ts';
 
 /** A slab chunk; offsets in it take 18 bits. */
 export const CHUNK_BYTES = 262_144;
@@ -74,6 +74,8 @@ export class Arena {
   private readonly partial: Int32Array = new Int32Array(SLAB_CLASSES + 1);
   private readonly unusedChunks: number[] = [];
   private readonly pool: Chunk[] = [];
+  /** By chunk number: views that `share` gave out. Their memory is never written again. */
+  private readonly shared = new Map<number, Uint8Array>();
   bytesUsed = 0;
   /** Where the last `allocate` put the blob. */
   chunk = 0;
@@ -106,7 +108,19 @@ export class Arena {
     if (this.isSealed(chunk)) return false;
     const wanted = sizeClass(bytes);
     if (this.classOf(chunk) !== wanted) return false;
-    return wanted !== LARGE || (this.chunks[chunk] as Uint8Array).length === largeBytes(bytes);
+    if (wanted !== LARGE) return true;
+    if (this.shared.has(chunk)) return false;
+    return (this.chunks[chunk] as Uint8Array).length === largeBytes(bytes);
+  }
+
+  /** An immutable view of a large blob's data. The blob's next write takes a new chunk. */
+  share(chunk: number, from: number, to: number): Uint8Array {
+    let bytes = this.shared.get(chunk);
+    if (bytes === undefined) {
+      bytes = partOf(this.chunks[chunk] as Uint8Array, from, to);
+      this.shared.set(chunk, bytes);
+    }
+    return bytes;
   }
 
   /** Finds room and sets `chunk` and `offset`; 0 bytes are chunk 0. */
@@ -214,6 +228,7 @@ export class Arena {
     if (this.classOf(chunk) !== LARGE && this.pool.length < POOL_MAX) {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
+    this.shared.delete(chunk);
     this.chunks[chunk] = NO_BYTES;
     this.views[chunk] = NO_VIEW;
     this.bytesUsed -= bytes.length;

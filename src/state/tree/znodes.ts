@@ -1,9 +1,10 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
-import type { Arena } from './arena.ts';
+import { type Arena, SLAB_MAX_BYTES } from './arena.ts';
 import {
   ACL,
   AVERSION,
+  BLOB_CHUNK,
   CHILD_COUNT,
   CTIME,
   CVERSION,
@@ -149,6 +150,23 @@ export abstract class Znodes {
 
   writeData(row: Row, writer: Writer): void {
     this.names.writeData(row, writer);
+  }
+
+  /** The data without a copy; later writes leave it unchanged. Null unless it is large. */
+  sharedData(row: Row): Uint8Array | null {
+    const length = this.dataLength(row);
+    if (length <= SLAB_MAX_BYTES) return null;
+    const from = this.nameLength(row);
+    return this.arena.share(this.rows.int(row, BLOB_CHUNK), from, from + length);
+  }
+
+  /** The children's names, as a jute vector of strings. */
+  writeChildren(row: Row, writer: Writer): void {
+    writer.i32(this.childCount(row));
+    for (let child = this.firstChild(row); child !== 0; child = this.nextSibling(child)) {
+      writer.i32(this.nameLength(child));
+      this.writeName(child, writer);
+    }
   }
 
   pathString(row: Row): string {
