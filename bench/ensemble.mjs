@@ -10,11 +10,11 @@ const SETTLE_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
 
 export class Ensemble {
-  constructor(name, root, directory, size) {
+  constructor(name, root, directory, size, peerVersion) {
     this.name = name;
     this.directory = directory;
     this.members = Array.from({ length: size }, (_, i) => {
-      const member = new OwnServer(name, root, join(directory, String(i + 1)));
+      const member = new OwnServer(name, root, join(directory, String(i + 1)), peerVersion);
       member.id = i + 1;
       return member;
     });

@@ -2,9 +2,12 @@
 // get a configuration file with the same content; only ports and data directory differ.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { classPath, fourLetterWord, freePort, startServer } from '../test/lib/servers.mjs';
+import { zookeeperClassPath } from '../test/lib/jars.mjs';
+import { fourLetterWord, freePort, startServer } from '../test/lib/servers.mjs';
 import { untilAnswered } from './client.mjs';
 import { end, environment, track } from './processes.mjs';
+
+const ZOOKEEPER_VERSION = '3.9.5';
 
 export function configuration(port, dataDir, serverLines = []) {
   return `tickTime=2000
@@ -29,19 +32,16 @@ function isAlive(child) {
 
 /** A server that this run starts and ends. Its data directory outlives the process. */
 export class OwnServer {
-  constructor(name, root, directory) {
+  constructor(name, root, directory, peerVersion = ZOOKEEPER_VERSION) {
     this.name = name;
+    this.peerVersion = peerVersion;
+    this.heapGiB = 2;
     this.root = root;
     this.directory = directory;
     this.dataDir = join(this.directory, 'data');
     this.child = null;
     if (name === 'quoll')
       requireFile(join(root, 'dist', 'quoll.cjs'), 'Quoll is not built: run npm run build first.');
-    else
-      requireFile(
-        classPath(['zookeeper']),
-        "Apache ZooKeeper is not there: install Debian's package zookeeper.",
-      );
   }
 
   get pid() {
@@ -65,6 +65,8 @@ export class OwnServer {
   async start(path = '/zookeeper') {
     this.port = await freePort();
     this.configure();
+    // The download is not part of the start.
+    if (this.name === 'zookeeper') await zookeeperClassPath(this.peerVersion);
     const started = performance.now();
     await this.spawn();
     await this.answered(path);
@@ -80,10 +82,11 @@ export class OwnServer {
 
   async spawn() {
     const config = join(this.directory, 'zoo.cfg');
-    const { child } = await startServer(this.name, config, this.port, {
+    const kind = this.name === 'quoll' ? 'quoll' : `zookeeper-${this.peerVersion}`;
+    const { child } = await startServer(kind, config, this.port, {
       binary: join(this.root, 'dist', 'quoll.cjs'),
       // The default collector and a large heap: the flags of the tests would slow ZooKeeper down.
-      jvmFlags: ['-Xmx2g'],
+      jvmFlags: [`-Xmx${this.heapGiB}g`],
       env: environment,
       logPath: join(this.directory, 'server.log'),
       wait: false,

@@ -9,6 +9,11 @@
 
 #include "zkload-tls.h"
 #include "zkload.h"
+
+#ifndef IP_LOCAL_PORT_RANGE
+#define IP_LOCAL_PORT_RANGE 51
+#endif
+
 static int connect_to(const char *host_port) {
   char host[128];
   snprintf(host, sizeof host, "%s", host_port);
@@ -19,8 +24,15 @@ static int connect_to(const char *host_port) {
   const char *ip = strcmp(host, "localhost") ? host : "127.0.0.1";
   if (inet_pton(AF_INET, ip, &address.sin_addr) != 1) fail(2, "%s: not an IPv4 address", host);
   int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+  /* Linux searches all even ports before any odd one, which is slow above 14,000 connections.
+   * Since 6.8 it does not for a socket with its own port range; the system's range still applies. */
+  uint32_t all_ports = 0xffff0001;
+  setsockopt(fd, IPPROTO_IP, IP_LOCAL_PORT_RANGE, &all_ports, sizeof all_ports);
   if (fd < 0 || connect(fd, (void *)&address, sizeof address)) fail_errno("connect");
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  struct timeval timeout = {.tv_sec = 60};
+  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   socket_start(fd);
   return fd;
 }
@@ -52,9 +64,9 @@ static int read_reply(int fd) {
   free(body);
   return err;
 }
-static void open_session(Connection *c) {
+static void request_session(Connection *c) {
   static const uint8_t no_password[16];
-  size_t body = begin_frame(&c->out, 1);
+  size_t body = begin_frame(&c->out, 0);
   put_i32(&c->out, 0);
   put_i64(&c->out, 0);
   put_i32(&c->out, options.session_timeout_ms);
@@ -63,20 +75,34 @@ static void open_session(Connection *c) {
   put_u8(&c->out, 0);
   end_frame(&c->out, body);
   write_all(c);
-  read_reply(c->fd);
 }
-static void open_connections(void) {
+static int batch_end(int first, int end) {
+  return end - first > SESSIONS_PER_BATCH ? first + SESSIONS_PER_BATCH : end;
+}
+static void allocate_connections(void) {
+  struct rlimit files;
+  getrlimit(RLIMIT_NOFILE, &files);
+  files.rlim_cur = files.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &files);
   connections = calloc(options.connections, sizeof *connections);
-  if (!connections) fail(2, "out of memory");
-  for (int i = 0; i < options.connections; i++) {
-    Connection *c = &connections[i];
-    c->id = i;
-    c->fd = connect_to(options.hosts[i % options.host_count]);
-    if (!options.echo) open_session(c);
+  uint64_t *times = calloc(options.connections, options.depth * sizeof *times);
+  if (!connections || !times) fail(2, "out of memory");
+  for (int i = 0; i < options.connections; i++)
+    connections[i] = (Connection){.id = i, .sent_at_ns = times + (size_t)i * options.depth};
+}
+/* The sessions of a batch can share one fsync. */
+static void open_connections(int first, int end) {
+  for (; first < end; first = batch_end(first, end)) {
+    for (int i = first; i < batch_end(first, end); i++) {
+      connections[i].fd = connect_to(options.hosts[i % options.host_count]);
+      if (!options.echo) request_session(&connections[i]);
+    }
+    for (int i = first; i < batch_end(first, end) && !options.echo; i++)
+      read_reply(connections[i].fd);
   }
 }
 static int key_exists(Connection *c, int key) {
-  size_t body = begin_frame(&c->out, 1);
+  size_t body = begin_frame(&c->out, 0);
   put_i32(&c->out, 1);
   put_i32(&c->out, OP_EXISTS);
   put_key_path(&c->out, key);
@@ -86,7 +112,7 @@ static int key_exists(Connection *c, int key) {
   return read_reply(c->fd) == 0;
 }
 static void create_root(Connection *c) {
-  size_t body = begin_frame(&c->out, 1);
+  size_t body = begin_frame(&c->out, 0);
   put_i32(&c->out, 1);
   put_i32(&c->out, OP_CREATE);
   put_string(&c->out, options.root);
@@ -97,10 +123,13 @@ static void create_root(Connection *c) {
   if (err && err != ERR_NODE_EXISTS) fail(2, "creating %s: error %d", options.root, err);
 }
 static int send_creates(Connection *c, int key) {
-  size_t body = begin_frame(&c->out, SETUP_OPS_PER_MULTI);
+  int count = SETUP_MULTI_BYTES / (options.value_bytes + REQUEST_OVERHEAD);
+  if (count > SETUP_OPS_PER_MULTI) count = SETUP_OPS_PER_MULTI;
+  if (count < 1) count = 1;
+  size_t body = begin_frame(&c->out, count);
   put_i32(&c->out, 1);
   put_i32(&c->out, OP_MULTI);
-  for (int i = 0; i < SETUP_OPS_PER_MULTI && key < options.keys; i++, key++) {
+  for (int i = 0; i < count && key < options.keys; i++, key++) {
     put_multi_header(&c->out, OP_CREATE, 0);
     put_key_path(&c->out, key);
     put_create_tail(&c->out, options.value_bytes, PERSISTENT);
@@ -123,19 +152,26 @@ static void create_keys(Connection *c) {
   while (in_flight--) read_reply(c->fd);
   if (!key_exists(c, options.keys - 1)) fail(2, "could not create the keys");
 }
+static int is_idle(const Connection *c) { return !options.echo && c->sent == c->answered; }
+static void request_close(Connection *c) {
+  fcntl(c->fd, F_SETFL, fcntl(c->fd, F_GETFL) & ~O_NONBLOCK);
+  size_t body = begin_frame(&c->out, 0);
+  put_i32(&c->out, XID_CLOSE);
+  put_i32(&c->out, OP_CLOSE_SESSION);
+  end_frame(&c->out, body);
+  write_all(c);
+}
+/* Waits for the server, so that its work does not fall into the next sample. The reset avoids
+ * TIME_WAIT, which would exhaust the local ports after two runs with 15,000 connections. */
 static void close_sessions(void) {
+  for (int i = 0; i < options.connections; i++)
+    if (is_idle(&connections[i])) request_close(&connections[i]);
   for (int i = 0; i < options.connections; i++) {
     Connection *c = &connections[i];
-    fcntl(c->fd, F_SETFL, fcntl(c->fd, F_GETFL) & ~O_NONBLOCK);
-    c->out.start = c->out.end;
-    size_t body = begin_frame(&c->out, 1);
-    put_i32(&c->out, XID_CLOSE);
-    put_i32(&c->out, OP_CLOSE_SESSION);
-    end_frame(&c->out, body);
-    if (!options.echo &&
-        socket_write(c->fd, c->out.bytes + c->out.start, c->out.end - c->out.start) < 0)
-      continue;
-    shutdown(c->fd, SHUT_WR);
+    uint8_t reply[REPLY_HEADER_BYTES];
+    struct linger reset = {.l_onoff = 1};
+    if (is_idle(c) && socket_read(c->fd, reply, sizeof reply) >= 0)
+      setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     close(c->fd);
   }
 }

@@ -8,6 +8,8 @@
 #define socket_start(fd) (void)(fd)
 #define socket_read read
 #define socket_write write
+/* On TCP, MSG_TRUNC drops the bytes without copying them: tcp(7). */
+#define socket_discard(fd, bytes, length) recv(fd, bytes, length, MSG_TRUNC)
 #else
 #include <openssl/ssl.h>
 

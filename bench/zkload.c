@@ -21,6 +21,9 @@
  *            when it was due, so that a server that stalls is charged for what it kept waiting
  *   -L FILE  one line per measured reply: when it came (us, monotonic clock) and its latency (us)
  *   -E       echo floor: no handshake, no setup, and replies are matched by order alone
+ *   -P PID   report this server's user and system CPU seconds while measuring; may be repeated
+ *
+ * Existing keys are reused, so give each value size and key count its own root. ls lists the root.
  *
  * Output: ops/s, errors, latency p50 p90 p99 p999 max in microseconds, and the generator's own CPU
  * seconds. SIGINT or SIGTERM ends the measurement early and prints it. Exit: 0 done, 1 some replies
@@ -40,6 +43,7 @@
 static int epoll_fd, timer_fd = -1;
 static FILE *log_file;
 static uint64_t ops, errors, latency_max_us, histogram[BUCKETS];
+static double server_user_s, server_system_s;
 static int measuring, stopping;
 static volatile sig_atomic_t interrupted;
 
@@ -126,12 +130,14 @@ static uint32_t xid_of(uint32_t request) {
   return options.read_op == READ_PING ? (uint32_t)XID_PING : (request & 0x3fffffff) + 1;
 }
 static void put_request(Connection *c, uint64_t at_ns) {
-  size_t body = begin_frame(&c->out, OPS_PER_MULTI);
+  int is_read = (int)(next_random() % 100) < options.read_percent;
+  int values = options.write_op == WRITE_MULTI ? OPS_PER_MULTI : 1;
+  size_t body = begin_frame(&c->out, is_read ? 0 : values);
   put_i32(&c->out, xid_of(c->sent));
-  if ((int)(next_random() % 100) < options.read_percent) put_read(&c->out);
+  if (is_read) put_read(&c->out);
   else put_write(&c->out, c);
   end_frame(&c->out, body);
-  c->sent_at_ns[c->sent++ % DEPTH_MAX] = at_ns;
+  c->sent_at_ns[c->sent++ % options.depth] = at_ns;
 }
 
 /* ---- the loop ---- */
@@ -165,7 +171,7 @@ static void refill(Connection *c, uint64_t now) {
   flush(c);
 }
 static void count_reply(Connection *c, int err, uint64_t now) {
-  uint64_t us = (now - c->sent_at_ns[c->answered++ % DEPTH_MAX]) / 1000;
+  uint64_t us = (now - c->sent_at_ns[c->answered++ % options.depth]) / 1000;
   if (!measuring || stopping) return;
   ops++;
   if (err) errors++;
@@ -173,28 +179,54 @@ static void count_reply(Connection *c, int err, uint64_t now) {
   histogram[bucket_of(us)]++;
   if (log_file) fprintf(log_file, "%llu %llu\n", now / 1000ull, (unsigned long long)us);
 }
-static void take_reply(Connection *c, const uint8_t *body, uint32_t length, uint64_t now) {
+static void take_reply(Connection *c, const uint8_t *body, uint64_t now) {
   if (options.echo) return count_reply(c, 0, now);
-  if (length < 16) fail(2, "a reply of %u bytes", length);
   int32_t xid = get_u32(body);
   if (xid == -1) return; /* a watch event */
   if (!in_flight(c) || xid != (int32_t)xid_of(c->answered)) fail(2, "xid %d out of order", xid);
   count_reply(c, (int)get_u32(body + 12), now);
 }
-static void receive(Connection *c) {
-  reserve(&c->in, READ_BYTES);
-  ssize_t n = socket_read(c->fd, c->in.bytes + c->in.end, READ_BYTES);
-  if (n == 0) fail(3, "server closed a connection");
-  if (n < 0 && errno != EAGAIN) fail(3, "read: %s", strerror(errno));
-  if (n <= 0) return;
-  c->in.end += n;
+static size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
+/* Keeps each reply's header and only counts the bytes of its body. */
+static void consume(Connection *c, const uint8_t *bytes, size_t length) {
   uint64_t now = now_ns();
-  while (c->in.end - c->in.start >= 4) {
-    uint32_t length = get_u32(c->in.bytes + c->in.start);
-    if (length > FRAME_BYTES_MAX) fail(2, "a reply of %u bytes", length);
-    if (c->in.end - c->in.start < 4 + (size_t)length) break;
-    take_reply(c, c->in.bytes + c->in.start + 4, length, now);
-    c->in.start += 4 + length;
+  for (size_t at = 0; at < length;) {
+    if (c->header_received < REPLY_HEADER_BYTES) {
+      size_t n = smaller(REPLY_HEADER_BYTES - c->header_received, length - at);
+      memcpy(c->header + c->header_received, bytes + at, n);
+      at += n;
+      if ((c->header_received += n) < REPLY_HEADER_BYTES) return;
+      uint32_t frame = get_u32(c->header);
+      if (frame < 16 || frame > FRAME_BYTES_MAX) fail(2, "a reply of %u bytes", frame);
+      c->body_missing = c->body_bytes = frame - 16;
+    }
+    size_t n = smaller(c->body_missing, length - at);
+    at += n;
+    if ((c->body_missing -= n)) return;
+    c->header_received = 0;
+    take_reply(c, c->header + 4, now);
+  }
+}
+/* After a large reply, reads the next header alone so that its body can be discarded too. */
+static ssize_t read_next(Connection *c, uint8_t *bytes, size_t *wanted) {
+#ifdef socket_discard
+  if (c->body_bytes >= LARGE_BODY_BYTES) {
+    *wanted = c->body_missing ? smaller(c->body_missing, *wanted) : REPLY_HEADER_BYTES;
+    if (c->body_missing) return socket_discard(c->fd, bytes, *wanted);
+  }
+#endif
+  return socket_read(c->fd, bytes, *wanted);
+}
+static void receive(Connection *c) {
+  static uint8_t bytes[READ_BYTES];
+  for (;;) {
+    size_t wanted = sizeof bytes;
+    ssize_t n = read_next(c, bytes, &wanted);
+    if (n == 0) fail(3, "server closed a connection");
+    if (n < 0 && errno != EAGAIN) fail(3, "read: %s", strerror(errno));
+    if (n < 0) return;
+    consume(c, bytes, n);
+    if ((size_t)n < wanted || !in_flight(c)) return;
   }
 }
 static void start_pacing(uint64_t now) {
@@ -243,31 +275,42 @@ static void serve_events(int timeout_ms) {
 static void print_result(double elapsed_s, double cpu_s) {
   typedef unsigned long long u;
   const char *format = options.quiet
-    ? "ops_s=%.0f errors=%llu p50=%llu p90=%llu p99=%llu p999=%llu max=%llu cpu=%.2f\n"
+    ? "ops_s=%.0f errors=%llu p50=%llu p90=%llu p99=%llu p999=%llu max=%llu cpu=%.2f"
     : "%.0f ops/s, %llu errors; latency us p50 %llu p90 %llu p99 %llu p999 %llu max %llu; "
-      "generator cpu %.2f s\n";
+      "generator cpu %.2f s";
   printf(format, ops / elapsed_s, (u)errors, (u)quantile_us(.5), (u)quantile_us(.9),
          (u)quantile_us(.99), (u)quantile_us(.999), (u)latency_max_us, cpu_s);
+  if (options.pid_count)
+    printf(options.quiet ? " user=%.2f system=%.2f" : "; server user %.2f s, system %.2f s",
+           server_user_s, server_system_s);
+  putchar('\n');
 }
 static void run_load(void) {
   const uint64_t drain_ns = 5000000000ull;
-  uint64_t started = now_ns(), measure_from = started + (uint64_t)(options.warmup_s * 1e9);
-  uint64_t stop_at = measure_from + (uint64_t)(options.measured_s * 1e9), stopped_at = 0;
-  double cpu_at_start = 0;
-  start_load(started);
+  start_load(now_ns());
+  uint64_t measure_from = now_ns() + (uint64_t)(options.warmup_s * 1e9);
+  uint64_t stop_at = 0, stopped_at = 0;
+  double cpu_s = 0;
   while (!stopping || (!all_answered() && now_ns() - stopped_at < drain_ns)) {
     serve_events(100);
     uint64_t now = now_ns();
     if (!measuring && now >= measure_from) {
       measuring = 1;
       measure_from = now;
-      cpu_at_start = cpu_seconds();
+      stop_at = now + (uint64_t)(options.measured_s * 1e9);
+      cpu_s = -cpu_seconds();
+      add_server_cpu(&server_user_s, &server_system_s, -1);
     }
     int enough = options.ops_max ? ops >= options.ops_max : now >= stop_at;
-    if (!stopping && ((measuring && enough) || interrupted)) stopping = 1, stopped_at = now;
+    if (!stopping && ((measuring && enough) || interrupted)) {
+      stopping = 1;
+      stopped_at = now;
+      cpu_s += cpu_seconds();
+      add_server_cpu(&server_user_s, &server_system_s, 1);
+    }
   }
   if (!measuring) fail(2, "interrupted before the warm-up ended");
-  print_result((stopped_at - measure_from) / 1e9, cpu_seconds() - cpu_at_start);
+  print_result((stopped_at - measure_from) / 1e9, cpu_s);
 }
 
 /* ---- command line ---- */
@@ -303,6 +346,10 @@ static void set_option(int letter, const char *argument) {
     case 'i': options.interval_us = atoll(argument); break;
     case 'L': options.log_path = argument; break;
     case 'E': options.echo = 1; break;
+    case 'P':
+      if (options.pid_count == HOSTS_MAX) usage();
+      options.pids[options.pid_count++] = atoi(argument);
+      break;
     default: usage();
   }
 }
@@ -317,7 +364,7 @@ static void on_signal(int signal) { (void)signal; interrupted = 1; }
 
 int main(int argc, char **argv) {
   int letter;
-  while ((letter = getopt(argc, argv, "c:d:r:k:v:t:w:n:o:O:p:sWqT:i:L:E")) != -1)
+  while ((letter = getopt(argc, argv, "c:d:r:k:v:t:w:n:o:O:p:sWqT:i:L:EP:")) != -1)
     set_option(letter, optarg);
   char *list = optind < argc ? argv[optind] : NULL;
   for (char *host = list ? strtok(list, ",") : NULL; host; host = strtok(NULL, ","))
@@ -331,8 +378,11 @@ int main(int argc, char **argv) {
   sigaction(SIGINT, &action, NULL);
   sigaction(SIGTERM, &action, NULL);
 
-  open_connections();
+  allocate_connections();
+  open_connections(0, 1);
   if (!options.echo && options.read_op != READ_PING) create_keys(&connections[0]);
+  /* A new session is ordered after the keys, so every server has them when the load starts. */
+  open_connections(1, options.connections);
   if (!options.setup_only) run_load();
   close_sessions();
   return errors != 0;

@@ -11,9 +11,14 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { DEPTH_MAX = 4096, HOSTS_MAX = 64, KEYS_MAX = 10000000, READ_BYTES = 1 << 20 };
 enum { SETUP_OPS_PER_MULTI = 50, SETUP_MULTIS_IN_FLIGHT = 32, OPS_PER_MULTI = 10 };
+/* Below the servers' default frame limit (1 MiB) and ZooKeeper's listen backlog (50). */
+enum { SETUP_MULTI_BYTES = 512 << 10, SESSIONS_PER_BATCH = 40 };
+/* Length, xid, zxid and error code. Discarding a large body is cheaper than copying it. */
+enum { REPLY_HEADER_BYTES = 20, LARGE_BODY_BYTES = 8192 };
 enum { REQUEST_OVERHEAD = 512, ROOT_BYTES_MAX = 200, FRAME_BYTES_MAX = 64 << 20 };
 enum { BUCKETS_PER_OCTAVE = 1024, BUCKETS = 1 << 16 };
 
@@ -37,6 +42,7 @@ typedef struct {
   int setup_only, quiet, watch, echo;
   const char *hosts[HOSTS_MAX];
   int host_count;
+  int pids[HOSTS_MAX], pid_count;
 } Options;
 
 /* Bytes [start, end) are still to be used. */
@@ -45,11 +51,13 @@ typedef struct { uint8_t *bytes; size_t start, end, capacity; } Buffer;
 /* Replies come in the order of the requests, so a ring of send times is enough. */
 typedef struct {
   int fd, id, wants_write;
-  uint32_t sent, answered;
-  uint64_t sent_at_ns[DEPTH_MAX];
+  uint64_t sent, answered;
+  uint64_t *sent_at_ns;
   uint64_t due_at_ns;
   uint64_t names_made, pending_delete;
-  Buffer out, in;
+  Buffer out;
+  uint8_t header[REPLY_HEADER_BYTES];
+  size_t header_received, body_bytes, body_missing;
 } Connection;
 
 static Options options = {
@@ -79,6 +87,23 @@ static double cpu_seconds(void) {
   getrusage(RUSAGE_SELF, &usage);
   return usage.ru_utime.tv_sec + usage.ru_stime.tv_sec +
          (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
+}
+/* Adds the CPU seconds of the servers (-P), multiplied by `sign`. */
+static void add_server_cpu(double *user_s, double *system_s, int sign) {
+  for (int i = 0; i < options.pid_count; i++) {
+    char path[32], line[1024];
+    double user, system;
+    snprintf(path, sizeof path, "/proc/%d/stat", options.pids[i]);
+    FILE *file = fopen(path, "r");
+    if (!file || !fgets(line, sizeof line, file)) fail_errno(path);
+    fclose(file);
+    const char *fields = strrchr(line, ')');
+    if (!fields || sscanf(fields, ") %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lf %lf",
+                          &user, &system) != 2)
+      fail(2, "cannot parse %s", path);
+    *user_s += sign * user / sysconf(_SC_CLK_TCK);
+    *system_s += sign * system / sysconf(_SC_CLK_TCK);
+  }
 }
 /* xorshift64: the same keys in the same order in every run. */
 static uint64_t next_random(void) {
@@ -153,8 +178,8 @@ static void put_set_tail(Buffer *b) {
 }
 
 /* The length is patched in when the frame ends. */
-static size_t begin_frame(Buffer *b, int ops_inside) {
-  reserve(b, (size_t)ops_inside * (options.value_bytes + REQUEST_OVERHEAD));
+static size_t begin_frame(Buffer *b, int values) {
+  reserve(b, REQUEST_OVERHEAD + (size_t)values * (options.value_bytes + REQUEST_OVERHEAD));
   put_i32(b, 0);
   return b->end;
 }
