@@ -7,6 +7,9 @@ const LINGER_MS = 1000;
 // `launch.ts` runs it as a script, and those can't wait at the top.
 void runCommandLine(process.argv.slice(2), processTerminal()).then((code) => {
   process.exitCode = code;
-  // It fires only if something else keeps the loop alive.
-  setTimeout(() => process.exit(), LINGER_MS).unref();
+  // The timer fires only if something else keeps the loop alive.
+  const linger = (): void => void setTimeout(() => process.exit(), LINGER_MS).unref();
+  // Pipes are asynchronous: exiting would truncate the output of a slow reader, such as a pager.
+  if (process.stdout.writableLength > 0) process.stdout.write('', linger);
+  else linger();
 });

@@ -1,5 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { Writable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { sample } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
@@ -8,9 +9,10 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { runCommandLine } from '../program.ts';
 import { withProgress } from '../progress.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
 import { ran } from '../terminal.test-helper.ts';
 
-const quoll = (...args: string[]) => ran((terminal) => runCommandLine(args, terminal));
+const quoll = (...args: string[]) => runWithStdio(args);
 const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
 
 /** A ZooKeeper with a separate log directory, and the path of Quoll's future dataDir. */
@@ -150,6 +152,22 @@ describe('quoll log', () => {
     expect(await zxids('--since', '15m')).toEqual([]);
     expect((await quoll('log', config, '--zxid', '0x200000006', '--data')).out).toBe(
       '2023-11-14T22:13:35.000Z 0x200000006 0x100004200000002 create "/a b\\u202e" bytes=5 data="\\u001b[2J\\n"\n',
+    );
+  });
+
+  it.each([
+    ['EPIPE', { code: 0, err: '' }],
+    ['ENOSPC', failure(1, 'cannot write to standard output')],
+  ])('waits for its output, and stops reading at %s', async (code, expected) => {
+    const { root, config } = await site();
+    writeFileSync(`${root}/logs/version-2/log.300000001`, 'corrupt'.repeat(10));
+    const stdout = new Writable({
+      write: (_bytes, _encoding, done) =>
+        setImmediate(done, Object.assign(new Error(code), { code })),
+    }).on('error', () => {});
+    const stdio = { stdin: process.stdin, stdout };
+    expect(await ran((terminal) => runCommandLine(['log', config], terminal, stdio))).toMatchObject(
+      expected,
     );
   });
 

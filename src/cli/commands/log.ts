@@ -19,7 +19,8 @@ import { parseLogPosition, parseZxid } from '../log-position.ts';
 import { formatRecord, type RecordFormat } from '../log-records.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
-import { printWarning, type Terminal } from '../terminal.ts';
+import { Output } from '../stdio.ts';
+import { printWarning } from '../terminal.ts';
 
 const OUTPUT_CHARS = 16_384;
 
@@ -35,13 +36,13 @@ Examples:
   quoll log zoo.cfg --since 15m --json
   quoll log /var/lib/zookeeper --session 0x100001194de0000
 
-Exit codes: 0 success, 2 invalid arguments, 3 no log or a corrupt log.`;
+Exit codes: 0 success, 1 output failed, 2 invalid arguments, 3 no log or a corrupt log.`;
 
 interface LogArguments extends LogFilter, RecordFormat {
   readonly dataLogDir?: string;
 }
 
-export function registerLog(program: Command, { terminal }: CommandContext): void {
+export function registerLog(program: Command, context: CommandContext): void {
   program
     .command('log')
     .description("print Quoll's or ZooKeeper's transaction log")
@@ -56,36 +57,51 @@ export function registerLog(program: Command, { terminal }: CommandContext): voi
     .option('--json', 'print one JSON object per line')
     .addHelpText('after', HELP)
     .action((source: string, options: LogArguments) =>
-      withProgress((onProgress) => runLog(source, options, terminal, onProgress)),
+      withProgress((onProgress) => runLog(source, options, context, onProgress)),
     );
 }
+
+/** The reader of the output has exited, as `head` does. */
+class OutputClosed extends Error {}
 
 async function runLog(
   source: string,
   options: LogArguments,
-  terminal: Terminal,
+  { terminal, stdio = process }: CommandContext,
   onProgress: OnProgress,
 ): Promise<void> {
-  let output = '';
-  const flush = (): void => {
+  const output = new Output(stdio.stdout);
+  let lines = '';
+  const write = (): void => {
     // Erases the status line.
     onProgress({ step: '', done: 0, total: 0 });
-    terminal.out(output);
-    output = '';
+    output.write(lines);
+    lines = '';
   };
-  await visit(source, options.dataLogDir, {
-    fromZxid: firstZxidOf(options),
-    // A pager or filter at the end of a pipe writes to the same terminal.
-    onProgress: process.stdout.isTTY ? onProgress : () => {},
-    onRecord: (record) => {
-      if (matches(record, options)) output += formatRecord(record, options);
-      if (output.length >= OUTPUT_CHARS) flush();
-    },
-    onWarning: (warning) => {
-      flush();
-      printWarning(terminal, warning);
-    },
-  }).finally(flush);
+  try {
+    await visit(source, options.dataLogDir, {
+      fromZxid: firstZxidOf(options),
+      // A pager or filter at the end of a pipe writes to the same terminal.
+      onProgress: output.isTerminal ? onProgress : () => {},
+      onRecord: (record) => {
+        if (matches(record, options)) lines += formatRecord(record, options);
+        if (lines.length >= OUTPUT_CHARS) write();
+      },
+      onWarning: (warning) => {
+        write();
+        printWarning(terminal, warning);
+      },
+      drain: async () => {
+        if (lines !== '') write();
+        if (!(await output.flush())) throw new OutputClosed();
+      },
+    });
+  } catch (error) {
+    if (!(error instanceof OutputClosed)) throw error;
+  } finally {
+    write();
+    await output.flush();
+  }
 }
 
 async function visit(

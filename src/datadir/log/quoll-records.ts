@@ -41,6 +41,7 @@ export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Pro
       }
       state.applied(entry.slot);
     }
+    await visitor.drain();
   }
 }
 

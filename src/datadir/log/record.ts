@@ -38,6 +38,8 @@ export interface RecordVisitor {
   readonly onProgress: OnProgress;
   onRecord(record: LogRecord): void;
   onWarning(warning: string): void;
+  /** Awaited between blocks of the log, so that slow output bounds memory. */
+  drain(): Promise<void>;
 }
 
 const OPERATION_NAMES = new Map<number, string>(

@@ -26,8 +26,10 @@ export async function visitZooKeeperLog(
   for (const { path } of logsFrom(logs, visitor.fromZxid)) {
     await withFile(disk, path, async (file) => {
       const total = await file.size();
-      const onBlock = (done: number): void =>
+      const onBlock = (done: number): Promise<void> => {
         visitor.onProgress({ step: `reading ${path}`, done, total });
+        return visitor.drain();
+      };
       await new LogCursor().readToEnd(file, { onTransaction, onBlock });
     });
   }

@@ -21,7 +21,7 @@ const SEARCH_BYTES_MAX = 4 * RECORD_BYTES_MAX;
 export interface LogVisitor {
   onTransaction(transaction: Transaction): void;
   /** Called after each block. */
-  onBlock?(offset: number): void;
+  onBlock?(offset: number): void | Promise<void>;
 }
 
 /** What follows the last valid entry: only zeros, part of an entry, or evidence of lost entries. */
@@ -59,7 +59,7 @@ export class LogCursor {
       }
       for (let needed = ENTRY_HEADER_BYTES; needed > 0 && (await input.fill(needed)); ) {
         needed = this.readBuffered(input.reader, visitor);
-        visitor.onBlock?.(this.offset);
+        await visitor.onBlock?.(this.offset);
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
