@@ -15,7 +15,7 @@ export function permsText(perms: number): string {
 
 /** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */
 export function parseAcl(text: string, report: (problem: string) => void): AclEntry[] {
-  return text.split(',').flatMap((entry) => {
+  return splitEntries(text).flatMap((entry) => {
     const [, scheme, id = '', letters = ''] = /^([^:]*):(.*):([^:]*)$/.exec(entry) ?? [];
     if (scheme === undefined) {
       report(`${entry} does not have the form scheme:id:perm`);
@@ -28,4 +28,16 @@ export function parseAcl(text: string, report: (problem: string) => void): AclEn
     }
     return [{ scheme, id, perms }];
   });
+}
+
+/** An x509 id is a distinguished name, so its commas belong to it up to the permissions. */
+function splitEntries(text: string): string[] {
+  const entries: string[] = [];
+  for (const part of text.split(',')) {
+    const last = entries.at(-1) ?? '';
+    const isOpen = last.startsWith('x509:') && !/:[a-z]*$/.test(last);
+    const startsEntry = /^\w+:.*:/.test(part);
+    entries.push(isOpen && !startsEntry ? `${entries.pop()},${part}` : part);
+  }
+  return entries;
 }
