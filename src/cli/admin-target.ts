@@ -1,6 +1,7 @@
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
 import type { Connection } from './connection/load.ts';
 import { InvocationError } from './exit-code.ts';
+import { environmentServer } from './server-address.ts';
 
 /** The server to which a privileged command connects. */
 export interface AdminTarget {
@@ -23,7 +24,9 @@ export function resolveTarget(
     const token = host.authentication.auth?.length ? null : local.token;
     return { server: server ?? local.server, token };
   }
-  if (server !== undefined) return { server, token: null };
+  // Only without dataDir: the local token must not go to a server that the user did not name.
+  const remote = server ?? environmentServer();
+  if (remote !== undefined) return { server: remote, token: null };
   throw new InvocationError(
     'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
   );

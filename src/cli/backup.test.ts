@@ -1,6 +1,15 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { Writable } from 'node:stream';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { Client } from '../client/client.ts';
 import { restore } from '../datadir/restore.ts';
 import { connect } from '../entry/client.ts';
@@ -10,6 +19,7 @@ import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { runBackup } from './backup.ts';
 import { offlineIo } from './offline.ts';
+import { runWithStdio } from './stdio.test-helper.ts';
 import { ran } from './terminal.test-helper.ts';
 
 let run: TestRun;
@@ -56,6 +66,42 @@ it('saves exactly the writes up to its zxid, while more arrive', async () => {
   expect(state.tree.version(state.tree.root)).toBe(zxids.filter((one) => one <= zxid).length);
   expect(statSync(file).mode & 0o077).toBe(0);
   await expect(backUp(file)).rejects.toThrow('--force');
+});
+
+it('overwrites neither an overlapping backup nor a neighbouring file', async () => {
+  const directory = mkdtempSync(`${run.directory}/out-`);
+  const file = `${directory}/b`;
+  writeFileSync(`${file}.tmp`, '');
+  const attempt = () => backUp(file).then(({ out }) => out, String);
+  const results = (await Promise.all([attempt(), attempt()])).join();
+  expect(results).toContain('verified');
+  expect(results).toContain('--force');
+  await expect(backUp(`${file}/x`)).rejects.toThrow('does not exist');
+  await expect(backUp(`${directory}/new/`)).rejects.toThrow('not a regular file');
+  expect(readdirSync(directory).sort()).toEqual(['b', 'b.tmp']);
+});
+
+it.skipIf(process.platform === 'win32')('is restored from a named pipe', async () => {
+  const [file, pipe] = [`${run.directory}/piped.qsnap`, `${run.directory}/pipe`];
+  await backUp(file);
+  execFileSync('mkfifo', [pipe]);
+  const restored = runWithStdio(['restore', pipe, '--dry-run']);
+  await writeFile(pipe, readFileSync(file));
+  expect(await restored).toMatchObject({ code: 0, err: '' });
+});
+
+it('uses the first server in QUOLL_SERVER, unless a flag names one', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const [file, server] = [`${run.directory}/env.qsnap`, `127.0.0.1:${run.server.port}`];
+  vi.stubEnv('QUOLL_SERVER', `${server},${server}/chroot`);
+  expect((await runWithStdio(['backup', file])).err).toContain(`${server} failed: only a super`);
+  expect((await runWithStdio(['4lw', 'srvr'])).out).toContain('Mode: standalone');
+  vi.stubEnv('QUOLL_SERVER', '127.0.0.1:port');
+  for (const args of [['members'], ['replace', '1']]) {
+    expect((await runWithStdio(args)).err).toContain('QUOLL_SERVER is invalid');
+  }
+  expect(await runWithStdio(['4lw', 'srvr', '--server', server])).toMatchObject({ code: 0 });
+  expect(await backUp(file)).toMatchObject({ code: 0 });
 });
 
 it('writes only the backup to standard output', async () => {

@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, renameSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { ZooKeeperError } from '../client/errors.ts';
 import { copySnapshot } from '../datadir/backup.ts';
@@ -7,6 +7,7 @@ import type { ReadableFile } from '../io/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { Err } from '../protocol/constants.ts';
+import { adviceOn } from '../runtime/system-errors.ts';
 import { createWhole, writeAll } from '../storage/files.ts';
 import { readSnapshotInfo } from '../storage/snapshot-file.ts';
 import { verifySnapshot } from '../storage/snapshot-reader.ts';
@@ -17,6 +18,7 @@ import { ExitCode, InvocationError } from './exit-code.ts';
 import { withProgress } from './progress.ts';
 import { openRemoteSnapshot } from './remote-snapshot.ts';
 import { parseServer } from './server-address.ts';
+import { withTemporaryDirectory } from './temporary-directory.ts';
 import { bytesText, printFailure, type Terminal } from './terminal.ts';
 
 const MIB = 1_048_576;
@@ -57,7 +59,7 @@ export async function runBackup(
           `the snapshot of ${server}`,
           Number(maxRate) * MIB || Number.POSITIVE_INFINITY,
         );
-        if (file !== '-') return copyToFile(source, file, onProgress);
+        if (file !== '-') return saveAs(source, args, onProgress);
         return copySnapshot(
           source,
           new NodeChecksums(),
@@ -95,15 +97,39 @@ function checkOutput({ file, force }: BackupArguments, { stdout }: BackupHost): 
       throw new InvocationError('standard output is a terminal; redirect it, or name a file');
     return;
   }
-  const existing = statSync(file, { throwIfNoEntry: false });
-  if (file === '' || existing?.isFile() === false)
+  if (!existsSync(`${dirname(file)}/`))
+    throw new InvocationError(`directory ${dirname(file)} does not exist`);
+  checkFile(file, force);
+}
+
+function checkFile(file: string, force = false): void {
+  const exists = existsSync(file);
+  if (file === '' || file.endsWith('/') || (exists && !statSync(file).isFile()))
     throw new InvocationError(
       `"${file}" is not a regular file; name a file, or - for standard output`,
     );
-  if (existing !== undefined && force !== true)
-    throw new InvocationError(`${file} exists; pass --force to replace it`);
-  if (statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
-    throw new InvocationError(`directory ${dirname(file)} does not exist`);
+  if (exists && !force) throw new InvocationError(`${file} exists; pass --force to replace it`);
+}
+
+/** Overlapping runs must not share a temporary file: one would publish the other's partial copy. */
+async function saveAs(
+  source: ReadableFile,
+  { file, force }: BackupArguments,
+  onProgress: OnProgress,
+): Promise<SnapshotInfo> {
+  try {
+    return await withTemporaryDirectory(`${dirname(file)}/.quoll-backup-`, async (directory) => {
+      const info = await copyToFile(source, `${directory}/backup`, onProgress);
+      checkFile(file, force);
+      renameSync(`${directory}/backup`, file);
+      await new NodeDisk().syncDirectory(dirname(file));
+      return info;
+    });
+  } catch (error) {
+    // The general advice for disk errors is about a server's dataDir.
+    if (!(error instanceof Error) || adviceOn(error)?.isOfDisk !== true) throw error;
+    throw new OutputError(`cannot write ${file}: ${error.message}`);
+  }
 }
 
 async function copyToFile(

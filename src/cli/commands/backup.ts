@@ -14,7 +14,7 @@ Examples:
   QUOLL_AUTH=digest:super:<password> quoll backup - --server zk1:2181 | gzip > monday.qsnap.gz
 
 Locally, read access to the data directory authorizes the command. Remotely, it needs a super user.
-Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 checksum mismatch or disk error.`;
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 checksum mismatch.`;
 
 export function registerBackup(program: Command, { terminal, setExitCode }: CommandContext): void {
   const command = program
@@ -22,7 +22,10 @@ export function registerBackup(program: Command, { terminal, setExitCode }: Comm
     .description('save the data of a running server or ensemble to one file')
     .argument('<file>', 'the file to write; - for standard output')
     .option('--data-dir <dir>', 'the dataDir of a server that runs on this machine')
-    .option('--server <host:port>', 'client address of any server')
+    .option(
+      '--server <host:port>',
+      'client address of any server (default: that of --data-dir, or the first in QUOLL_SERVER)',
+    )
     .option('--max-rate <MiB/s>', 'limit of the transfer rate; 0: no limit', '32')
     .option('--force', 'replace an existing file');
   addConnectionOptions(command)

@@ -4,8 +4,9 @@ import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { DEFAULT_SERVER } from '../connection/servers.ts';
 import { InvocationError } from '../exit-code.ts';
-import { parseServer } from '../server-address.ts';
+import { environmentServer, parseServer } from '../server-address.ts';
 
 const HELP = `
 Like 'echo WORD | nc HOST PORT', and also works on a TLS port.
@@ -29,20 +30,24 @@ export function registerFourLetterWord(program: Command, context: CommandContext
     .command('4lw')
     .description('send a four-letter word and print the response')
     .argument('<word>', 'such as ruok, srvr or mntr')
-    .option('--server <host:port>', 'client address of the server', '127.0.0.1:2181');
+    .option(
+      '--server <host:port>',
+      `client address of the server (default: the first in QUOLL_SERVER, or ${DEFAULT_SERVER})`,
+    );
   addConnectionOptions(command)
     .addHelpText('after', HELP)
-    .action(async (word: string, options: ConnectionArguments & { server: string }) => {
+    .action(async (word: string, options: ConnectionArguments & { server?: string }) => {
       if (!/^[a-z]{4}$/.test(word)) {
         throw new InvocationError('the word must be four lowercase letters, such as srvr');
       }
-      const server = parseServer(options.server);
+      const address = options.server ?? environmentServer() ?? DEFAULT_SERVER;
+      const server = parseServer(address);
       const { network } = await loadConnection(options);
       try {
         const text = checkResponse(await askWord(network, server, word));
         context.terminal.out(text.replace(/[^\t\n]+/g, printable));
       } catch (error) {
-        context.terminal.err(`error: ${options.server}: ${printable((error as Error).message)}\n`);
+        context.terminal.err(`error: ${address}: ${printable((error as Error).message)}\n`);
         context.setExitCode(1);
       }
     });

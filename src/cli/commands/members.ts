@@ -2,8 +2,10 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { DEFAULT_SERVER } from '../connection/servers.ts';
 import { type MembersArguments, showMembers } from '../members.ts';
 import { processMembersHost } from '../members-host.ts';
+import { environmentServer } from '../server-address.ts';
 
 const HELP = `
 Shows one server's gossip view, which can be a few seconds old and does not affect consensus.
@@ -23,13 +25,23 @@ export function registerMembers(program: Command, { terminal, setExitCode }: Com
   const command = program
     .command('members')
     .description('list the gossip members known to a server')
-    .option('--server <host:port>', 'client address of any server', '127.0.0.1:2181')
+    .option(
+      '--server <host:port>',
+      `client address of any server (default: the first in QUOLL_SERVER, or ${DEFAULT_SERVER})`,
+    )
     .option('--watch', 'refresh every second', false)
     .option('--json', 'print all fields as JSON', false);
   addConnectionOptions(command)
     .addHelpText('after', HELP)
-    .action(async (options: MembersArguments & ConnectionArguments) => {
-      const { network } = await loadConnection(options);
-      setExitCode(await showMembers(options, processMembersHost(terminal, network)));
-    });
+    .action(
+      async (
+        options: Omit<MembersArguments, 'server'> & ConnectionArguments & { server?: string },
+      ) => {
+        const server = options.server ?? environmentServer() ?? DEFAULT_SERVER;
+        const { network } = await loadConnection(options);
+        setExitCode(
+          await showMembers({ ...options, server }, processMembersHost(terminal, network)),
+        );
+      },
+    );
 }

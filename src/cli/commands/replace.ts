@@ -26,7 +26,10 @@ export function registerReplace(program: Command, { terminal, setExitCode }: Com
     .description('readmit a member that lost its data directory')
     .argument('<N>', 'server id, as in server.N')
     .option('--data-dir <dir>', 'the dataDir of a member that runs on this machine')
-    .option('--server <host:port>', 'client address of any server of the ensemble');
+    .option(
+      '--server <host:port>',
+      'client address of any server (default: that of --data-dir, or the first in QUOLL_SERVER)',
+    );
   addConnectionOptions(command)
     .addHelpText('after', HELP)
     .action(

@@ -1,5 +1,6 @@
-import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
+import { createReadStream, createWriteStream, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import type { LogPosition } from '../../datadir/log/record.ts';
@@ -11,6 +12,7 @@ import { InvocationError } from '../exit-code.ts';
 import { parseLogPosition } from '../log-position.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
+import { withTemporaryDirectory } from '../temporary-directory.ts';
 import { columns } from '../terminal.ts';
 
 const HELP = `
@@ -77,18 +79,20 @@ async function runRestore(
       '--until and --data-log-dir need a dataDir as the source; a backup has no log',
     );
   }
-  return source === '-' ? withStandardInput((file) => run({ file })) : run({ file: source });
+  if (source !== '-' && statSync(source).isFile()) return run({ file: source });
+  // A snapshot is checked against its footer first, so a pipe has to be stored.
+  return withTemporaryDirectory(`${tmpdir()}/quoll-restore-`, async (directory) => {
+    const file = `${directory}/input`;
+    await pipeline(openPipe(source), createWriteStream(file));
+    return run({ file });
+  });
 }
 
-/** A snapshot is checked against its footer first, so a pipe has to be stored. */
-async function withStandardInput<T>(use: (file: string) => Promise<T>): Promise<T> {
-  if (process.stdin.isTTY)
+function openPipe(source: string): Readable {
+  if (source === '-') {
+    if (!process.stdin.isTTY) return process.stdin;
     throw new InvocationError('standard input is a terminal; redirect it, or name a file');
-  const directory = mkdtempSync(`${tmpdir()}/quoll-restore-`);
-  try {
-    await pipeline(process.stdin, createWriteStream(`${directory}/stdin`));
-    return await use(`${directory}/stdin`);
-  } finally {
-    rmSync(directory, { recursive: true });
   }
+  if (statSync(source).isFIFO()) return createReadStream(source);
+  throw new InvocationError(`${source} is not a file, a pipe or a directory`);
 }

@@ -5,7 +5,7 @@ import { parseConnectString } from '../../client/connect-string.ts';
 
 /** Enough to list a parent of millions of znodes. */
 export const REPLY_BYTES_MAX = 268_435_456;
-const DEFAULT_SERVER = '127.0.0.1:2181';
+export const DEFAULT_SERVER = '127.0.0.1:2181';
 
 /** `--server` for the commands that take a connect string. */
 export function serversOption(): Option {

@@ -1,0 +1,25 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Runs `use` with a private directory, and removes it even if a signal ends the process. */
+export async function withTemporaryDirectory<T>(
+  prefix: string,
+  use: (directory: string) => Promise<T>,
+): Promise<T> {
+  const directory = mkdtempSync(prefix);
+  const remove = (): void => {
+    for (const signal of SIGNALS) process.off(signal, onSignal);
+    rmSync(directory, { recursive: true, force: true });
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    remove();
+    process.kill(process.pid, signal);
+  };
+  for (const signal of SIGNALS) process.on(signal, onSignal);
+  try {
+    return await use(directory);
+  } finally {
+    remove();
+  }
+}
