@@ -3,6 +3,9 @@
 // A goal compares the median with the peer's (`ratioAtLeast`, `ratioAtMost`), with a fixed figure
 // (`atMost`), or with a floor (`floor` with `times` or `plus`; of throughput, `share`). Reaching one of
 // several is enough.
+//
+// `ownWarmUp` marks a load whose code the common warm-up does not run. A `slow` case takes fewer
+// samples: its setup, or a single request, can take a second or more.
 
 /** Frame sizes on the wire, lengths included, for zkload's keys (/zkload/k0000000) and 100 bytes. */
 const READ_FRAMES = { requestBytes: 33, replyBytes: 192 };
@@ -15,6 +18,34 @@ const LATENCY = { metric: 'p50Us', unit: 'µs' };
 
 /** Of what a floor handles: whoever reaches this share has little left to gain. */
 const NEAR_FLOOR = 0.8;
+
+/** The root is as long as /zkload, so that only the value changes the frame size. */
+const LARGE_VALUE_ARGS = ['-c', 15, '-d', 2, '-k', 16, '-v', 100_000, '-p', '/values'];
+const LARGE_WRITE_FRAMES = { ...WRITE_FRAMES, requestBytes: 100_040 };
+
+/** `metrics` has the goals of each row. `{N}` is the size. */
+const BURSTS = [
+  {
+    name: 'fanout',
+    what: '{N} watchers of one znode',
+    size: 5000,
+    metrics: {
+      cpuMs: [{ ratioAtMost: 1 / 3 }],
+      stallMs: [{ ratioAtMost: 0.2 }],
+      growthMb: [{ atMost: 30 }],
+    },
+  },
+  {
+    name: 'registry',
+    what: '{N} consumers list 500 providers',
+    size: 1000,
+    metrics: { cpuMs: [{ ratioAtMost: 0.2 }], stallMs: [{ ratioAtMost: 0.2 }], growthMb: [] },
+  },
+  { name: 'sessions', what: '{N} connect', size: 10_000 },
+  { name: 'wide', what: '20 listings of {N} children', size: 100_000 },
+  { name: 'ephemerals', what: 'the owner of {N} closes', size: 20_000 },
+  { name: 'watches', what: '{N} are set', size: 1_000_000 },
+].map((burst) => ({ kind: 'burst', metrics: { cpuMs: [], stallMs: [] }, ...burst }));
 
 const CASES = [
   {
@@ -84,14 +115,46 @@ const CASES = [
     title: 'create + delete of ephemerals, 64 × 16',
     kind: 'load',
     args: ['-c', 64, '-d', 16, '-r', 0, '-O', 'cd'],
+    ownWarmUp: true,
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 4 }],
+  },
+  {
+    name: 'multis-64x4',
+    title: 'multis of ten writes, 64 × 4',
+    kind: 'load',
+    args: ['-c', 64, '-d', 4, '-r', 0, '-O', 'multi'],
+    ownWarmUp: true,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 4 }],
+  },
+  // Before the large values, whose garbage would hide the growth of memory.
+  ...BURSTS,
+  {
+    name: 'reads-100kb',
+    title: 'reads of 100 kB, 15 × 2',
+    kind: 'load',
+    args: LARGE_VALUE_ARGS,
+    ownWarmUp: true,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 1.5 }],
+  },
+  {
+    name: 'writes-100kb',
+    title: 'writes of 100 kB, 15 × 2',
+    kind: 'load',
+    args: [...LARGE_VALUE_ARGS, '-r', 0],
+    ownWarmUp: true,
+    loggedEcho: LARGE_WRITE_FRAMES,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 2 }, { floor: 'loggedEcho', share: NEAR_FLOOR }],
   },
   { name: 'start', kind: 'start' },
   { name: 'idle', kind: 'idle' },
   { name: 'million', kind: 'million' },
   { name: 'restart-term', kind: 'restart', signal: 'SIGTERM' },
   { name: 'restart-kill', kind: 'restart', signal: 'SIGKILL' },
+  { name: 'ten-million', kind: 'largeTree', signal: 'SIGTERM' },
 ];
 
 /** With this many servers the goals are meant. */
@@ -167,6 +230,7 @@ const ENSEMBLE_CASES = [
     title: 'write gap, client of a follower, leader hangs (SIGSTOP)',
     kind: 'failover',
     signal: 'SIGSTOP',
+    slow: true,
     goals: [{ atMost: 1500 }],
   },
 ];
@@ -209,6 +273,13 @@ export const ROWS = {
     title: '{N} znodes: event-loop delay p99.9 under that load, snapshots included',
     unit: 'ms',
     goals: [{ atMost: 10 }],
+    full: true,
+  },
+  stop: { title: '{N} znodes: stop', unit: 'ms', goals: [{ atMost: 5000 }], full: true },
+  largeRestart: {
+    title: '{N} znodes: restart after SIGTERM',
+    unit: 'ms',
+    goals: [{ atMost: 5400 }, { floor: 'million', times: 6 }],
     full: true,
   },
   SIGTERM: {

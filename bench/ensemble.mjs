@@ -10,11 +10,11 @@ const SETTLE_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
 
 export class Ensemble {
-  constructor(name, root, directory, size, peerVersion) {
+  constructor(name, root, directory, size, peer) {
     this.name = name;
     this.directory = directory;
     this.members = Array.from({ length: size }, (_, i) => {
-      const member = new OwnServer(name, root, join(directory, String(i + 1)), peerVersion);
+      const member = new OwnServer(name, root, join(directory, String(i + 1)), peer);
       member.id = i + 1;
       return member;
     });
@@ -22,6 +22,10 @@ export class Ensemble {
 
   get pids() {
     return this.members.flatMap((member) => member.pids);
+  }
+
+  get isRunning() {
+    return this.members.every((member) => member.isRunning);
   }
 
   /** Of all members, followers first: where the roles lie differs from run to run, this does not. */

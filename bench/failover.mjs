@@ -59,7 +59,8 @@ export async function measureFailover(bench, testCase) {
     ...{ title: `${title}: reconnects`, unit: '', goals: [{ atMost: 0 }], comparable },
   });
   for (const { name } of servers) gap.details[name] = [];
-  for (let round = 0; round < options.rounds; round++) {
+  const rounds = testCase.slow && options.short ? options.longRounds : options.rounds;
+  for (let round = 0; round < rounds; round++) {
     for (let i = 0; i < servers.length; i++) {
       const server = servers[(i + round) % servers.length];
       await server.resume();
@@ -73,7 +74,7 @@ export async function measureFailover(bench, testCase) {
       gap.details[server.name].push(sample);
       const { gapMs, reconnects } = sample;
       const figures = `${gapMs.toFixed(0)} ms, ${reconnects} reconnects`;
-      progress(`${testCase.name} ${round + 1}/${options.rounds} ${server.name}: ${figures}`);
+      progress(`${testCase.name} ${round + 1}/${rounds} ${server.name}: ${figures}`);
     }
   }
   return [gap, again];

@@ -2,7 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { cpuSeconds, launch } from './processes.mjs';
+import { text as readText } from 'node:stream/consumers';
+import { launch } from './processes.mjs';
+import { kernelShare } from './stats.mjs';
 
 const SOURCES = ['zkload.c', 'zkload.h', 'zkload-setup.h', 'zkload-tls.h'];
 
@@ -42,11 +44,8 @@ export function parseResult(line) {
     p999Us: Number(fields.p999),
     maxUs: Number(fields.max),
     generatorCpuSeconds: Number(fields.cpu),
+    ...(fields.user && { serverCpu: { user: Number(fields.user), system: Number(fields.system) } }),
   };
-}
-
-function cpuSecondsOf(pids) {
-  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
 }
 
 export class Generator {
@@ -57,25 +56,25 @@ export class Generator {
   /** Starts a load; `interrupt` ends it early, `result` holds its figures. */
   start(args) {
     const child = launch(this.binary, ['-q', ...args.map(String)]);
-    const chunks = [];
-    child.stdout.on('data', (chunk) => chunks.push(chunk));
+    const output = readText(child.stdout);
     const result = child.ended.then(({ code }) => {
       // 1 says that some replies were errors: they are in the figures.
       if (code !== 0 && code !== 1) throw new Error(`zkload ${args.join(' ')} ended with ${code}`);
-      return Buffer.concat(chunks).toString();
+      return output;
     });
     return { result, interrupt: () => child.kill('SIGINT') };
   }
 
   /** Runs a load to its end. CPU shares count cores: 1 is one core all the time. */
   async measure(args, { seconds, warmupSeconds, pids }) {
-    const cpuBefore = cpuSecondsOf(pids);
-    const started = performance.now();
-    const text = await this.start(['-t', seconds, '-w', warmupSeconds, ...args]).result;
-    const elapsedSeconds = (performance.now() - started) / 1000;
+    const servers = pids.flatMap((pid) => ['-P', pid]);
+    const text = await this.start(['-t', seconds, '-w', warmupSeconds, ...servers, ...args]).result;
     const sample = parseResult(text);
     sample.generatorCores = sample.generatorCpuSeconds / seconds;
-    if (pids.length) sample.serverCores = (cpuSecondsOf(pids) - cpuBefore) / elapsedSeconds;
+    if (sample.serverCpu) {
+      sample.serverCores = (sample.serverCpu.user + sample.serverCpu.system) / seconds;
+      sample.kernelShare = kernelShare(sample.serverCpu);
+    }
     return sample;
   }
 

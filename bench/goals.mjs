@@ -1,9 +1,9 @@
 // Whether a row reached its goal, and how the goal reads.
-import { formatValue, median } from './stats.mjs';
+import { formatNumber, formatValue, median } from './stats.mjs';
 
 export function describeGoal(goal, unit) {
   if (goal.ratioAtLeast) return `${goal.ratioAtLeast}×`;
-  if (goal.ratioAtMost) return `${goal.ratioAtMost}×`;
+  if (goal.ratioAtMost) return `${formatNumber(goal.ratioAtMost)}×`;
   if (goal.atMost !== undefined) return formatValue(goal.atMost, unit);
   if (goal.times ?? goal.share) return `${goal.times ?? goal.share} × ${goal.floor}`;
   return `${goal.floor} + ${goal.plus} ${unit}`;

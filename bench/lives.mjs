@@ -8,6 +8,7 @@ import { nodeStartMs } from './floors.mjs';
 import { measureDelay, measureDelayFloor } from './loopdelay.mjs';
 import {
   cpuSeconds,
+  cpuTimes,
   peakResidentBytes,
   resetPeak,
   residentBytes,
@@ -15,9 +16,11 @@ import {
   sleep,
 } from './processes.mjs';
 import { SnapshotWatch } from './snapshots.mjs';
-import { formatValue } from './stats.mjs';
+import { formatValue, kernelShare } from './stats.mjs';
 
 const FULL_KEYS = 1_000_000;
+const LARGE_KEYS = 10_000_000;
+const SIZE_NAMES = { [FULL_KEYS]: 'a million', [LARGE_KEYS]: 'ten million' };
 const SETTLE_TIMEOUT_MS = 30_000;
 const IDLE_SECONDS = 5;
 const FIRST_START_MS = 4_000;
@@ -25,16 +28,13 @@ const FIRST_START_MS = 4_000;
 const megabytes = (bytes) => bytes / 1e6;
 
 function newRow(bench, testCase, key) {
-  const { keys } = bench.options;
+  const { keys, fullKeys = FULL_KEYS } = bench.options;
   const definition = ROWS[key];
   const row = { case: testCase.name, unit: definition.unit, goals: definition.goals };
-  row.title = definition.title.replace(
-    '{N}',
-    keys === FULL_KEYS ? 'a million' : keys.toLocaleString('en-US'),
-  );
-  row.comparable = !definition.full || keys === FULL_KEYS;
+  row.title = definition.title.replace('{N}', SIZE_NAMES[keys] ?? keys.toLocaleString('en-US'));
+  row.comparable = !definition.full || keys === fullKeys;
   row.samples = Object.fromEntries(bench.servers.map((server) => [server.name, []]));
-  return { ...row, floors: {}, details: {} };
+  return { ...row, kernel: structuredClone(row.samples), floors: {}, details: {} };
 }
 
 /** On a busy machine the CPU time of a start says more than its duration. */
@@ -42,6 +42,7 @@ async function timeStart(bench, row, server, path) {
   const ms = await server.start(path);
   const cpuMs = cpuSeconds(server.pid) * 1000;
   row.details[server.name].starts.push({ ms, cpuMs });
+  row.kernel[server.name].push(kernelShare(cpuTimes(server.pid)));
   note(bench, row, server, ms, `, of CPU ${formatValue(cpuMs, 'ms')}`);
 }
 
@@ -155,7 +156,7 @@ async function measureRestarts(bench, server, testCase, row) {
   row.details[server.name] = { stopMs: performance.now() - stopping, starts: [] };
   renameSync(server.dataDir, pristine);
   const lastKey = `/zkload/k${String(bench.options.keys - 1).padStart(7, '0')}`;
-  for (let round = 0; round < bench.options.restarts; round++) {
+  for (let round = 0; round < bench.options.longRounds; round++) {
     rmSync(server.dataDir, { recursive: true, force: true });
     // Not fs.cp: it refuses sockets, which a killed server may leave as its lock.
     execFileSync('cp', ['-a', pristine, server.dataDir]);
@@ -166,10 +167,24 @@ async function measureRestarts(bench, server, testCase, row) {
   server.wipe();
 }
 
-async function measureRestart(bench, testCase) {
-  const row = newRow(bench, testCase, testCase.signal);
+async function measureRestart(bench, testCase, key = testCase.signal) {
+  const row = newRow(bench, testCase, key);
   for (const server of bench.servers) await measureRestarts(bench, server, testCase, row);
-  return [row];
+  if (testCase.signal === 'SIGKILL') return [row];
+  const stop = newRow(bench, testCase, 'stop');
+  for (const server of bench.servers) note(bench, stop, server, row.details[server.name].stopMs);
+  return [stop, row];
+}
+
+/** Quoll only: the tree does not fit into the peer's heap, and no goal refers to the peer. */
+async function measureLargeTree(bench, testCase) {
+  const servers = bench.servers.filter(({ name }) => name === 'quoll');
+  const keys = Math.min(LARGE_KEYS, bench.options.keys * (LARGE_KEYS / FULL_KEYS));
+  const large = { ...bench, servers, options: { ...bench.options, keys, fullKeys: LARGE_KEYS } };
+  const [stop, restart] = await measureRestart(large, testCase, 'largeRestart');
+  const million = bench.rows.findLast((row) => row.case === 'restart-term')?.samples.quoll;
+  if (million && restart.comparable) restart.floors.million = million;
+  return [stop, restart];
 }
 
 export const LIVES = {
@@ -177,4 +192,5 @@ export const LIVES = {
   idle: measureIdle,
   million: measureMillion,
   restart: measureRestart,
+  largeTree: measureLargeTree,
 };

@@ -2,16 +2,30 @@
 // last, warmed up, but only the one that is measured is awake; the others are stopped with SIGSTOP
 // (ensembles are not, see there). Rounds alternate between the servers and the floors, so that a
 // noisy minute of the machine touches all of them.
-import { rmSync } from 'node:fs';
+import { rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { measureBurst } from './bursts.mjs';
 import { measureFailover } from './failover.mjs';
 import { appendFloor, startEcho, startReplicatedEcho } from './floors.mjs';
 import { formatValue } from './stats.mjs';
 
 const WARM_UP_ARGS = ['-c', 66, '-d', 16, '-r', 50];
+const FLOORS = ['echo', 'loggedEcho', 'replicatedEcho', 'append'];
+/** A slow load takes this many samples' time in one piece. */
+const SLOW_FACTOR = 3;
+const FREE_BYTES_MIN = 2e9;
 
+/** ZooKeeper keeps its whole log, which grows by gigabytes under large writes. */
+function checkDisk(directory) {
+  const { bavail, bsize } = statfsSync(directory);
+  if (bavail * bsize < FREE_BYTES_MIN) throw new Error('less than 2 GB of disk space is free');
+}
+
+/** Also replaces a server that exited during an earlier case. */
 async function startAll({ servers, generator, options, progress }) {
   for (const server of servers) {
+    if (server.isRunning) continue;
+    await server.stop('SIGKILL');
     server.wipe();
     await server.start('/');
     progress(`${server.name} (${server.version}): warming up for ${options.warmUp} s`);
@@ -24,9 +38,11 @@ async function startAll({ servers, generator, options, progress }) {
 /** One sample of each participant, beginning with another one in every round. */
 async function measureRound(bench, testCase, participants, row, round) {
   const { generator, options, progress } = bench;
-  const pace = { seconds: options.seconds, warmupSeconds: Math.min(1, options.seconds) };
+  const ownWarmUp = round === 0 && testCase.ownWarmUp ? options.warmUp / 5 : 0;
+  const pace = { seconds: options.seconds, warmupSeconds: options.leadIn + ownWarmUp };
   for (let i = 0; i < participants.length; i++) {
     const participant = participants[(i + round) % participants.length];
+    checkDisk(bench.workDir);
     await participant.resume();
     const { address, pids } = participant.subject;
     const args = [...testCase.args, ...participant.args, address];
@@ -35,6 +51,7 @@ async function measureRound(bench, testCase, participants, row, round) {
       .finally(() => participant.pause());
     row.samples[participant.name]?.push(sample[testCase.metric]);
     row.floors[participant.name]?.push(sample[testCase.metric]);
+    if (sample.serverCpu) row.kernel[participant.name]?.push(sample.kernelShare);
     row.details[participant.name].push(sample);
     const figure = formatValue(sample[testCase.metric], testCase.unit);
     progress(`${testCase.name} ${round + 1}/${options.rounds} ${participant.name}: ${figure}`);
@@ -44,9 +61,7 @@ async function measureRound(bench, testCase, participants, row, round) {
 function newRow(testCase, servers) {
   const { name, title, unit, goals, comparable } = testCase;
   const names = servers.map((server) => server.name);
-  const floorNames = ['echo', 'loggedEcho', 'replicatedEcho', 'append'].filter(
-    (floor) => testCase[floor],
-  );
+  const floorNames = FLOORS.filter((floor) => testCase[floor]);
   const emptyLists = (keys) => Object.fromEntries(keys.map((key) => [key, []]));
   const lists = { samples: emptyLists(names), floors: emptyLists(floorNames) };
   return {
@@ -56,6 +71,7 @@ function newRow(testCase, servers) {
     goals,
     comparable,
     ...lists,
+    kernel: emptyLists(names),
     details: emptyLists([...names, ...floorNames]),
   };
 }
@@ -94,11 +110,10 @@ function startFloors({ options, benchDir, workDir }, { echo, loggedEcho, replica
   ]);
 }
 
-async function measureLoad(bench, testCase) {
+async function measureRounds(bench, testCase, echoes) {
   const { servers, options, workDir, progress } = bench;
   const row = newRow(testCase, servers);
   const participants = servers.map(asParticipant);
-  const echoes = await startFloors(bench, testCase);
   participants.push(...echoes.map(({ participant }) => participant));
   for (let round = 0; round < options.rounds; round++) {
     await measureRound(bench, testCase, participants, row, round);
@@ -110,11 +125,35 @@ async function measureLoad(bench, testCase) {
     const figures = [preallocatedUs, extendingUs].map((us) => formatValue(us, 'µs'));
     progress(`append floor: ${figures[0]} preallocated, ${figures[1]} extending`);
   }
-  for (const { stop } of echoes) await stop();
   return [row];
 }
 
-const MEASURE = { load: measureLoad, failover: measureFailover };
+function withGoalFloorsOnly(testCase) {
+  const unused = FLOORS.filter((floor) => !testCase.goals.some((goal) => goal.floor === floor));
+  return { ...testCase, ...Object.fromEntries(unused.map((floor) => [floor, null])) };
+}
+
+function withLongSamples(options) {
+  return {
+    ...options,
+    rounds: Math.ceil(options.rounds / SLOW_FACTOR),
+    seconds: options.seconds * SLOW_FACTOR,
+    leadIn: Math.max(1, options.leadIn),
+  };
+}
+
+async function measureLoad(bench, definition) {
+  const options = definition.slow ? withLongSamples(bench.options) : bench.options;
+  const testCase = options.short ? withGoalFloorsOnly(definition) : definition;
+  const echoes = await startFloors(bench, testCase);
+  try {
+    return await measureRounds({ ...bench, options }, testCase, echoes);
+  } finally {
+    for (const { stop } of echoes) await stop();
+  }
+}
+
+const MEASURE = { load: measureLoad, burst: measureBurst, failover: measureFailover };
 
 /** Whether a case is measured on servers that run all the time. */
 export function sharesServers({ kind }) {
@@ -123,6 +162,11 @@ export function sharesServers({ kind }) {
 
 export async function measureLoads(bench, cases, keep) {
   await startAll(bench);
-  for (const testCase of cases) await keep(testCase, () => MEASURE[testCase.kind](bench, testCase));
+  for (const testCase of cases) {
+    await keep(testCase, async () => {
+      await startAll(bench);
+      return await MEASURE[testCase.kind](bench, testCase);
+    });
+  }
   for (const server of bench.servers) await server.stop('SIGKILL');
 }

@@ -39,10 +39,14 @@ export function busyness({ loadAverage, cores }) {
   };
 }
 
-export function describeMachine(facts) {
+export function describeHardware(facts) {
   const java = facts.java ? `, ${facts.java}` : '';
   return (
     `${facts.cores} cores (${facts.cpu}), ${facts.memoryGiB} GiB, ${facts.kernel}, ` +
-    `Node ${facts.node}${java}; load average before: ${facts.loadAverage.toFixed(2)}`
+    `Node ${facts.node}${java}`
   );
+}
+
+export function describeMachine(facts) {
+  return `${describeHardware(facts)}; load average before: ${facts.loadAverage.toFixed(2)}`;
 }

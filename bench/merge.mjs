@@ -10,13 +10,21 @@ function joined(all) {
 }
 
 const subjectOf = ({ versions, options }) =>
-  JSON.stringify([versions, options.servers, options.seconds, options.keys]);
+  JSON.stringify([
+    versions,
+    options.servers,
+    options.seconds,
+    options.keys,
+    Boolean(options.sweep),
+  ]);
 
 /** Of what `--json` has written: all samples of a row together, and what was said of them. */
 export function mergeRuns(runs) {
   const [first] = runs;
   if (runs.some((run) => subjectOf(run) !== subjectOf(first)))
-    throw new Error('these runs measured different things: versions, servers, seconds or keys');
+    throw new Error(
+      'these runs measured different things: versions, servers, seconds, keys or sweep',
+    );
   const titles = [...new Set(runs.flatMap((run) => run.rows.map(({ title }) => title)))];
   const rows = titles.map((title) => {
     const same = runs.flatMap((run) => run.rows.filter((row) => row.title === title));
@@ -26,6 +34,7 @@ export function mergeRuns(runs) {
       ...(failed && { error: failed.error }),
       samples: joined(same.map(({ samples }) => samples)),
       floors: joined(same.map(({ floorSamples }) => floorSamples)),
+      kernel: joined(same.map(({ kernel }) => kernel)),
       details: joined(same.map(({ details }) => details)),
     };
   });

@@ -55,11 +55,17 @@ export async function end(child, signal = 'SIGTERM') {
 }
 
 /** User and system time that a process has used, in seconds. */
-export function cpuSeconds(pid) {
+export function cpuTimes(pid) {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   // The name of the program, in parentheses, may hold spaces: fields are counted behind it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;
+  const [user, system] = fields.slice(11, 13).map((ticks) => ticks / CLOCK_TICKS_PER_SECOND);
+  return { user, system };
+}
+
+export function cpuSeconds(pid) {
+  const { user, system } = cpuTimes(pid);
+  return user + system;
 }
 
 function statusBytes(pid, field) {

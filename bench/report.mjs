@@ -20,19 +20,37 @@ function describeFloors(floors, unit) {
   return parts.join(', ') || '–';
 }
 
-function cellsOf(row, names, hasPeer) {
+const percent = (share) => `${Math.round(share * 100)} %`;
+
+function describeKernel(row, names) {
+  const shares = names.map((name) => median(row.kernel?.[name] ?? []));
+  return (
+    shares
+      .filter((share) => share !== null)
+      .map(percent)
+      .join(' / ') || '–'
+  );
+}
+
+function describeSpread(samples = []) {
+  const width = spread(samples);
+  return width > SPREAD_MAX ? ` ±${percent(width)}` : '';
+}
+
+function cellsOf(row, names, hasPeer, remark) {
   const { medians, floors, ratio, reached } = judge(row);
   return [
     row.error ? `${row.title} (failed: ${row.error})` : row.title,
-    ...names.map((name) => formatValue(medians[name], row.unit)),
+    ...names.map((name) => formatValue(medians[name], row.unit) + remark(row.samples[name])),
     ...(hasPeer ? [ratio === null ? '–' : `${formatNumber(ratio)}×`] : []),
     describeFloors(floors, row.unit),
     row.goals.map((goal) => describeGoal(goal, row.unit)).join(' or ') || '–',
     verdict(reached),
+    describeKernel(row, names),
   ];
 }
 
-function tableOf({ rows, servers }) {
+function tableOf({ rows, servers }, remark = () => '') {
   const hasPeer = servers.includes('zookeeper');
   const ratio = hasPeer ? ['ratio'] : [];
   const head = [
@@ -42,17 +60,15 @@ function tableOf({ rows, servers }) {
     'floor',
     'goal',
     'reached',
+    'kernel',
   ];
-  return [head, ...rows.map((row) => cellsOf(row, servers, hasPeer))];
+  return [head, ...rows.map((row) => cellsOf(row, servers, hasPeer, remark))];
 }
 
-/** What a reader should know before believing a row. */
-export function warningsOf(row) {
+/** Failed requests, and a generator that may have limited the result. */
+export function problemsOf(row) {
   const warnings = [];
-  const widths = [];
-  for (const [name, samples] of Object.entries({ ...row.samples, ...row.floors })) {
-    const width = spread(samples);
-    if (width > SPREAD_MAX) widths.push(`${name} by ±${Math.round(width * 100)} %`);
+  for (const name of Object.keys({ ...row.samples, ...row.floors })) {
     const details = Array.isArray(row.details[name]) ? row.details[name] : [];
     const cores = median(details.map((sample) => sample.generatorCores ?? 0));
     if (cores > GENERATOR_CORES_MAX)
@@ -62,6 +78,15 @@ export function warningsOf(row) {
     const errors = details.reduce((sum, sample) => sum + (sample.errors ?? 0), 0);
     if (errors) warnings.push(`${row.title}: ${name} answered ${errors} requests with errors`);
   }
+  return warnings;
+}
+
+/** What a reader should know before believing a row. */
+export function warningsOf(row) {
+  const warnings = problemsOf(row);
+  const widths = Object.entries({ ...row.samples, ...row.floors })
+    .filter(([, samples]) => spread(samples) > SPREAD_MAX)
+    .map(([name, samples]) => `${name} by${describeSpread(samples)}`);
   if (widths.length > 0) warnings.unshift(`${row.title}: samples vary, ${widths.join(', ')}`);
   return warnings;
 }
@@ -82,16 +107,32 @@ export function terminalReport(result) {
   return `${describeMachine(result.machine)}\n\n${[...lines, '', ...warnings].join('\n').trimEnd()}\n`;
 }
 
+function markdownLines(table) {
+  const lines = table.map((cells) => `| ${cells.join(' | ')} |`);
+  return lines.toSpliced(1, 0, `|${' --- |'.repeat(table[0].length)}`);
+}
+
+export function describeVersions(versions) {
+  return Object.entries(versions)
+    .map(([name, version]) => `${NAMES[name]} ${version}`)
+    .join(', ');
+}
+
+/** One table for rows of several runs, each with its number of `servers`. */
+export function manualTable(rows) {
+  const servers = Object.keys(NAMES).filter((name) => rows.some((row) => name in row.samples));
+  const counts = ['servers', ...rows.map((row) => row.servers)];
+  const table = tableOf({ rows, servers }, describeSpread);
+  return markdownLines(table.map((cells, i) => [counts[i], ...cells])).join('\n');
+}
+
 export function markdownReport(result) {
   const { machine, versions, options } = result;
-  const table = tableOf(result);
-  const lines = table.map((cells) => `| ${cells.join(' | ')} |`);
-  lines.splice(1, 0, `|${' --- |'.repeat(table[0].length)}`);
-  const subjects = Object.entries(versions).map(([name, version]) => `${NAMES[name]} ${version}`);
+  const lines = markdownLines(tableOf(result));
   const runs = options.runs > 1 ? ` in ${options.runs} runs` : '';
   const rounds = `${options.rounds} rounds of ${options.seconds} s${runs}, medians`;
   const warnings = [...result.rows.flatMap(warningsOf)].map((text) => `- ${text}`);
-  const head = `${machine.at.slice(0, 10)}: ${subjects.join(', ')}. ${describeMachine(machine)}. ${rounds}.`;
+  const head = `${machine.at.slice(0, 10)}: ${describeVersions(versions)}. ${describeMachine(machine)}. ${rounds}.`;
   return `${[head, '', ...lines, ...(warnings.length ? ['', ...warnings] : [])].join('\n')}\n`;
 }
 

@@ -1,42 +1,61 @@
 // npm run bench [-- options]. docs/benchmarks.md says what is measured, and how.
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { casesFor } from './cases.mjs';
 import { Ensemble } from './ensemble.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
+import { judge } from './goals.mjs';
 import { LIVES } from './lives.mjs';
 import { measureLoads, sharesServers } from './loads.mjs';
 import { busyness, describeMachine, machineFacts } from './machine.mjs';
+import { writeMarkdown } from './manual.mjs';
 import { mergeRuns } from './merge.mjs';
 import { killAll } from './processes.mjs';
-import { jsonReport, markdownReport, terminalReport } from './report.mjs';
+import { jsonReport, terminalReport } from './report.mjs';
 import { OtherServer, OwnServer } from './servers.mjs';
+import { SWEEP_CASES, sweepPlot, sweepVerdict } from './sweep.mjs';
 
-/** Between these two lines a page gets its results; the rest of it stays. */
-const RESULTS_MARKERS = {
-  1: '<!-- results: written by npm run bench -- --markdown -->',
-  3: '<!-- results of three servers: written by npm run bench -- --servers 3 --markdown -->',
+/**
+ * `warmUp` is for one server and for an ensemble, whose members each get only a share of the load.
+ * The event-loop delay is sampled 100 times a second, so its p99.9 needs long `snapshotSeconds`.
+ */
+const PRESETS = {
+  full: { rounds: 5, longRounds: 3, seconds: 5, leadIn: 1, warmUp: [20, 30], snapshotSeconds: 60 },
+  short: {
+    rounds: 3,
+    longRounds: 1,
+    seconds: 1,
+    leadIn: 0.2,
+    warmUp: [15, 25],
+    snapshotSeconds: 20,
+  },
+  quick: { rounds: 1, longRounds: 3, seconds: 1, leadIn: 1, warmUp: [1, 1], snapshotSeconds: 2 },
 };
-const RESULTS_END = '<!-- end of results -->';
-const namesOf = (servers) =>
-  casesFor(servers)
-    .map(({ name }) => name)
-    .join(' ');
+const namesOf = (cases) => cases.map(({ name }) => name).join(' ');
 const USAGE = `npm run bench -- [options]
   --peer zookeeper     measure Apache ZooKeeper too, alternating, and print ratios
+  --peer-version V     a release from Maven Central (3.9.5), or 3.8 for Debian's package
   --only-peer          measure the peer alone
   --server HOST:PORT   measure a server that runs already (loads only)
   --servers N          ensembles of N servers on this machine; the goals are meant for 3
-  --case NAME          only this case; may be repeated: ${namesOf(1)}
-                       with --servers: ${namesOf(3)}
+  --case NAME          only this case; may be repeated: ${namesOf(casesFor(1))}
+                       with --servers: ${namesOf(casesFor(3))}
+                       with --sweep, a part (such as reads) or a point: ${namesOf(SWEEP_CASES)}
+  --skip NAME          not this case; may be repeated
+  --sweep              vary value size, children and connections
+  --plot FILE          the sweep as SVG
   --rounds N           rounds of each load and start (5)
+  --long-rounds N      rounds of each burst and restart (3)
+  --warm-up S          seconds of warm-up for each server (20; ensembles 30)
+  --scale F            factor for the size of the bursts (1)
   --seconds S          measured seconds of each sample (5)
   --keys N             znodes of the cases about a million (1000000)
+  --short              full sizes with few samples: 3 rounds of 1 s, one long round
   --quick              one round, one second, 100,000 znodes: does it work at all?
-  --json FILE          everything that was measured
-  --markdown FILE      the table as markdown; docs/benchmarks.md keeps its text above the results
+  --json FILE          everything that was measured, saved after each case
+  --markdown FILE      the table as markdown; docs/benchmarks.md keeps its text and other cases
   --busy               measure although others are using the machine
   --merge FILE         measure nothing: all samples of runs that --json has kept; may be repeated
 `;
@@ -48,25 +67,32 @@ function parseOptions() {
     options: {
       ...{ peer: text, server: text, rounds: text, seconds: text, keys: text, json: text },
       ...{ servers: text, markdown: text, quick: flag, busy: flag, help: flag, 'only-peer': flag },
+      ...{ sweep: flag, short: flag, plot: text, scale: text },
+      ...{ 'peer-version': text, 'long-rounds': text, 'warm-up': text },
+      skip: { type: 'string', multiple: true },
       case: { type: 'string', multiple: true },
       merge: { type: 'string', multiple: true },
     },
   });
   if (values.peer && values.peer !== 'zookeeper') throw new Error(`unknown peer ${values.peer}`);
-  const [rounds, seconds, keys] = values.quick ? [1, 1, 100_000] : [5, 5, 1_000_000];
-  // Each of several servers gets its share of the load only, and V8 counts calls.
-  const warmUpSeconds = Number(values.servers ?? 1) > 1 ? 30 : 10;
-  const options = {
+  if (values.plot && !values.sweep && !values.merge) throw new Error('--plot needs --sweep');
+  const preset = PRESETS[['quick', 'short'].find((name) => values[name]) ?? 'full'];
+  const number = (name, fallback) => positive(name, values[name], fallback);
+  const servers = number('servers', 1);
+  const rounds = number('rounds', preset.rounds);
+  const seconds = number('seconds', preset.seconds);
+  return {
     ...values,
-    servers: positive('servers', values.servers, 1),
-    rounds: positive('rounds', values.rounds, rounds),
-    seconds: positive('seconds', values.seconds, seconds),
-    keys: positive('keys', values.keys, keys),
-    warmUp: values.quick ? 1 : warmUpSeconds,
-    // The loop tells its delay a hundred times a second: of 15 s p99.9 would be the second worst.
-    snapshotSeconds: values.quick ? { atLeast: 2, atMost: 60 } : { atLeast: 60, atMost: 120 },
+    servers,
+    rounds,
+    seconds,
+    longRounds: number('long-rounds', Math.min(preset.longRounds, rounds)),
+    leadIn: Math.min(preset.leadIn, seconds),
+    keys: number('keys', values.quick ? 100_000 : 1_000_000),
+    scale: number('scale', values.quick ? 0.1 : 1),
+    warmUp: number('warm-up', preset.warmUp[servers > 1 ? 1 : 0]),
+    snapshotSeconds: { atLeast: preset.snapshotSeconds, atMost: preset.snapshotSeconds + 60 },
   };
-  return { ...options, restarts: Math.min(3, options.rounds) };
 }
 
 function positive(name, text, fallback) {
@@ -76,11 +102,14 @@ function positive(name, text, fallback) {
 }
 
 function chooseCases(options) {
-  const cases = casesFor(options.servers);
-  const unknown = (options.case ?? []).find((name) => !cases.some((c) => c.name === name));
-  if (unknown)
-    throw new Error(`no case is called ${unknown}; there are: ${namesOf(options.servers)}`);
-  const chosen = cases.filter(({ name }) => !options.case || options.case.includes(name));
+  const cases = options.sweep ? SWEEP_CASES : casesFor(options.servers);
+  const { case: only = [], skip = [] } = options;
+  const isIn = (names, { name, part }) => names.includes(name) || names.includes(part);
+  const unknown = [...only, ...skip].find((name) => !cases.some((each) => isIn([name], each)));
+  if (unknown) throw new Error(`no case is called ${unknown}; there are: ${namesOf(cases)}`);
+  const chosen = cases.filter(
+    (each) => (only.length === 0 || isIn(only, each)) && !isIn(skip, each),
+  );
   return options.server ? chosen.filter(({ kind }) => kind === 'load') : chosen;
 }
 
@@ -89,10 +118,12 @@ function chooseServers(options, root, workDir) {
   const names = [];
   if (!options['only-peer']) names.push('quoll');
   if (options.peer || options['only-peer']) names.push('zookeeper');
+  // ZooKeeper keeps its last 500 transactions in memory, and the sweep's are up to 1 MB each.
+  const peer = { version: options['peer-version'], heapGiB: options.sweep ? 4 : 2 };
   return names.map((name) => {
     const directory = join(workDir, name);
-    if (options.servers === 1) return new OwnServer(name, root, directory);
-    return new Ensemble(name, root, directory, options.servers);
+    if (options.servers === 1) return new OwnServer(name, root, directory, peer);
+    return new Ensemble(name, root, directory, options.servers, peer);
   });
 }
 
@@ -112,15 +143,17 @@ async function keepRows(bench, rows, testCase, measure) {
 }
 
 async function measureAll(bench, cases) {
-  const rows = [];
-  const keep = (testCase, measure) => keepRows(bench, rows, testCase, measure);
+  const { rows, options } = bench;
+  const keep = async (testCase, measure) => {
+    await keepRows(bench, rows, testCase, measure);
+    if (options.json) writeFileSync(options.json, jsonReport(resultOf(bench)));
+  };
   const shared = cases.filter(sharesServers);
   if (shared.length > 0) await measureLoads(bench, shared, keep);
   for (const testCase of cases) {
     const measure = LIVES[testCase.kind];
     if (measure) await keep(testCase, () => measure(bench, testCase));
   }
-  return rows;
 }
 
 function checkMachine(machine, options, progress) {
@@ -160,36 +193,31 @@ async function main() {
     rmSync(workDir, { recursive: true, force: true });
   });
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-  const bench = { options, generator, servers, benchDir, workDir, progress };
-  report(bench, machine, await measureAll(bench, cases));
+  const bench = { options, generator, servers, benchDir, workDir, progress, machine, rows: [] };
+  await measureAll(bench, cases);
+  publish(resultOf(bench), options);
 }
 
-function report({ options, servers }, machine, rows) {
+function resultOf({ options, servers, machine, rows }) {
   const result = { machine, options, servers: servers.map((server) => server.name), rows };
   result.versions = Object.fromEntries(servers.map((server) => [server.name, server.version]));
-  publish(result, options);
+  return result;
 }
 
 function reportMerged(options) {
   const runs = options.merge.map((file) => JSON.parse(readFileSync(file, 'utf8')));
-  publish(mergeRuns(runs), { ...options, servers: runs[0].options.servers });
+  publish(mergeRuns(runs), options);
 }
 
 function publish(result, options) {
   process.stdout.write(terminalReport(result));
   if (options.json) writeFileSync(options.json, jsonReport(result));
-  if (!options.markdown) return;
-  writeMarkdown(options.markdown, RESULTS_MARKERS[options.servers], markdownReport(result));
-}
-
-/** A page that has the markers keeps what stands around them. */
-function writeMarkdown(file, marker, report) {
-  const page = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  const at = page.indexOf(marker);
-  const end = page.indexOf(RESULTS_END, at);
-  const isMarked = marker !== undefined && at >= 0 && end >= 0;
-  const [head, tail] = isMarked ? [`${page.slice(0, at)}${marker}\n\n`, page.slice(end)] : ['', ''];
-  writeFileSync(file, isMarked ? `${head}${report}\n${tail}` : report);
+  if (options.markdown) writeMarkdown(options.markdown, result);
+  const { sweep, servers } = result.options;
+  if (!sweep) return;
+  const points = result.rows.map((row) => ({ ...row, ...judge(row), servers }));
+  if (result.servers.length > 1) process.stdout.write(`\n${sweepVerdict(points)}\n`);
+  if (options.plot) writeFileSync(options.plot, sweepPlot(points));
 }
 
 main().catch((error) => {

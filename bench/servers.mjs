@@ -32,10 +32,9 @@ function isAlive(child) {
 
 /** A server that this run starts and ends. Its data directory outlives the process. */
 export class OwnServer {
-  constructor(name, root, directory, peerVersion = ZOOKEEPER_VERSION) {
+  constructor(name, root, directory, { version = ZOOKEEPER_VERSION, heapGiB = 2 } = {}) {
     this.name = name;
-    this.peerVersion = peerVersion;
-    this.heapGiB = 2;
+    this.peer = { version, heapGiB };
     this.root = root;
     this.directory = directory;
     this.dataDir = join(this.directory, 'data');
@@ -52,6 +51,10 @@ export class OwnServer {
     return this.child ? [this.child.pid] : [];
   }
 
+  get isRunning() {
+    return this.child !== null && isAlive(this.child);
+  }
+
   get address() {
     return `127.0.0.1:${this.port}`;
   }
@@ -66,7 +69,7 @@ export class OwnServer {
     this.port = await freePort();
     this.configure();
     // The download is not part of the start.
-    if (this.name === 'zookeeper') await zookeeperClassPath(this.peerVersion);
+    if (this.name === 'zookeeper') await zookeeperClassPath(this.peer.version);
     const started = performance.now();
     await this.spawn();
     await this.answered(path);
@@ -82,11 +85,11 @@ export class OwnServer {
 
   async spawn() {
     const config = join(this.directory, 'zoo.cfg');
-    const kind = this.name === 'quoll' ? 'quoll' : `zookeeper-${this.peerVersion}`;
+    const kind = this.name === 'quoll' ? 'quoll' : `zookeeper-${this.peer.version}`;
     const { child } = await startServer(kind, config, this.port, {
       binary: join(this.root, 'dist', 'quoll.cjs'),
       // The default collector and a large heap: the flags of the tests would slow ZooKeeper down.
-      jvmFlags: [`-Xmx${this.heapGiB}g`],
+      jvmFlags: [`-Xmx${this.peer.heapGiB}g`, '-XX:+ExitOnOutOfMemoryError'],
       env: environment,
       logPath: join(this.directory, 'server.log'),
       wait: false,
@@ -130,7 +133,9 @@ export class OtherServer {
   }
 
   wipe() {}
-  start() {}
+  start() {
+    this.isRunning = true;
+  }
   pause() {}
   resume() {}
   stop() {}

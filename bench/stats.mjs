@@ -21,6 +21,11 @@ export function spread(samples) {
   return (Math.max(...samples) - Math.min(...samples)) / 2 / middle;
 }
 
+/** System time as a share of all CPU time. */
+export function kernelShare({ user, system }) {
+  return system > 0 ? system / (user + system) : 0;
+}
+
 export function formatNumber(value) {
   if (value === null || value === undefined) return '–';
   const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;

@@ -11,7 +11,7 @@
  *   -r PCT   reads, in percent (100)      -k N   keys (1000)
  *   -v N     value bytes (100)            -t S   measured seconds (5)
  *   -w S     warm-up seconds (2)          -n N   stop after N ops instead of -t
- *   -o OP    read op: get|exists|ls|ping (get)
+ *   -o OP    read op: get|exists|ls|ls2|ping (get); ls2 = getChildren2
  *   -O OP    write op: set|create|cd|multi (set)
  *            cd = create then delete of an ephemeral; multi = 10 sets in one
  *   -p PATH  root node (/zkload)          -s     setup only (create the keys)
@@ -81,10 +81,10 @@ static uint64_t unique_name(Connection *c) {
 }
 static int random_key(void) { return next_random() % options.keys; }
 static void put_read(Buffer *b) {
-  static const int opcodes[] = {OP_GET_DATA, OP_EXISTS, OP_GET_CHILDREN, OP_PING};
+  static const int opcodes[] = {OP_GET_DATA, OP_EXISTS, OP_GET_CHILDREN, OP_GET_CHILDREN2, OP_PING};
   put_i32(b, opcodes[options.read_op]);
   if (options.read_op == READ_PING) return;
-  if (options.read_op == READ_LS) put_string(b, options.root);
+  if (options.read_op == READ_LS || options.read_op == READ_LS2) put_string(b, options.root);
   else put_key_path(b, random_key());
   put_u8(b, options.watch);
 }
@@ -325,7 +325,7 @@ static int index_of(const char *word, const char *const *words) {
   return -1;
 }
 static void set_option(int letter, const char *argument) {
-  static const char *const read_ops[] = {"get", "exists", "ls", "ping", NULL};
+  static const char *const read_ops[] = {"get", "exists", "ls", "ls2", "ping", NULL};
   static const char *const write_ops[] = {"set", "create", "cd", "multi", NULL};
   switch (letter) {
     case 'c': options.connections = atoi(argument); break;
