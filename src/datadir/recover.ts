@@ -60,7 +60,10 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     const anchor = { slot: snapshot.slot, hash: snapshot.hash.slice() };
     if (options.written?.slot === snapshot.slot) return { state: options.written, ...anchor };
     const loader = new StateLoader(treeOptions);
-    for await (const slice of snapshot.slices) loader.accept(slice);
+    for await (const slice of snapshot.slices) {
+      loader.accept(slice);
+      if (!loader.keepsSlices) snapshot.reuseMemory();
+    }
     const state = loader.finish();
     state.applied(snapshot.slot);
     return { state, ...anchor };

@@ -50,6 +50,11 @@ export class StateLoader {
     if (reader.remaining > 0) throw new DecodeError('snapshot slice has trailing bytes');
   }
 
+  /** See `TreeLoader.keepsSlices`. */
+  get keepsSlices(): boolean {
+    return this.tree.keepsSlices;
+  }
+
   private acceptHead(reader: Reader): void {
     if (reader.i32() !== MAGIC) throw new DecodeError('state snapshot has a bad magic number');
     const format = reader.i32();

@@ -17,6 +17,9 @@ import type { SnapshotInfo } from './types.ts';
 const BLOCK_BYTES = 524_288;
 /** Of what is to be kept. Each read wakes a thread, and a block lives as long as any part of it. */
 const KEPT_BLOCK_BYTES = 2_097_152;
+/** Files of more than this many blocks get larger ones, so a busy loop needs no more turns. */
+const BLOCKS_MAX = 512;
+const BLOCK_SCALE_MAX = 4;
 /** The processor that copies them from the kernel waits for memory most of the time. */
 const BLOCKS_AHEAD = 2;
 /** In front of a block: room for the slice that began in the block before. */
@@ -28,15 +31,18 @@ const ALIGNMENT_BYTES = 16;
 /**
  * The slices of a snapshot, checked, in order; with `keeps` for as long as anybody wants them, else
  * each valid only until the next is asked for. While one block is worked on, others are being read.
+ * A function for `keeps` is asked before each slice, about that slice.
  */
 export async function* readSlices(
   file: ReadableFile,
   checksums: Checksums,
   size: number,
   footer: Uint8Array,
-  keeps = false,
+  keeps: boolean | (() => boolean) = false,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const blocks = new BlockStream(file, SNAPSHOT_HEADER_BYTES, size - FOOTER_BYTES, keeps);
+  const scale = Math.min(Math.ceil(size / (BLOCKS_MAX * BLOCK_BYTES)), BLOCK_SCALE_MAX);
+  const blockBytes = scale * (keeps === false ? BLOCK_BYTES : KEPT_BLOCK_BYTES);
+  const blocks = new BlockStream(file, SNAPSHOT_HEADER_BYTES, size - FOOTER_BYTES, blockBytes);
   const tally = new SliceTally(checksums);
   try {
     while (await blocks.ensure(CHUNK_HEADER_BYTES)) {
@@ -54,6 +60,7 @@ export async function* readSlices(
       }
       tally.add(crc, length);
       blocks.at = from + length;
+      blocks.isKept ||= typeof keeps === 'function' ? keeps() : keeps;
       yield blocks.bytes.subarray(from, from + length);
     }
     if (blocks.left > 0 || !equalBytes(tally.footer(), 0, footer, 0, FOOTER_BYTES)) {
@@ -69,10 +76,11 @@ export async function verifySnapshot(
   file: ReadableFile,
   checksums: Checksums,
   clusterId: Uint8Array | null,
+  onSlice: () => void = () => {},
 ): Promise<SnapshotInfo> {
   const { footer, ...info } = await readSnapshotInfo(file, checksums, clusterId);
   const slices = readSlices(file, checksums, info.bytes, footer);
-  while ((await slices.next()).done !== true);
+  while ((await slices.next()).done !== true) onSlice();
   return info;
 }
 
@@ -87,7 +95,6 @@ interface Block {
 class BlockStream {
   private readonly file: ReadableFile;
   private readonly to: number;
-  private readonly keeps: boolean;
   private readonly blockBytes: number;
   /** None where one block holds everything: most snapshots are small, and 1.5 MB is not. */
   private readonly headroom: number;
@@ -95,6 +102,8 @@ class BlockStream {
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = viewOf(this.bytes);
   at = 0;
+  /** A slice of the window stays in use, so its memory is not read into again. */
+  isKept = false;
   private filled = 0;
   /** File offsets behind the window, and behind the last block ahead. */
   private behind: number;
@@ -102,11 +111,10 @@ class BlockStream {
   private readonly ahead: Block[] = [];
   private readonly unused: Uint8Array[] = [];
 
-  constructor(file: ReadableFile, from: number, to: number, keeps: boolean) {
+  constructor(file: ReadableFile, from: number, to: number, blockBytes: number) {
     this.file = file;
     this.to = to;
-    this.keeps = keeps;
-    this.blockBytes = Math.min(keeps ? KEPT_BLOCK_BYTES : BLOCK_BYTES, to - from);
+    this.blockBytes = Math.min(blockBytes, to - from);
     this.headroom = to - from === this.blockBytes ? 0 : HEADROOM_BYTES;
     this.behind = from;
     this.next = from;
@@ -159,7 +167,8 @@ class BlockStream {
   }
 
   private take(bytes: Uint8Array): void {
-    if (!this.keeps) this.unused.push(this.bytes);
+    if (!this.isKept) this.unused.push(this.bytes);
+    this.isKept = false;
     this.bytes = bytes;
     this.view = viewOf(bytes);
   }

@@ -168,7 +168,12 @@ export class Snapshots {
     const { disk, checksums, clusterId } = this.options;
     return withFile(disk, info.file, async (file) => {
       const { footer, ...fresh } = await readSnapshotInfo(file, checksums, clusterId);
-      return use({ ...fresh, slices: readSlices(file, checksums, fresh.bytes, footer, true) });
+      let keeps = true;
+      const slices = readSlices(file, checksums, fresh.bytes, footer, () => keeps);
+      const reuseMemory = (): void => {
+        keeps = false;
+      };
+      return use({ ...fresh, slices, reuseMemory });
     });
   }
 

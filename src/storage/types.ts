@@ -42,6 +42,8 @@ export interface SnapshotInfo extends Anchor {
 export interface SnapshotContent extends SnapshotInfo {
   /** As they were written, in order. Their memory is not used again. */
   readonly slices: AsyncIterable<Uint8Array>;
+  /** Makes each later slice valid only until the next, which saves allocating memory for it. */
+  reuseMemory(): void;
 }
 
 /** What recovery had to do, for the log of the process and for `quoll check`. */

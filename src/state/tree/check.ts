@@ -2,5 +2,10 @@ import { DecodeError } from '../../base/reader.ts';
 
 /** For bytes from outside, where `assert` is for our own: the sender lied, nobody stops. */
 export function check(condition: boolean, message: string): void {
-  if (!condition) throw new DecodeError(`tree snapshot: ${message}`);
+  if (!condition) reject(message);
+}
+
+/** For checks that run once per znode, where V8 would not inline every call of `check`. */
+export function reject(message: string): never {
+  throw new DecodeError(`tree snapshot: ${message}`);
 }

@@ -1,5 +1,5 @@
 import { type Arena, LARGE, largeBytes, sizeClass, slotBytes } from './arena.ts';
-import { check } from './check.ts';
+import { check, reject } from './check.ts';
 import {
   BLOB,
   BLOB_CHUNK,
@@ -14,25 +14,33 @@ import {
 import type { Rows } from './rows.ts';
 
 const KNOWN_BITS: number = OFFSET_MASK | FLAG_SYSTEM | (NAME_IS_LONG << NAME_SHIFT);
-const NO_BITS = new Int32Array(0);
 
 /** Which slots of a loaded arena rows own: each has one owner at most, the others are free. */
 export class Claims {
   private readonly rows: Rows;
   private readonly arena: Arena;
-  /** By chunk: a bit for each slot that a row owns, and how many do. */
-  private readonly bits: Int32Array[] = [];
+  /** A bit for each slot that a row owns. */
+  private readonly bits: Int32Array;
+  /** By chunk: its first word in `bits`, and how many of its slots are owned. */
+  private readonly starts: Int32Array;
   private readonly used: Int32Array;
+  /** The chunk of the previous claim, since siblings often share one. */
+  private chunk = 0;
+  private sizeClass = 0;
+  private slotBytes = 0;
+  private top = 0;
 
   constructor(rows: Rows, arena: Arena) {
     this.rows = rows;
     this.arena = arena;
     this.used = new Int32Array(arena.chunks.length);
+    this.starts = new Int32Array(arena.chunks.length + 1);
     for (let chunk = 0; chunk < arena.chunks.length; chunk++) {
       const isSlab = arena.topOf(chunk) > 0 && arena.classOf(chunk) !== LARGE;
-      const slots = isSlab ? arena.topOf(chunk) / slotBytes(arena.classOf(chunk)) : 0;
-      this.bits.push(slots === 0 ? NO_BITS : new Int32Array((slots + 31) >>> 5));
+      const slots = isSlab ? arena.topOf(chunk) / slotBytes(arena.classOf(chunk)) : 1;
+      this.starts[chunk + 1] = (this.starts[chunk] as number) + ((slots + 31) >>> 5);
     }
+    this.bits = new Int32Array(this.starts[arena.chunks.length] as number);
   }
 
   /**
@@ -41,14 +49,14 @@ export class Claims {
    */
   claim(row: Row, ints: Int32Array, at: number): number {
     const word = ints[at + BLOB] as number;
-    check((word & KNOWN_BITS) === word, 'unknown flags');
+    if ((word & KNOWN_BITS) !== word) reject('unknown flags');
     const short = word >>> NAME_SHIFT;
     const long = this.rows.extras.get(row, LONG_NAME);
-    check((long !== 0) === (short === NAME_IS_LONG), 'name length fields disagree');
-    check(long === 0 || long >= NAME_IS_LONG, 'extended name length is too small');
+    if ((long !== 0) !== (short === NAME_IS_LONG)) reject('name length fields disagree');
+    if (long !== 0 && long < NAME_IS_LONG) reject('extended name length is too small');
     const nameLength = long === 0 ? short : long;
     const dataLength = ints[at + DATA_LENGTH] as number;
-    check(dataLength >= -1, 'negative length');
+    if (dataLength < -1) reject('negative length');
     const bytes = nameLength + Math.max(dataLength, 0);
     const chunk = ints[at + BLOB_CHUNK] as number;
     if (chunk !== 0) this.mark(chunk, word & OFFSET_MASK, bytes);
@@ -57,24 +65,28 @@ export class Claims {
   }
 
   private mark(chunk: number, offset: number, bytes: number): void {
-    const { arena, used } = this;
-    check(chunk > 0 && chunk < arena.chunks.length, 'blob refers to a missing chunk');
-    const top = arena.topOf(chunk);
-    const sizeClassOfChunk = arena.classOf(chunk);
-    check(top > 0, 'blob refers to a missing chunk');
-    check(sizeClassOfChunk === sizeClass(bytes), 'blob size class mismatch');
-    if (sizeClassOfChunk === LARGE) {
+    if (chunk !== this.chunk) this.select(chunk);
+    const { bits, used, top } = this;
+    if (this.sizeClass !== sizeClass(bytes)) reject('blob size class mismatch');
+    if (this.sizeClass === LARGE) {
       check(offset === 0 && top === largeBytes(bytes), 'large blob size mismatch');
-      check(used[chunk] === 0, 'blob with two owners');
-    } else {
-      const slot = offset / slotBytes(sizeClassOfChunk);
-      check(Number.isInteger(slot) && offset < top, 'misaligned blob');
-      const bits = this.bits[chunk] as Int32Array;
-      const word = bits[slot >>> 5] as number;
-      check(((word >>> (slot & 31)) & 1) === 0, 'blob with two owners');
-      bits[slot >>> 5] = word | (1 << (slot & 31));
     }
+    const slot = (offset / this.slotBytes) | 0;
+    if (slot * this.slotBytes !== offset || offset >= top) reject('misaligned blob');
+    const at = (this.starts[chunk] as number) + (slot >>> 5);
+    const word = bits[at] as number;
+    if (((word >>> (slot & 31)) & 1) !== 0) reject('blob with two owners');
+    bits[at] = word | (1 << (slot & 31));
     used[chunk] = (used[chunk] as number) + 1;
+  }
+
+  private select(chunk: number): void {
+    const { arena } = this;
+    this.top = chunk > 0 && chunk < arena.chunks.length ? arena.topOf(chunk) : 0;
+    if (this.top === 0) reject('blob refers to a missing chunk');
+    this.chunk = chunk;
+    this.sizeClass = arena.classOf(chunk);
+    this.slotBytes = this.sizeClass === LARGE ? this.top : slotBytes(this.sizeClass);
   }
 
   /** Once all rows have claimed theirs: makes the other slots free. */
@@ -82,7 +94,7 @@ export class Claims {
     const { arena } = this;
     for (let chunk = 1; chunk < arena.chunks.length; chunk++) {
       if (arena.topOf(chunk) === 0) continue;
-      arena.rebuild(chunk, this.bits[chunk] as Int32Array, this.used[chunk] as number);
+      arena.rebuild(chunk, this.bits.subarray(this.starts[chunk]), this.used[chunk] as number);
     }
   }
 }

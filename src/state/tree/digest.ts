@@ -170,12 +170,17 @@ export class Digest {
     return crc32Int(crc, extras.get(row, OWNER_LOW));
   }
 
-  /** Also for the loader, once per row. */
   add(digest: number): void {
     this.low += digest;
     if (this.low < TWO_32) return;
     this.low -= TWO_32;
     this.high = (this.high + 1) >>> 0;
+  }
+
+  /** For the loader: adds the sum of several digests. */
+  addSum(sum: number): void {
+    this.high = (this.high + Math.floor(sum / TWO_32)) >>> 0;
+    this.add(sum >>> 0);
   }
 
   private subtract(digest: number): void {

@@ -19,7 +19,6 @@ import {
   FORMAT_VERSION,
   H_BYTE_ORDER,
   H_CHUNKS_END,
-  H_COUNT,
   H_LISTS_END,
   H_MAGIC,
   H_ROW_WORDS,
@@ -52,6 +51,7 @@ import { Rows } from './rows.ts';
 import { Tree, type TreeOptions } from './tree.ts';
 import { verify } from './verify.ts';
 
+const NO_WORDS = new Int32Array(0);
 const LIST_WORDS = 3;
 /** Keeps what a look-up reads of a row within one cache line (`layout.ts`). */
 const ROW_ALIGNMENT = 16;
@@ -90,6 +90,11 @@ export class TreeLoader {
     this.options = options;
   }
 
+  /** False once no further slice will be kept, so that the caller may reuse their memory. */
+  get keepsSlices(): boolean {
+    return this.options.keepsSlices === true && this.phase < Item.blobs;
+  }
+
   accept(slice: Uint8Array): void {
     this.slice = slice;
     this.at = 0;
@@ -122,9 +127,7 @@ export class TreeLoader {
   finish(): Tree {
     check(this.phase === Item.end, 'data is truncated');
     const { rows, arena, names, lists, digest } = this.get();
-    // Not before the rows are here, so that an announced number alone reserves no memory.
-    const expected = Math.min(this.header[H_COUNT] as number, rows.end - rows.first);
-    const index = new PathIndex(rows, arena, expected);
+    const index = new PathIndex(rows, arena);
     const parts: Parts = { rows, arena, names, index, lists, digest };
     const { seed, verifyContent = true } = this.options;
     const totals = verify(parts, this.header, this.listed, { seed, verifyContent });
@@ -163,7 +166,7 @@ export class TreeLoader {
   private startBuffered(kind: number, bytes: number): void {
     check(bytes <= BUFFERED_BYTES_MAX, 'item too long');
     check(kind !== Item.header || bytes === HEADER_WORDS * 4, 'invalid header length');
-    this.payload = new Int32Array(bytes >>> 2);
+    this.payload = bytes === 0 ? NO_WORDS : new Int32Array(bytes >>> 2);
     this.expect(true, new Uint8Array(this.payload.buffer), 0, bytes);
   }
 

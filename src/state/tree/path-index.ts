@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import type { Arena } from './arena.ts';
+import { HashPartitions } from './hash-partitions.ts';
 import {
   BLOB,
   BLOB_CHUNK,
@@ -25,11 +26,12 @@ const SLOTS = 1280;
 const ENTRIES_MAX = 1040;
 /** What a segment may hold on average before the deviations make many of them split. */
 const ENTRIES_EXPECTED_MAX = 1000;
-/** Words behind the slots: how many hash bits select this segment, its entries, and see `gather`. */
+/** Words behind the slots: how many hash bits select this segment, and its entries. */
 const DEPTH = SLOTS * 2;
 const USED = SLOTS * 2 + 1;
-const IS_HEAP = SLOTS * 2 + 2;
-const SEGMENT_WORDS = SLOTS * 2 + 3;
+const SEGMENT_WORDS = SLOTS * 2 + 2;
+/** `build` fills 64 segments at a time, which fit into a second-level cache. */
+const PARTITION_SEGMENTS_LOG2 = 6;
 /** 4 Mi segments hold 2^31 rows; deeper, and the keyed hash would have failed us. */
 const DEPTH_MAX = 23;
 const SLASH = 0x2f;
@@ -42,17 +44,13 @@ const SLASH = 0x2f;
 export class PathIndex {
   private readonly rows: Rows;
   private readonly arena: Arena;
-  private directory: Int32Array[];
+  private directory: Int32Array[] = [newSegment(1), newSegment(1)];
   private depth = 1;
-  private segments: number;
+  private segments = 2;
 
-  /** `expected` entries go in without a split, nearly. */
-  constructor(rows: Rows, arena: Arena, expected = 0) {
+  constructor(rows: Rows, arena: Arena) {
     this.rows = rows;
     this.arena = arena;
-    while (expected > ENTRIES_EXPECTED_MAX * 2 ** this.depth) this.depth++;
-    this.segments = 2 ** this.depth;
-    this.directory = Array.from({ length: this.segments }, () => newSegment(this.depth));
   }
 
   get bytesUsed(): number {
@@ -114,37 +112,37 @@ export class PathIndex {
   }
 
   /**
-   * As `insert`, for very many: entries first lie in a heap at the front of their segment, and get
-   * their places by `settle`, before which nothing can be found. So the processor writes a thousand
-   * streams instead of waiting for memory at a million random places.
+   * Fills an empty index with the roughly `expected` entries that `gather` adds. False if two of
+   * them have the same parent and name.
    */
-  gather(hash: number, row: Row): boolean {
-    const segment = this.segment(hash);
-    const used = segment[USED] as number;
-    if (used === 0) segment[IS_HEAP] = 1;
-    if (segment[IS_HEAP] === 0) return this.insert(hash, row);
-    if (used >= ENTRIES_MAX) return this.settleHeap(segment) && this.insert(hash, row);
-    segment[used * 2] = hash;
-    segment[used * 2 + 1] = row;
-    segment[USED] = used + 1;
-    return true;
-  }
-
-  /** False if rows with the same parent and name were gathered. */
-  settle(): boolean {
-    for (const segment of this.directory) {
-      if (segment[IS_HEAP] === 1 && !this.settleHeap(segment)) return false;
+  build(expected: number, gather: (entries: HashPartitions) => void): boolean {
+    while (expected > ENTRIES_EXPECTED_MAX * 2 ** this.depth) this.depth++;
+    const bits = Math.max(1, this.depth - PARTITION_SEGMENTS_LOG2);
+    const entries = new HashPartitions(bits, SEGMENT_WORDS);
+    gather(entries);
+    this.segments = 1 << this.depth;
+    this.directory = [];
+    const overflow: [number, Row][] = [];
+    let isUnique = true;
+    for (let partition = 0; partition < 1 << bits; partition++) {
+      for (let i = 0; i < this.segments >>> bits; i++) {
+        this.directory.push(newSegment(this.depth, entries.takePage()));
+      }
+      entries.drain(partition, (pairs, words) => {
+        isUnique &&= this.putAll(pairs, words, overflow);
+      });
     }
-    return true;
+    // A split needs the complete directory.
+    return isUnique && overflow.every(([hash, row]) => this.insert(hash, row));
   }
 
-  private settleHeap(segment: Int32Array): boolean {
-    const heap = segment.slice(0, (segment[USED] as number) * 2);
-    segment.fill(0, 0, heap.length);
-    segment[IS_HEAP] = 0;
-    segment[USED] = 0;
-    for (let at = 0; at < heap.length; at += 2) {
-      if (!this.put(segment, heap[at] as number, heap[at + 1] as number)) return false;
+  private putAll(pairs: Int32Array, words: number, overflow: [number, Row][]): boolean {
+    for (let at = 0; at < words; at += 2) {
+      const hash = pairs[at] as number;
+      const row = pairs[at + 1] as number;
+      const segment = this.segment(hash);
+      if ((segment[USED] as number) >= ENTRIES_MAX) overflow.push([hash, row]);
+      else if (!this.put(segment, hash, row)) return false;
     }
     return true;
   }
@@ -254,8 +252,10 @@ function distance(from: number, to: number): number {
   return to >= from ? to - from : to - from + SLOTS;
 }
 
-function newSegment(depth: number): Int32Array {
-  const segment = new Int32Array(SEGMENT_WORDS);
+function newSegment(
+  depth: number,
+  segment: Int32Array = new Int32Array(SEGMENT_WORDS),
+): Int32Array {
   segment[DEPTH] = depth;
   return segment;
 }

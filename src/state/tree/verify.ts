@@ -1,5 +1,5 @@
 import { sipHash32 } from '../../base/siphash.ts';
-import { check } from './check.ts';
+import { check, reject } from './check.ts';
 import { Claims } from './claims.ts';
 import {
   H_COUNT,
@@ -9,6 +9,7 @@ import {
   H_DIGEST_LOW,
   H_ROOT,
 } from './format.ts';
+import type { HashPartitions } from './hash-partitions.ts';
 import {
   BLOB,
   BLOB_CHUNK,
@@ -42,7 +43,11 @@ import { isSystemParent } from './system.ts';
 const TWO_32 = 4_294_967_296;
 const ZNODE_FLOATS = 5;
 const SLASH = 0x2f;
-const TWINS = 'duplicate znode name';
+/**
+ * Siblings per call. V8 can optimize a loop over millions of them only by on-stack replacement,
+ * and that code does not treat module constants as constant.
+ */
+const RUN_ROWS = 128;
 
 export interface VerifyOptions {
   readonly seed: readonly [number, number];
@@ -62,7 +67,15 @@ export function verify(
   const root = header[H_ROOT] as number;
   const count = header[H_COUNT] as number;
   check(parts.rows.isLive(root) && parts.rows.int(root, PARENT) === 0, 'no root');
-  const dataBytes = new Walk(parts, options).all(root, count);
+  let dataBytes = 0;
+  // An announced count alone must not reserve memory.
+  const isUnique = parts.index.build(
+    Math.min(count, parts.rows.end - parts.rows.first),
+    (entries) => {
+      dataBytes = new Walk(parts, entries, options).all(root, count);
+    },
+  );
+  check(isUnique, 'duplicate znode name');
   check(freeRows(parts.rows, count) === count, 'znodes outside the tree');
   const expected =
     (header[H_DATA_BYTES_HIGH] as number) * TWO_32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
@@ -90,12 +103,24 @@ function freeRows(rows: Rows, met: number): number {
   return live;
 }
 
+/** Progress through the children of one znode. */
+interface Family {
+  readonly parent: Row;
+  readonly pathLength: number;
+  /** `FLAG_SYSTEM` or 0. */
+  readonly flag: number;
+  previous: Row;
+  next: Row;
+  descendants: number;
+}
+
 /**
  * From the root down. Each row met names as parent the row under which it is met, and as previous
  * sibling the one before it, so none is met twice; as many are met as live, so none is left out.
  */
 class Walk {
   private readonly parts: Parts;
+  private readonly entries: HashPartitions;
   private readonly claims: Claims;
   private readonly keyLow: number;
   private readonly keyHigh: number;
@@ -104,10 +129,13 @@ class Walk {
   private readonly parents: number[] = [];
   /** Rows whose children have been met, each behind its own parent. */
   private readonly done: Row[] = [];
+  /** The siblings that `enterRun` met last. */
+  private readonly run: Int32Array = new Int32Array(RUN_ROWS);
   private met = 0;
   private dataBytes = 0;
 
-  constructor(parts: Parts, { seed, verifyContent }: VerifyOptions) {
+  constructor(parts: Parts, entries: HashPartitions, { seed, verifyContent }: VerifyOptions) {
+    this.entries = entries;
     this.parts = parts;
     this.claims = new Claims(parts.rows, parts.arena);
     this.verifyContent = verifyContent;
@@ -125,7 +153,6 @@ class Walk {
     }
     check(this.met === count, 'fewer znodes than announced');
     this.sumSizes();
-    check(this.parts.index.settle(), TWINS);
     this.claims.freeOthers();
     return this.dataBytes;
   }
@@ -141,7 +168,7 @@ class Walk {
   }
 
   private enterRoot(root: Row): void {
-    const { rows, index, digest } = this.parts;
+    const { rows, digest } = this.parts;
     const ints = rows.ints[root >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
     const at = (root & ROW_IN_CHUNK) * ROW_WORDS;
     const isAlone = ints[at + NEXT_SIBLING] === 0 && ints[at + PREVIOUS_SIBLING] === 0;
@@ -149,7 +176,7 @@ class Walk {
     const isPlain = ((ints[at + BLOB] as number) & FLAG_SYSTEM) === 0;
     check(isAlone && nameLength === 0 && isPlain, 'invalid root');
     ints[at + PATH_HASH] = ROOT_HASH;
-    index.gather(ROOT_HASH, root);
+    this.entries.add(ROOT_HASH, root);
     this.met = 1;
     this.dataBytes = 1 + Math.max(ints[at + DATA_LENGTH] as number, 0);
     if (this.verifyContent) this.verifyZnode(root, -1);
@@ -164,69 +191,87 @@ class Walk {
       this.parents.push(row, pathLength);
       return;
     }
-    check(families.get(row, CHILD_COUNT) === 0, 'wrong number of children');
-    check(families.get(row, DESCENDANT_COUNT) === 0, 'wrong number of descendants');
+    if (families.get(row, CHILD_COUNT) !== 0) reject('wrong number of children');
+    if (families.get(row, DESCENDANT_COUNT) !== 0) reject('wrong number of descendants');
   }
 
   private enterChildren(parent: Row, pathLength: number, count: number): void {
     const { rows, names, digest } = this.parts;
     const { families } = rows;
     const isSystem = isSystemParent(names, parent);
-    const prefix = digest.prefixOfChildren(parent);
-    const parentHash = rows.int(parent, PATH_HASH);
-    let children = 0;
-    let descendants = 0;
-    let bytes = 0;
-    let previous = 0;
-    for (let row = families.get(parent, FIRST_CHILD); row !== 0; ) {
-      check(row >= rows.first && row < rows.end, 'child of another parent');
-      const chunk = row >>> ROWS_PER_CHUNK_LOG2;
-      const ints = rows.ints[chunk] as Int32Array;
-      const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
-      check(ints[at + PARENT] === parent, 'child of another parent');
-      check(ints[at + PREVIOUS_SIBLING] === previous, 'siblings out of order');
-      this.met++;
+    const prefix = this.verifyContent && !isSystem ? digest.prefixOfChildren(parent) : null;
+    const flag = isSystem ? FLAG_SYSTEM : 0;
+    const next = families.get(parent, FIRST_CHILD);
+    const family: Family = { parent, pathLength, flag, previous: 0, next, descendants: 0 };
+    const before = this.met;
+    while (family.next !== 0) {
+      const length = this.enterRun(family);
+      this.met += length;
       check(this.met <= count, 'more znodes than announced');
-      const nameLength = this.claims.claim(row, ints, at);
-      check((((ints[at + BLOB] as number) & FLAG_SYSTEM) !== 0) === isSystem, 'wrong flag');
-      this.enterName(row, ints, at, nameLength, parentHash);
-      if (this.verifyContent) this.verifyZnode(row, isSystem ? null : prefix);
-      digest.add((ints[at + DIGEST] as number) >>> 0);
-      const length = pathLength + 1 + nameLength;
-      const size = Math.max(ints[at + DATA_LENGTH] as number, 0);
-      this.dataBytes += length + size;
-      bytes += size;
-      children++;
-      descendants++;
-      if (families.hasPage(chunk)) {
-        descendants += families.get(row, DESCENDANT_COUNT);
-        this.enterFamily(row, length);
-      }
-      previous = row;
-      row = ints[at + NEXT_SIBLING] as number;
+      this.hashRun(length, rows.int(parent, PATH_HASH));
+      if (!this.verifyContent) continue;
+      for (let i = 0; i < length; i++) this.verifyZnode(this.run[i] as Row, prefix);
     }
-    check(families.get(parent, CHILD_COUNT) === children, 'wrong number of children');
-    check(families.get(parent, DESCENDANT_COUNT) === descendants, 'wrong number of descendants');
-    rows.sizes.addLong(parent, DESCENDANT_BYTES, bytes);
+    check(families.get(parent, CHILD_COUNT) === this.met - before, 'wrong number of children');
+    const descendants = families.get(parent, DESCENDANT_COUNT);
+    check(descendants === family.descendants, 'wrong number of descendants');
     this.done.push(parent);
   }
 
-  /** `ints` and `at` are where the row lies. */
-  private enterName(
-    row: Row,
-    ints: Int32Array,
-    at: number,
-    nameLength: number,
-    parentHash: number,
-  ): void {
-    const { arena, index } = this.parts;
-    const bytes = arena.chunks[ints[at + BLOB_CHUNK] as number] as Uint8Array;
-    const from = (ints[at + BLOB] as number) & OFFSET_MASK;
-    const to = from + nameLength;
-    check(nameLength > 0, 'znode without a name');
-    const hash = sipHash32(this.keyLow, this.keyHigh, parentHash, bytes, from, to);
-    ints[at + PATH_HASH] = hash;
-    check(index.gather(hash, row), TWINS);
+  /** Checks the next siblings, puts them into `run`, and returns how many there are. */
+  private enterRun(family: Family): number {
+    const { rows, digest } = this.parts;
+    const { families, first, end } = rows;
+    const { parent, pathLength, flag } = family;
+    let { previous, next: row } = family;
+    let length = 0;
+    let nameBytes = 0;
+    let bytes = 0;
+    let digests = 0;
+    while (row !== 0 && length < RUN_ROWS) {
+      if (row < first || row >= end) reject('child of another parent');
+      const chunk = row >>> ROWS_PER_CHUNK_LOG2;
+      const ints = rows.ints[chunk] as Int32Array;
+      const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
+      if (ints[at + PARENT] !== parent) reject('child of another parent');
+      if (ints[at + PREVIOUS_SIBLING] !== previous) reject('siblings out of order');
+      const nameLength = this.claims.claim(row, ints, at);
+      if (((ints[at + BLOB] as number) & FLAG_SYSTEM) !== flag) reject('wrong flag');
+      if (nameLength === 0) reject('znode without a name');
+      digests += (ints[at + DIGEST] as number) >>> 0;
+      nameBytes += nameLength;
+      bytes += Math.max(ints[at + DATA_LENGTH] as number, 0);
+      if (families.hasPage(chunk)) {
+        family.descendants += families.get(row, DESCENDANT_COUNT);
+        this.enterFamily(row, pathLength + 1 + nameLength);
+      }
+      this.run[length++] = row;
+      previous = row;
+      row = ints[at + NEXT_SIBLING] as number;
+    }
+    digest.addSum(digests);
+    this.dataBytes += length * (pathLength + 1) + nameBytes + bytes;
+    rows.sizes.addLong(parent, DESCENDANT_BYTES, bytes);
+    family.descendants += length;
+    family.previous = previous;
+    family.next = row;
+    return length;
+  }
+
+  private hashRun(length: number, parentHash: number): void {
+    const { rows, arena } = this.parts;
+    const { run, entries, keyLow, keyHigh } = this;
+    for (let i = 0; i < length; i++) {
+      const row = run[i] as Row;
+      const ints = rows.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
+      const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
+      const bytes = arena.chunks[ints[at + BLOB_CHUNK] as number] as Uint8Array;
+      const from = (ints[at + BLOB] as number) & OFFSET_MASK;
+      const to = from + rows.nameLength(row);
+      const hash = sipHash32(keyLow, keyHigh, parentHash, bytes, from, to);
+      ints[at + PATH_HASH] = hash;
+      entries.add(hash, row);
+    }
   }
 
   /** What the row says of its znode, beyond where things lie. */
