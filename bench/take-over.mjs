@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
-import { projectRoot } from '../test/lib/servers.mjs';
+import { fourLetterWord, projectRoot } from '../test/lib/servers.mjs';
 import { keepWriting, TakeOver } from '../test/lib/take-over.mjs';
-import { fill } from './fill.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
+import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -24,8 +24,8 @@ const site = await TakeOver.create(directory, {
   kind: `zookeeper-${values.zookeeper}`,
   jvm: [`-Xmx${400 + Math.ceil(znodes / 1500)}m`, '-XX:+UseSerialGC'],
   settings: () => ({ maxSessionTimeout: 600_000 }),
+  data: await zooKeeperDirectory(znodes),
 });
-await fill(site.machines[0].port, znodes);
 if (!values.cold) await site.preload();
 const client = await connect(site.servers(), {
   sessionTimeoutMs: 600_000,
@@ -33,6 +33,10 @@ const client = await connect(site.servers(), {
 });
 await client.create('/writes');
 const writer = keepWriting(client, '/writes');
+await writer.progress();
+// The logs then end at different zxids, as when servers are stopped a moment apart.
+const modes = await site.each(({ port }) => fourLetterWord(port, 'srvr'));
+await site.machines[modes.findIndex((text) => text.includes('Mode: follower'))].zooKeeper.stop();
 await writer.progress();
 const pauseMs = await site.cutOver();
 await writer.progress();
@@ -42,7 +46,8 @@ assert(acknowledged.every((name) => names.has(name)));
 assert((await client.getAllChildrenNumber('/')) > znodes);
 await client.close();
 await site.stop();
+const { fetches } = site;
 if (!values.keep) rmSync(directory, { recursive: true });
 console.log(
-  `${znodes} znodes, ${values.cold ? 'not ' : ''}preloaded: ${pauseMs} ms from SIGTERM until all three serve`,
+  `${znodes} znodes, ${values.cold ? 'not ' : ''}preloaded: ${pauseMs} ms from SIGTERM until all three serve; ${fetches} fetched a snapshot`,
 );

@@ -91,6 +91,7 @@ export class ProcessStatus implements ServerStatus {
   storage: StorageStatus = unopenedStorage();
   tls: NonNullable<ServerStatus['tls']> = () => null;
   securePort: () => number | null = () => null;
+  lateWrites: NonNullable<ServerStatus['lateWrites']> = { isDetected: false };
   /** Null until the first instance accepts clients. */
   clients: ClientAccess | null = null;
   private readonly clock: Clock;

@@ -171,6 +171,8 @@ export interface ServerStatus {
   /** Null for a server that takes no part. */
   readonly gossip: GossipStatus | null;
   readonly tls?: TransportSecurity['status'];
+  /** Whether ZooKeeper's log has grown since the take-over. */
+  readonly lateWrites?: { readonly isDetected: boolean };
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
   readonly storage: StorageStatus;

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import type { LoadedConfig } from '../config/load.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import { unusable } from '../datadir/offline.ts';
+import { unusable } from '../datadir/unusable.ts';
 import type { ZooKeeperStatus } from '../datadir/zookeeper/reader.ts';
 import { checkCredentials } from '../entry/server.ts';
 import type { Disk } from '../io/disk.ts';

@@ -1,7 +1,7 @@
 import type { Disk } from '../io/disk.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
 import { writeMarker } from '../storage/marker.ts';
-import { unusable } from './offline.ts';
+import { unusable } from './unusable.ts';
 
 const NAME = 'exported';
 const TEXT = 'This data was exported to ZooKeeper. This file keeps Quoll from starting on it.\n';

@@ -7,12 +7,12 @@ import type { Secrets } from '../io/secrets.ts';
 import type { HardState } from '../paxos/hard-state.ts';
 import { replay } from '../replica/replay.ts';
 import type { State } from '../state/state.ts';
-import { StorageError } from '../storage/errors.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Anchor, Identity, StorageOptions } from '../storage/types.ts';
 import { recover } from './recover.ts';
+import { unusable } from './unusable.ts';
 
 /** What operations on the directory of a stopped server need. */
 export interface OfflineIo {
@@ -29,10 +29,6 @@ export interface OfflineIo {
 export interface Directories {
   readonly dataDir: string;
   readonly dataLogDir?: string;
-}
-
-export function unusable(path: string, what: string, advice: string): StorageError {
-  return new StorageError('foreign', path, -1, -1, what, advice);
 }
 
 export async function requireData(disk: Disk, dataDir: string): Promise<void> {

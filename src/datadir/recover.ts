@@ -8,10 +8,10 @@ import { decodeHardState, type HardState, stateIn } from '../paxos/hard-state.ts
 import { Quorums } from '../paxos/quorum.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { replay } from '../replica/replay.ts';
-import { StateLoader } from '../state/loader.ts';
 import { State } from '../state/state.ts';
 import { GENESIS_HASH } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
+import { SnapshotLoader } from './snapshot-loader.ts';
 
 export interface Recovered {
   readonly state: State;
@@ -59,7 +59,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const base = await storage.loadSnapshot(async (snapshot) => {
     const anchor = { slot: snapshot.slot, hash: snapshot.hash.slice() };
     if (options.written?.slot === snapshot.slot) return { state: options.written, ...anchor };
-    const loader = new StateLoader(treeOptions);
+    const loader = new SnapshotLoader(treeOptions, secrets);
     for await (const slice of snapshot.slices) {
       loader.accept(slice);
       if (!loader.keepsSlices) snapshot.reuseMemory();

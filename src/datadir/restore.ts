@@ -3,7 +3,6 @@ import { Writer } from '../base/writer.ts';
 import { openEntry } from '../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../state/command.ts';
 import { Identities } from '../state/identities.ts';
-import { StateLoader } from '../state/loader.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
 import { withFile } from '../storage/files.ts';
@@ -12,11 +11,13 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import type { LogPosition } from './log/record.ts';
-import { copyMyid, type Directories, type OfflineIo, requireData, unusable } from './offline.ts';
+import { copyMyid, type Directories, type OfflineIo, requireData } from './offline.ts';
 import type { OnProgress } from './progress.ts';
 import { seedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
+import { SnapshotLoader } from './snapshot-loader.ts';
 import { type ReplayBase, StoredLog } from './stored-log.ts';
+import { unusable } from './unusable.ts';
 import { zxidText } from './zookeeper/format.ts';
 
 /** `until` is inclusive; without it the whole log counts. */
@@ -86,7 +87,7 @@ function loadBackup(
   path: string,
 ): Promise<State> {
   return withFile(disk, path, async (file) => {
-    const loader = new StateLoader({ seed: seedOf(secrets), keepsSlices: true });
+    const loader = new SnapshotLoader({ seed: seedOf(secrets), keepsSlices: true }, secrets);
     let done = 0;
     try {
       const { bytes, footer } = await readSnapshotInfo(file, checksums, null);

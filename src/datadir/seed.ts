@@ -8,11 +8,13 @@ import { removeIdentity } from '../storage/identity.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import { findUsedSegment } from '../storage/segments.ts';
 import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshot-file.ts';
+import type { StagedSnapshot } from '../storage/staged-snapshot.ts';
 import type { Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Identity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
-import { type Directories, type OfflineIo, openLog, unusable, withStorage } from './offline.ts';
+import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
+import { unusable } from './unusable.ts';
 
 const MARKER = 'seed';
 /** The marker's text while the directory is being filled or emptied by a starting server. */
@@ -24,6 +26,14 @@ export interface SeedContent {
   readonly state: State;
   /** Absent: a member that starts on the directory is the sole voter, and waits for no peer. */
   readonly seed?: Seed;
+}
+
+/** A state whose snapshot is already written, except for its header. */
+export interface StagedState {
+  readonly state: State;
+  readonly file: StagedSnapshot;
+  /** The hash of slot 1, which all servers must share. */
+  readonly hash: Uint8Array;
 }
 
 /**
@@ -63,10 +73,10 @@ export async function seedOwnDirectory(
   io: OfflineIo,
   target: Directories,
   identity: Identity,
-  state: State,
+  content: State | StagedState,
 ): Promise<void> {
   await mark(io.disk, target.dataDir, DISCARD);
-  await formatWith(io, target, identity, state);
+  await formatWith(io, target, identity, content);
   await writeSeed(io.disk, target.dataDir, SPENT);
 }
 
@@ -74,11 +84,14 @@ function formatWith(
   io: OfflineIo,
   target: Directories,
   identity: Identity,
-  state: State,
+  content: State | StagedState,
 ): Promise<void> {
   return withStorage(io, target, identity, async (storage) => {
     await openLog(storage);
-    await beginHistory(io, storage, state);
+    if (!('file' in content)) return beginHistory(io, storage, content);
+    const { state, file, hash } = content;
+    state.applied(SEED_SLOT);
+    await storage.beginWith({ slot: SEED_SLOT, hash, zxid: state.zxid }, file);
   });
 }
 

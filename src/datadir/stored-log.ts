@@ -1,7 +1,6 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { StateLoader } from '../state/loader.ts';
 import { State } from '../state/state.ts';
 import { firstNeeded } from '../storage/covered.ts';
 import { StorageError } from '../storage/errors.ts';
@@ -17,6 +16,7 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
 import type { Anchor, LogEntry } from '../storage/types.ts';
 import { seedOf } from './recover.ts';
+import { SnapshotLoader } from './snapshot-loader.ts';
 
 export interface StoredLogIo {
   readonly disk: Disk;
@@ -122,7 +122,7 @@ export class StoredLog {
     const { disk, checksums, clusterId, secrets } = this.place;
     const options = { seed: seedOf(secrets), verifyContent: false, keepsSlices: true };
     if (path === null) return new State(options);
-    const loader = new StateLoader(options);
+    const loader = new SnapshotLoader(options, secrets);
     await withFile(disk, path, async (file) => {
       const { bytes, footer } = await readSnapshotInfo(file, checksums, clusterId);
       for await (const slice of readSlices(file, checksums, bytes, footer, true))

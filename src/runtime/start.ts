@@ -16,7 +16,8 @@ import { ObserverRole } from './roles/observer.ts';
 import type { ServerRole } from './roles/role.ts';
 import { StandaloneRole } from './roles/standalone.ts';
 import { VoterDataError } from './roles/startup-checks.ts';
-import { bootstrapFromOffer } from './seed/bootstrap.ts';
+import { bootstrapFromOffer, type Offer } from './seed/bootstrap.ts';
+import { LateWrites } from './seed/late-writes.ts';
 import { completeTakeOver, findOffer } from './seed/take-over.ts';
 import { type RunningServer, ServerProcess } from './server-process.ts';
 
@@ -63,6 +64,12 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
   status.securePort = () => listener.securePort;
   let io = config.peersOnLoopback ? loopbackOnly(baseIo) : baseIo;
   let role: ServerRole | undefined;
+  let offer: Offer | null = null;
+  let httpOpened: Promise<void> | undefined;
+  const openHttp = async (): Promise<void> => {
+    httpOpened ??= io.http?.open(status);
+    await httpOpened;
+  };
   try {
     io.onStatus?.(status);
     if (!config.dataDirAutocreate) await refuseMissingDirectories(io.disk, config);
@@ -73,19 +80,21 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     }
     io = withPeerSecurity(config, await withKeys(config, io));
     listener.holdsClients = config.ensemble === null;
-    const offer = await findOffer(config, io, listener);
+    offer = await findOffer(config, io, { listener, openHttp });
     // A failure is reported after recovery, so that a second server on the same directory and port
     // fails on the directory lock.
     await listener.listen();
-    if (io.http !== undefined) await io.http.open(status);
+    if (io.http !== undefined) await openHttp();
     role = await openRole(config, io);
     listener.holdsClients = !role.isReplicated;
     // A member has waited for its own name to resolve, which may be the client address too.
     if (role.isReplicated) await listener.listen();
     if (offer !== null) {
       await bootstrapFromOffer(config, io, role, offer);
+      await offer.stage?.discard();
       await completeTakeOver(config, io);
     }
+    const lateWrites = offer === null ? null : await LateWrites.check(config, io);
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
     if ((gossips || role.isReplicated) && !config.authenticatesPeers)
       io.logger.warn({}, UNENCRYPTED);
@@ -98,12 +107,18 @@ async function startRole(config: ServerConfig, baseIo: Io): Promise<RunningServe
     );
     await server.start(offer?.state ?? undefined);
     io.audit?.start();
+    if (lateWrites !== null) {
+      status.lateWrites = lateWrites;
+      lateWrites.start();
+      void server.done.then(() => lateWrites.stop());
+    }
     return server;
   } catch (error) {
     status.stop();
     await Promise.all([listener.close(), role?.close(), io.http?.close()]);
     io.keyFile?.stop();
     io.peerSecurity?.stop();
+    await offer?.stage?.discard();
     throw error;
   }
 }

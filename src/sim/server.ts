@@ -1,3 +1,4 @@
+import type { HttpControl } from '../admin/http/host.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { Prng } from '../base/prng.ts';
 import { utf8Encode } from '../base/utf8.ts';
@@ -32,6 +33,7 @@ export interface Surroundings {
 /** What all servers of a run have in common besides their files. */
 export interface ServerSetup {
   readonly messageSizes: MessageSizes;
+  readonly http?: HttpControl;
   readonly onStatus?: (status: ServerStatus) => void;
   readonly prepare?: (blank: State) => void;
   /** Absent: gossip can't be sealed. */

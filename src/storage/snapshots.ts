@@ -21,7 +21,7 @@ import type { SliceSource, SnapshotContent, SnapshotHandle, SnapshotInfo } from 
  * Small enough that copying and summing one does not delay the loop, and room for all rows of a
  * chunk of the tree: the loader leaves them where they were read to.
  */
-const SLICE_BYTES = 266_240;
+export const SLICE_BYTES = 266_240;
 /** Synced on the way, so that the last sync does not flood the device while appends wait. */
 const SYNC_EVERY_BYTES = 8_388_608;
 

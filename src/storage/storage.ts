@@ -18,6 +18,7 @@ import { refuseForeignLog } from './segments.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import { Snapshots } from './snapshots.ts';
 import { reserveBytesFor } from './space-budget.ts';
+import type { StagedSnapshot } from './staged-snapshot.ts';
 import { createSuperblocks, readSuperblocks } from './superblock.ts';
 import { SuperblockStore } from './superblock-store.ts';
 import type {
@@ -351,10 +352,12 @@ export class Storage {
   }
 
   /** Starts the history at this snapshot. Earlier snapshots and the log are removed. */
-  async beginWith(header: SnapshotHeader, source: SliceSource): Promise<void> {
+  async beginWith(header: SnapshotHeader, source: SliceSource | StagedSnapshot): Promise<void> {
     assert(header.slot > this.log.tail.slot, 'the initial snapshot must follow the log');
     await this.superblock.update({ installSlot: header.slot });
-    await this.snapshots.write(header, source);
+    if ('seal' in source)
+      await this.snapshots.take(await source.seal(this.identity.clusterId, header), header);
+    else await this.snapshots.write(header, source);
     await resetLog(this.superblock, this.log, header);
     for (const earlier of this.snapshots.list().slice(0, -1)) {
       await removeIfThere(this.disk, earlier.file);

@@ -18,6 +18,7 @@ const causes = {
   QuollNotServing: { quoll_serving: 0 },
   QuollVoterOutOfSync: { synced_followers: 1, quorum_size: 3 },
   QuollFrequentElections: { looking_count: '0+1' },
+  QuollZooKeeperStillRunning: { quoll_zookeeper_log_grown: 1 },
   QuollMembershipMismatch: { quoll_membership_mismatch: 1 },
   QuollWritesRefused: { quoll_writes_refused: 1 },
   QuollDiskSpaceLow: { quoll_disk_free_bytes: 1e9, quoll_tree_bytes: 5e8 },

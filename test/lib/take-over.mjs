@@ -1,6 +1,6 @@
 // Three ZooKeeper servers, and the commands with which an operator replaces them by Quoll.
 import { execFile } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { freePort, projectRoot, startServer, writeConfig } from './servers.mjs';
 import { eventually } from './waiting.mjs';
@@ -12,7 +12,10 @@ export async function quoll(args, options) {
 
 export class TakeOver {
   /** `settings(machine)` adds to zoo.cfg. Both servers get `flags`; only ZooKeeper gets `jvm`. */
-  static async create(directory, { kind = 'zookeeper', settings = () => ({}), flags = [], jvm }) {
+  static async create(
+    directory,
+    { kind = 'zookeeper', settings = () => ({}), flags = [], jvm, data },
+  ) {
     const lines = { initLimit: 30, syncLimit: 15 };
     const machines = [];
     for (const id of [1, 2, 3]) {
@@ -27,6 +30,7 @@ export class TakeOver {
     for (const machine of machines) {
       rmSync(machine.home, { recursive: true, force: true });
       machine.config = writeConfig(machine.home, machine.port, { ...lines, ...settings(machine) });
+      if (data !== undefined) cpSync(data, `${machine.home}/data`, { recursive: true });
       writeFileSync(`${machine.home}/data/myid`, `${machine.id}\n`);
     }
     const env = { ...process.env, SERVER_JVMFLAGS: flags.join(' ') };
@@ -77,6 +81,12 @@ export class TakeOver {
       return log.includes(text);
     };
     return this.each((machine) => eventually(text, () => hasLogged(machine.quoll), 600_000));
+  }
+
+  /** How many servers had to fetch a snapshot. */
+  get fetches() {
+    const logs = this.machines.map((machine) => readFileSync(machine.quoll.logPath, 'utf8'));
+    return logs.filter((log) => log.includes('receiving snapshot')).length;
   }
 
   async preload() {

@@ -29,6 +29,12 @@ describe('mntr', () => {
     expect(state).toBe('zk_server_state\tstandalone');
   });
 
+  it('reports a ZooKeeper that has run since the take-over', () => {
+    const key = 'quoll_zookeeper_log_grown';
+    expect(values(wordServer(), key)).toEqual(['0']);
+    expect(values(wordServer({ lateWrites: { isDetected: true } }), key)).toEqual(['1']);
+  });
+
   it('writes whole numbers as such, means and shares with at least one place', () => {
     for (const [key, value] of monitor(wordServer())) {
       if (key === 'zk_version' || key === 'zk_server_state') continue;

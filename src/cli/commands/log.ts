@@ -8,9 +8,9 @@ import {
   type RecordVisitor,
 } from '../../datadir/log/record.ts';
 import { visitZooKeeperLog } from '../../datadir/log/zookeeper-records.ts';
-import { unusable } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { StoredLog } from '../../datadir/stored-log.ts';
+import { unusable } from '../../datadir/unusable.ts';
 import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import type { CommandContext } from '../command.ts';

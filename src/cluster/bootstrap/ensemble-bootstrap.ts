@@ -58,6 +58,8 @@ export interface Ensemble {
    * files it would be a voter, and together with others like it elect a leader of strangers.
    */
   readonly configuration: Configuration;
+  /** Right after a take-over: what a preloaded server needs in place of the first snapshot. */
+  readonly handoff?: Uint8Array | null;
 }
 
 /** How a blank replica comes to its ensemble. */
@@ -415,7 +417,7 @@ export function serveBootstrap(
  * ```
  * note := identity:16 text:ustring isThere:bool
  *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
- *          configuration] [seed, only without an ensemble]
+ *          configuration [handoff:buffer]] [seed, only without an ensemble]
  * ```
  */
 function encodeNote(writer: Writer, note: BootstrapNote): void {
@@ -426,7 +428,7 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
     if (note.seed !== undefined) encodeSeed(writer, note.seed);
     return;
   }
-  const { clusterId, founder, members, genesis, configuration } = note.ensemble;
+  const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
   writer.raw(clusterId);
   writer.i32(founder);
   writer.i32(members.length);
@@ -437,6 +439,7 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   }
   writer.buffer(genesis);
   encodeConfiguration(writer, configuration);
+  if (handoff != null) writer.buffer(handoff);
 }
 
 function decodeNote(reader: Reader): BootstrapNote {
@@ -458,5 +461,10 @@ function decodeNote(reader: Reader): BootstrapNote {
   }
   const genesis = reader.buffer();
   const configuration = decodeConfiguration(reader);
-  return { identity, text, ensemble: { clusterId, founder, members, genesis, configuration } };
+  const handoff = reader.remaining > 0 ? reader.buffer() : null;
+  return {
+    identity,
+    text,
+    ensemble: { clusterId, founder, members, genesis, configuration, handoff },
+  };
 }

@@ -2,7 +2,7 @@ import { uncompress } from 'snappyjs';
 import { errorOf } from '../../base/error-of.ts';
 import { DecodeError } from '../../base/reader.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
-import { unusable } from '../offline.ts';
+import { unusable } from '../unusable.ts';
 import { type ByteSource, Input } from './input.ts';
 
 /** 0x82, "SNAPPY", 0: the stream format of snappy-java. */

@@ -5,10 +5,12 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { Context } from '../../state/context.ts';
 import { Level } from '../../state/ensemble.ts';
 import { CONTAINER_HIGH, kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
+import type { State } from '../../state/state.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import { unusable } from '../offline.ts';
+import { unusable } from '../unusable.ts';
+import { takeList } from './canonical-order.ts';
 import { corruption, longText } from './format.ts';
 import type { Owner, TreeBuilder } from './tree-builder.ts';
 
@@ -52,27 +54,28 @@ export function checkSessions({ owners }: TreeBuilder, directory: string): void 
 
 /**
  * Completes the builder's context as a Quoll state, removing what differs between the servers of
- * one ensemble. Returns the number of ephemerals that were deleted for lack of a session.
+ * one ensemble.
  */
 export function convert(
   builder: TreeBuilder,
   zxid: number,
   secrets: Secrets,
   dropSessions: boolean,
-): number {
-  const { context, tree } = builder;
+): { state: State; warnings: string[] } {
+  const { context, tree, state } = builder;
+  let hasLegacyTtls = false;
   const znodes = tree.count;
   for (const owner of [...builder.owners.values()]) {
     const { high, low, timeoutMs, list } = owner;
-    if (timeoutMs === null) convertLegacyTtls(context, owner);
-    if (timeoutMs === null || dropSessions) builder.closeSession(owner, zxid);
-    else {
-      context.sessions.open(high, low, timeoutMs, secrets.sha256(sessionPassword(high, low)), list);
-      sortList(tree, list);
+    if (timeoutMs === null && (high & ~0xff) === CONTAINER_HIGH) {
+      hasLegacyTtls = true;
+      convertLegacyTtls(context, owner);
     }
+    if (timeoutMs === null || dropSessions) builder.closeSession(owner, zxid);
+    else
+      context.sessions.open(high, low, timeoutMs, secrets.sha256(sessionPassword(high, low)), list);
   }
-  sortList(tree, context.lists.containers);
-  sortList(tree, context.lists.ttls);
+  if (!builder.isSorted || hasLegacyTtls) builder.sortLists();
   // Each server writes this znode itself at startup, and clients would follow its addresses.
   const config = find(tree, CONFIG_PATH);
   tree.setData(config, new Uint8Array(0), 0, 0);
@@ -82,7 +85,10 @@ export function convert(
   recountQuotas(context);
   context.ensemble.raiseLevel(Level.importedSessions);
   context.zxid = zxid;
-  return znodes - tree.count;
+  const deleted = znodes - tree.count;
+  const warnings =
+    deleted > 0 ? [`ephemeral znodes deleted for lack of a session: ${deleted}`] : [];
+  return { state, warnings };
 }
 
 export function configText(tree: Tree): string {
@@ -93,7 +99,6 @@ export function configText(tree: Tree): string {
 
 /** ZooKeeper 3.5.3 stored a TTL under the top bit, where it looks like a closed session. */
 function convertLegacyTtls({ tree, lists }: Context, { high, low, list }: Owner): void {
-  if ((high & ~0xff) !== CONTAINER_HIGH) return;
   for (const row of takeList(tree, list)) {
     tree.setOwner(row, ttlOwnerHigh(0) | high, low);
     tree.listAdd(lists.ttls, row);
@@ -110,21 +115,7 @@ function recountQuotas({ tree, quota, path }: Context): void {
   }
 }
 
-function sortList(tree: Tree, list: number): void {
-  const rows = takeList(tree, list).sort((a, b) => tree.czxid(a) - tree.czxid(b));
-  for (const row of rows) tree.listAdd(list, row);
-}
-
-function takeList(tree: Tree, list: number): Row[] {
-  const rows: Row[] = [];
-  for (let row = tree.listFirst(list); row !== 0; row = tree.listFirst(list)) {
-    tree.listRemove(list, row);
-    rows.push(row);
-  }
-  return rows;
-}
-
-function find(tree: Tree, path: string): Row {
+export function find(tree: Tree, path: string): Row {
   const bytes = utf8Encode(path);
   return tree.find(bytes, 0, bytes.length);
 }

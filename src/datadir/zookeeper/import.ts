@@ -1,7 +1,8 @@
 import type { Disk } from '../../io/disk.ts';
 import { FENCE_NAME, findZooKeeperFile } from '../../storage/zookeeper-fence.ts';
-import { copyMyid, type Directories, type OfflineIo, unusable } from '../offline.ts';
+import { copyMyid, type Directories, type OfflineIo } from '../offline.ts';
 import { seedDirectory } from '../seed.ts';
+import { unusable } from '../unusable.ts';
 import {
   listFiles,
   locateDirectories,

@@ -2,12 +2,12 @@ import { assert } from '../../base/assert.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../io/disk.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { State, type StateOptions } from '../../state/state.ts';
+import type { State, StateOptions } from '../../state/state.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { withFile } from '../../storage/files.ts';
-import { unusable } from '../offline.ts';
 import type { OnProgress } from '../progress.ts';
 import { seedOf } from '../recover.ts';
+import { unusable } from '../unusable.ts';
 import { withDecompression } from './compression.ts';
 import { checkAcls, checkSessions, configText, convert } from './conversion.ts';
 import {
@@ -20,6 +20,7 @@ import {
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
 import { fileSource, TRUNCATED } from './input.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
+import type { LogEnd } from './log-watch.ts';
 import { Replay } from './replay.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TreeBuilder } from './tree-builder.ts';
@@ -94,7 +95,6 @@ export class ZooKeeperReader {
   private readonly stateOptions: StateOptions;
   private readonly directories: ZooKeeperDirectories;
   private load: Load | null = null;
-  private finishedAt: Load['log'] = null;
 
   constructor(options: ZooKeeperReaderOptions) {
     const { secrets, maxTreeBytes, levelSupported } = options;
@@ -117,31 +117,31 @@ export class ZooKeeperReader {
     return this.describe(await this.catchUp('poll'));
   }
 
-  /** Reads the rest after ZooKeeper has stopped. */
-  async finish(): Promise<ZooKeeperData> {
-    const { secrets, dropSessions = false } = this.options;
-    const load = await this.catchUp('final');
-    this.load = null;
-    this.finishedAt = load.log;
-    const status = await this.describe(load);
-    const { builder, zxid } = load.replay;
-    const deleted = convert(builder, zxid, secrets, dropSessions);
-    const state = new State(this.stateOptions, builder.context);
-    const warnings = [...status.warnings];
-    if (deleted > 0) warnings.push(`ephemeral znodes deleted for lack of a session: ${deleted}`);
-    return { ...status, znodes: state.tree.count, sessions: state.sessions.size, warnings, state };
+  /** What has been read so far; another object once the reader has started over. */
+  get replay(): Replay | null {
+    return this.load?.replay ?? null;
   }
 
-  /** True if the log has grown since `finish`, or since the previous call. */
-  async hasGrown(): Promise<boolean> {
-    const { disk } = this.options;
-    const newest = (await listFiles(disk, this.directories.logs, 'log')).at(-1);
-    if (newest === undefined) return false;
-    if (newest.zxid !== this.finishedAt?.zxid) return true;
-    const { cursor } = this.finishedAt;
-    const { offset } = cursor;
-    await withFile(disk, newest.path, (file) => cursor.read(file, { onTransaction: () => {} }));
-    return cursor.offset > offset;
+  get logEnd(): LogEnd {
+    const log = this.load?.log;
+    return { log: log?.zxid ?? 0, offset: log?.cursor.offset ?? 0 };
+  }
+
+  /** Reads the rest after ZooKeeper has stopped. */
+  async readToEnd(): Promise<ZooKeeperStatus> {
+    return this.describe(await this.catchUp('final'));
+  }
+
+  /** Converts the data, given the result of `readToEnd` if that has been called already. */
+  async finish(atEnd?: ZooKeeperStatus): Promise<ZooKeeperData> {
+    const { secrets, dropSessions = false } = this.options;
+    const status = atEnd ?? (await this.readToEnd());
+    const { replay } = this;
+    assert(replay !== null, 'no data is loaded');
+    this.load = null;
+    const { state, warnings } = convert(replay.builder, replay.zxid, secrets, dropSessions);
+    const counts = { znodes: state.tree.count, sessions: state.sessions.size };
+    return { ...status, ...counts, warnings: [...status.warnings, ...warnings], state };
   }
 
   private async catchUp(pass: Pass): Promise<Load> {

@@ -32,6 +32,7 @@ export class Replay {
   mismatch: StorageError | null = null;
   /** Every snapshot in the directory, readable or not: its name proves that its zxid committed. */
   snapshots: readonly ZooKeeperFile[] = [];
+  onApplied: ((transaction: Transaction) => void) | null = null;
   private wasError = false;
 
   constructor(builder: TreeBuilder, snapshot: LoadedSnapshot | null) {
@@ -62,6 +63,7 @@ export class Replay {
     this.zxid = zxid;
     this.wasError = transaction.type === Op.error;
     this.transactions++;
+    this.onApplied?.(transaction);
     this.compareSnapshotDigest();
     if (digest !== null) this.compare(digest, transaction);
   }

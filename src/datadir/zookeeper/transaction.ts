@@ -24,6 +24,9 @@ export class Operation {
 /** A decoded log entry. It is reused, and valid only until the next entry is read. */
 export class Transaction {
   bytes: Uint8Array = new Uint8Array(0);
+  /** Where the entry's body is in `bytes`. */
+  from = 0;
+  to = 0;
   file = '';
   offset = 0;
   sessionHigh = 0;
@@ -41,6 +44,8 @@ export class Transaction {
 
   decode(body: Reader): void {
     this.bytes = body.bytes;
+    this.from = body.at;
+    this.to = body.end;
     this.sessionHigh = body.i32();
     this.sessionLow = body.i32();
     body.skip(4);

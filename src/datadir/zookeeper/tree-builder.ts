@@ -5,11 +5,12 @@ import { lastSlash } from '../../protocol/paths.ts';
 import { Acl, decodeAcl } from '../../state/acl.ts';
 import type { Context } from '../../state/context.ts';
 import { kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
-import { freshContext, type StateOptions } from '../../state/state.ts';
+import { freshContext, State, type StateOptions } from '../../state/state.ts';
 import { isSystemPath } from '../../state/system-nodes.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import { unusable } from '../offline.ts';
+import { unusable } from '../unusable.ts';
+import { sortList, sortRows } from './canonical-order.ts';
 import { isCreate, isDelete, type Operation, type Transaction } from './transaction.ts';
 
 const OWNER_HEAP_BYTES = 384;
@@ -29,16 +30,21 @@ export interface Owner {
  */
 export class TreeBuilder {
   readonly context: Context;
+  /** Has no sessions before `convert`. */
+  readonly state: State;
   readonly tree: Tree;
   readonly owners: PairMap<Owner> = new PairMap();
   /** Stands for an ACL id that the snapshot lacks, until replay overwrites it. Grants nothing. */
   readonly unknownAcl: Acl = new Acl([{ perms: 0, scheme: '', id: 'unknown ACL id' }]);
   /** Operations whose znode or parent did not exist. */
   misses = 0;
+  /** Children and lists are in canonical order, which `apply` then keeps. */
+  isSorted = false;
   private lastAcl: Acl;
 
-  constructor(options: StateOptions) {
-    this.context = freshContext(options);
+  constructor(options: StateOptions, context: Context = freshContext(options)) {
+    this.context = context;
+    this.state = new State(options, context);
     this.tree = this.context.tree;
     this.lastAcl = this.context.acls.open;
   }
@@ -121,6 +127,7 @@ export class TreeBuilder {
         this.changeChild(transaction, operation);
       else this.update(transaction, operation);
     }
+    if (this.isSorted && type === Op.multi) this.sortCreated(transaction);
     if (type === Op.createSession)
       this.owner(sessionHigh, sessionLow).timeoutMs = transaction.timeoutMs;
     if (type === Op.closeSession) this.closeSession(this.owner(sessionHigh, sessionLow), zxid);
@@ -135,6 +142,29 @@ export class TreeBuilder {
     }
     tree.dropList(list);
     this.owners.delete(high, low);
+  }
+
+  sortLists(): void {
+    const { tree, lists } = this.context;
+    for (const { list } of this.owners.values()) sortList(tree, list);
+    sortList(tree, lists.containers);
+    sortList(tree, lists.ttls);
+  }
+
+  /** A server that reads these znodes from a snapshot cannot know their order in the multi. */
+  private sortCreated({ bytes, operations, zxid }: Transaction): void {
+    const { tree } = this;
+    const rows = operations
+      .filter(({ type }) => isCreate(type))
+      .map(({ pathFrom, pathTo }) => tree.find(bytes, pathFrom, pathTo))
+      .filter((row) => row !== 0 && tree.czxid(row) === zxid);
+    for (const row of sortRows(tree, rows)) {
+      tree.moveToFront(row);
+      const list = this.listOf(tree.ownerHigh(row), tree.ownerLow(row));
+      if (list === 0) continue;
+      tree.listRemove(list, row);
+      tree.listAdd(list, row);
+    }
   }
 
   private changeChild({ bytes, zxid, timeMs }: Transaction, operation: Operation): void {

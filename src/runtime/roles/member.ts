@@ -53,6 +53,9 @@ import {
   logVoterMismatch,
 } from './startup-checks.ts';
 
+/** A peer that asks later fetches a snapshot. */
+const HANDOFF_MS = 30_000;
+
 /** A server that a server line names, whether it votes or observes. */
 export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = false;
@@ -63,6 +66,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   serverLines: ServerLines | null = null;
   /** Set if the ensemble starts, or has started, from existing data. */
   seed: Seed | undefined;
+  private handoff: Uint8Array | null = null;
+  private cancelHandoffTimer = (): void => {};
   private readonly text: string;
   private bootstrapper: EnsembleBootstrap | null = null;
 
@@ -147,6 +152,13 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return genesisBody({ ...this.config, servers }, clusterId, identities);
   }
 
+  offerHandoff(handoff: Uint8Array): void {
+    this.handoff = handoff;
+    this.cancelHandoffTimer = this.io.clock.after(HANDOFF_MS, () => {
+      this.handoff = null;
+    });
+  }
+
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
@@ -178,7 +190,12 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       if (present === null) return null;
       const configuration = configurationIn(present);
       const members = present.members.map(knownMember);
-      return { identity, text, ensemble: { clusterId, members, configuration, ...slotOne } };
+      const { handoff } = this;
+      return {
+        identity,
+        text,
+        ensemble: { clusterId, members, configuration, handoff, ...slotOne },
+      };
     };
     serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
     serveProbes(this, clusterId);
@@ -201,6 +218,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.bootstrapper?.stop();
+    this.cancelHandoffTimer();
     await this.local.close();
     await this.listener.close();
   }

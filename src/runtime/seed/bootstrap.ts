@@ -1,7 +1,9 @@
+import { Writer } from '../../base/writer.ts';
+import type { Ensemble } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { replayAll, unusable, withStorage } from '../../datadir/offline.ts';
+import { replayAll, withStorage } from '../../datadir/offline.ts';
 import {
   beginHistory,
   discardSeed,
@@ -9,6 +11,8 @@ import {
   seedOwnDirectory,
   writeSeed,
 } from '../../datadir/seed.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
 import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
 import { pathsOf } from '../../storage/files.ts';
@@ -19,6 +23,7 @@ import type { Io } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
+import type { Stage } from './stage.ts';
 
 const EPOCH = 2 ** 32;
 const VERIFY_EVERY_MS = 200;
@@ -26,8 +31,9 @@ const VERIFY_EVERY_MS = 200;
 /** The existing data with which a server starts. */
 export interface Offer {
   readonly seed: Seed;
-  /** Null if the state is only in the data directory, or that of a peer has been chosen. */
+  /** Null if the state is staged or in the data directory, or that of a peer has been chosen. */
   state: State | null;
+  readonly stage?: Stage;
   /** Throws if the source has changed since it was read. */
   readonly verify?: () => Promise<void>;
 }
@@ -47,7 +53,7 @@ export async function storedOffer(
 
 /**
  * Turns an offer into the start of a history. In an ensemble the voter with the newest seed writes
- * a snapshot that includes the membership; the others end up empty and fetch that snapshot.
+ * a snapshot that includes the membership; the others complete their staged one, or fetch it.
  */
 export async function bootstrapFromOffer(
   config: ServerConfig,
@@ -56,7 +62,8 @@ export async function bootstrapFromOffer(
   offer: Offer,
 ): Promise<void> {
   if (role instanceof MemberRole) {
-    if (offer.seed.kind !== 'spent') await bootstrapMember(config, io, role, offer);
+    if (offer.seed.kind !== 'spent' || offer.stage !== undefined)
+      await bootstrapMember(config, io, role, offer);
     role.seed = SPENT;
   } else if (!role.isReplicated) {
     await bootstrapStandalone(config, io, role, offer);
@@ -67,12 +74,18 @@ async function bootstrapStandalone(
   config: ServerConfig,
   io: Io,
   role: ServerRole,
-  { seed, state }: Offer,
+  offer: Offer,
 ): Promise<void> {
   const { dataDir } = config;
-  if (state !== null) {
-    const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.replicaId() };
-    openEpochAfter(state, [seed]);
+  const { seed, state, stage } = offer;
+  const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.replicaId() };
+  const firstZxid = epochAfter([seed]);
+  if (stage !== undefined) {
+    const staged = await stage.create({ lastZxid: seed.zxid, firstZxid, genesis: null }, seed.zxid);
+    await seedOwnDirectory(io, config, identity, staged);
+    offer.state = staged.state;
+  } else if (state !== null) {
+    state.zxid = firstZxid;
     await seedOwnDirectory(io, config, identity, state);
   } else if (seed.kind !== 'spent') {
     await writeSeed(io.disk, dataDir, SPENT);
@@ -91,30 +104,43 @@ async function bootstrapMember(
   role: MemberRole,
   offer: Offer,
 ): Promise<void> {
-  const { seed, state } = offer;
+  const { seed, state, stage } = offer;
   const { disk, logger } = io;
   const zxid = `0x${seed.zxid.toString(16)}`;
   logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
   role.seed = seed;
   const result = await whileCurrent(io, offer, abortable(io.stopped, role.negotiate()));
   if (result.kind === 'enter') {
-    offer.state = null;
     logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
-    await (state === null
-      ? discardSeed(disk, config.dataDir)
-      : writeSeed(disk, config.dataDir, SPENT));
+    offer.state =
+      stage === undefined ? null : await adopt(config, io, role, stage, result.ensemble);
+    if (state === null && stage === undefined) await discardSeed(disk, config.dataDir);
+    else if (offer.state === null) await writeSeed(disk, config.dataDir, SPENT);
     return;
   }
   logger.info({ zxid }, 'creating the ensemble from the data of this server');
+  const firstZxid = epochAfter(result.seeds);
+  const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.identity };
+  if (stage !== undefined) {
+    const genesis = role.genesisBody(identity.clusterId, result);
+    const zxids = result.seeds.filter(({ kind }) => kind !== 'spent').map((one) => one.zxid);
+    const staged = await stage.create(
+      { lastZxid: seed.zxid, firstZxid, genesis },
+      Math.min(...zxids),
+    );
+    await seedOwnDirectory(io, config, identity, staged);
+    role.offerHandoff(staged.handoff);
+    offer.state = staged.state;
+    return;
+  }
   const addMembers = (first: State, clusterId: Uint8Array): State => {
-    openEpochAfter(first, result.seeds);
+    first.zxid = Math.max(first.zxid, firstZxid);
     replay(first, [
       genesisEntry(chainHash(io.checksums), role.serverId, role.genesisBody(clusterId, result)),
     ]);
     return first;
   };
   if (state !== null) {
-    const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.identity };
     await seedOwnDirectory(io, config, identity, addMembers(state, identity.clusterId));
     return;
   }
@@ -123,6 +149,38 @@ async function bootstrapMember(
     await beginHistory(io, storage, addMembers(stored.state, storage.identity.clusterId));
   });
   await writeSeed(disk, config.dataDir, SPENT);
+}
+
+/** Makes the staged data this server's first snapshot; null if it has to fetch one. */
+async function adopt(
+  config: ServerConfig,
+  io: Io,
+  role: MemberRole,
+  stage: Stage,
+  { clusterId, configuration, handoff }: Ensemble,
+): Promise<State | null> {
+  const refuse = (reason: string): null => {
+    io.logger.warn({ reason }, 'cannot use the preloaded data; fetching a snapshot');
+    return null;
+  };
+  if (handoff == null) return refuse('the peer has no preloaded transactions');
+  // Until its first vote, a server takes the voters of slot 1 from its own server lines.
+  if (!sameConfiguration(configuration, role.initialConfiguration))
+    return refuse('the voters differ from the server lines');
+  const staged = await stage.adopt(handoff);
+  if (typeof staged === 'string') return refuse(staged);
+  await seedOwnDirectory(io, config, { clusterId, replicaId: role.identity }, staged);
+  role.offerHandoff(handoff);
+  return staged.state;
+}
+
+function sameConfiguration(...configurations: [Configuration, Configuration]): boolean {
+  const [a, b] = configurations.map((configuration) => {
+    const writer = new Writer();
+    encodeConfiguration(writer, configuration);
+    return writer.written().join();
+  });
+  return a === b;
 }
 
 /**
@@ -148,11 +206,11 @@ async function whileCurrent<T>({ clock }: Io, { verify }: Offer, task: Promise<T
 }
 
 /** After an election without writes, clients have seen an epoch that no log contains. */
-function openEpochAfter(state: State, seeds: readonly Seed[]): void {
+function epochAfter(seeds: readonly Seed[]): number {
   const epochs = seeds.flatMap((seed) => [
     seed.epoch,
     seed.acceptedEpoch,
     Math.floor(seed.zxid / EPOCH),
   ]);
-  state.zxid = Math.max(state.zxid, (Math.max(...epochs) + 1) * EPOCH);
+  return (Math.max(...epochs) + 1) * EPOCH;
 }

@@ -1,6 +1,6 @@
 import type { ServerConfig } from '../../config/server-config.ts';
-import { unusable } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
+import { unusable } from '../../datadir/unusable.ts';
 import { VERSION_DIRECTORY, zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { ZooKeeperReader, type ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';

@@ -1,10 +1,11 @@
-import { unusable } from '../../datadir/offline.ts';
+import { unusable } from '../../datadir/unusable.ts';
 import type { ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Io } from '../io.ts';
+import { removeStaleStage, type Stage } from './stage.ts';
 
 /** Written by the server: `ready`, or why it is not. */
 const STATUS = 'preload';
@@ -18,6 +19,7 @@ interface PreloadOptions {
   readonly dataDir: string;
   readonly io: Io;
   readonly reader: ZooKeeperReader;
+  readonly stage: Stage;
   /** Loads the data; throws if it cannot be taken over. */
   readonly check: () => Promise<unknown>;
   /** False while ZooKeeper listens. */
@@ -36,6 +38,7 @@ export async function preload(options: PreloadOptions): Promise<void> {
   try {
     await removeIfThere(disk, `${own}/${CUTOVER}`);
     await writeMarker(disk, own, STATUS, 'it is still loading');
+    await removeStaleStage(disk, options.dataDir);
     await options.check();
     await followUntilCutover(options, own);
   } finally {
@@ -45,7 +48,7 @@ export async function preload(options: PreloadOptions): Promise<void> {
 }
 
 async function followUntilCutover(
-  { io, reader, bindPorts }: PreloadOptions,
+  { io, reader, stage, bindPorts }: PreloadOptions,
   own: string,
 ): Promise<void> {
   const { disk, clock, logger, stopped } = io;
@@ -53,6 +56,15 @@ async function followUntilCutover(
   let isArmed = false;
   for (;;) {
     const status = await follow(reader);
+    const { replay } = reader;
+    // A rewrite would lengthen the pause, so it waits longer once the cutover is requested.
+    if (stage.follows(replay) && stage.trailerShare < (isArmed ? 1 : 0.5)) await stage.flush();
+    else if (replay?.isFuzzy === false) {
+      reported = 'it is writing a snapshot';
+      await writeMarker(disk, own, STATUS, reported);
+      await stage.write(replay);
+      continue;
+    } else await stage.discard();
     if (status !== reported) {
       reported = status;
       await writeMarker(disk, own, STATUS, status);

@@ -1,9 +1,12 @@
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { unusable } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { writeSeed } from '../../datadir/seed.ts';
-import type { ZooKeeperData, ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { LogWatch } from '../../datadir/zookeeper/log-watch.ts';
+import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
@@ -11,7 +14,6 @@ import { zooKeeperDataError } from '../../storage/format.ts';
 import { removeIdentity } from '../../storage/identity.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import {
-  type Fence,
   fencePath,
   findZooKeeperFile,
   readFence,
@@ -21,21 +23,25 @@ import {
 import type { ClientListener } from '../client-listener.ts';
 import type { Io } from '../io.ts';
 import { type Offer, storedOffer } from './bootstrap.ts';
+import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
 import { inspect, openReader, twoHistoriesError } from './preflight.ts';
 import { preload } from './preload.ts';
+import { removeStaleStage, Stage } from './stage.ts';
 
 const PROGRESS_EVERY_MS = 5_000;
 const GROWING = 'the transaction log is still growing';
+
+interface Ports {
+  readonly listener: ClientListener;
+  /** Lets liveness probes succeed during the load. These ports are ZooKeeper's until it stops. */
+  openHttp(): Promise<void>;
+}
 
 /**
  * The existing data with which the server starts; null if there is none. With quoll.takeOver this
  * fences and reads ZooKeeper's files, once ZooKeeper has released the client port.
  */
-export async function findOffer(
-  config: ServerConfig,
-  io: Io,
-  listener: ClientListener,
-): Promise<Offer | null> {
+export async function findOffer(config: ServerConfig, io: Io, ports: Ports): Promise<Offer | null> {
   const { disk } = io;
   const { dataDir, dataLogDir } = config;
   const isEnabled = config.takeOver !== 'false' && config.join.addresses.length === 0;
@@ -60,15 +66,23 @@ export async function findOffer(
     return null;
   }
   if (!isEnabled) throw zooKeeperDataError(file, dataDir);
-  return takeOver(config, io, listener, fence);
+  const stage = config.takeOver === 'preload' && fence === null ? new Stage(io, dataDir) : null;
+  try {
+    return await takeOver(config, io, ports, stage);
+  } catch (error) {
+    await stage?.discard();
+    throw error;
+  }
 }
 
 /** Records outside Quoll's directory that ZooKeeper's files are outdated from now on. */
 export async function completeTakeOver(
-  { dataLogDir }: ServerConfig,
+  { dataDir, dataLogDir }: ServerConfig,
   { disk, logger }: Io,
 ): Promise<void> {
   if ((await readFence(disk, dataLogDir)) !== 'pending') return;
+  await removeStaleStage(disk, dataDir);
+  await disk.syncDirectory(pathsOf(dataDir).own);
   await writeFence(disk, dataLogDir, 'complete');
   logger.info({}, 'take-over complete');
 }
@@ -76,8 +90,8 @@ export async function completeTakeOver(
 async function takeOver(
   config: ServerConfig,
   io: Io,
-  listener: ClientListener,
-  fence: Fence | null,
+  ports: Ports,
+  stage: Stage | null,
 ): Promise<Offer> {
   const { disk, logger } = io;
   const { dataDir, dataLogDir, ensemble } = config;
@@ -92,58 +106,80 @@ async function takeOver(
     }
     return status.zxid;
   };
-  const preloads = config.takeOver === 'preload' && fence === null;
-  if (preloads) await preload({ dataDir, io, reader, check, bindPorts: () => bindPorts(listener) });
-  else if (!(await bindPorts(listener))) throw stillRunning(dataDir, 'the client port is in use');
+  const bindPorts = (): Promise<boolean> => bindClientPorts(ports.listener);
+  if (stage !== null) await preload({ dataDir, io, reader, stage, check, bindPorts });
+  else if (await bindPorts()) await removeStaleStage(disk, dataDir);
+  else throw stillRunning(dataDir, 'the client port is in use');
+  await ports.openHttp();
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   if (own !== undefined && !isVoter(own)) {
     await writeFence(disk, dataLogDir, 'pending');
     await writeSeed(disk, dataDir, SPENT);
-    return { seed: SPENT, state: null };
+    return { seed: SPENT, state: null, ...(stage?.follows(reader.replay) ? { stage } : {}) };
   }
   // Before the fence, so that ZooKeeper can simply be restarted if its files are unusable.
-  const zxidAtStop = preloads ? await reader.follow() : await check();
-  const {
-    state,
-    zxid,
-    currentEpoch: epoch,
-    acceptedEpoch,
-    znodes,
-    sessions,
-    warnings,
-  } = await fenceAndFinish(config, io, reader, zxidAtStop);
-  const fields = {
-    zxid: `0x${zxid.toString(16)}`,
-    znodes,
-    sessions,
-    warnings,
-    fence: fencePath(dataLogDir),
+  const zxidAtStop = stage === null ? await check() : await reader.follow();
+  const status = await fenceAndRead(config, io, reader, zxidAtStop);
+  const { zxid, currentEpoch: epoch, acceptedEpoch } = status;
+  const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid };
+  const verify = await watchLog(config, io, { zxid, ...reader.logEnd });
+  const report = ({ znodes, sessions, warnings }: ZooKeeperStatus): void => {
+    const fields = {
+      zxid: zxidText(zxid),
+      znodes,
+      sessions,
+      warnings,
+      fence: fencePath(dataLogDir),
+    };
+    logger.info(fields, "take-over: ZooKeeper's files are loaded and fenced");
   };
-  logger.info(fields, "take-over: ZooKeeper's files are loaded and fenced");
-  const verify = async (): Promise<void> => {
-    if (!(await reader.hasGrown())) return;
-    // An ensemble that lists this identity has compared the outdated seed, and must not be entered.
+  if (stage?.follows(reader.replay)) {
+    report(status);
+    return { seed, state: null, stage, verify };
+  }
+  await stage?.discard();
+  const data = await reader.finish(status);
+  report(data);
+  return { seed, state: data.state, verify };
+}
+
+/** Records the end of ZooKeeper's log. The result throws once the log has grown. */
+async function watchLog(
+  { dataDir, dataLogDir }: ServerConfig,
+  { disk }: Io,
+  end: FencedEnd,
+): Promise<() => Promise<void>> {
+  // An ensemble that lists this identity has compared the outdated seed, and must not be entered.
+  const dropIdentity = async (): Promise<void> => {
     await removeIdentity(disk, dataDir);
     await disk.syncDirectory(pathsOf(dataDir).own);
+  };
+  const earlier = await readFencedEnd(disk, dataDir);
+  if (earlier !== null && earlier.zxid < end.zxid) await dropIdentity();
+  await writeFencedEnd(disk, dataDir, end);
+  const watch = new LogWatch(disk, zooKeeperDirectories(dataDir, dataLogDir).logs, end);
+  return async () => {
+    await watch.poll();
+    if (!watch.hasGrown) return;
+    await dropIdentity();
     throw stillRunning(dataDir, GROWING);
   };
-  return { seed: { kind: 'take-over', epoch, acceptedEpoch, zxid }, state, verify };
 }
 
 /** A failure lifts a new fence. An earlier one stays, because peers may rely on that attempt. */
-async function fenceAndFinish(
+async function fenceAndRead(
   { dataDir, dataLogDir }: ServerConfig,
   { disk }: Io,
   reader: ZooKeeperReader,
   zxidAtStop: number,
-): Promise<ZooKeeperData> {
+): Promise<ZooKeeperStatus> {
   const isNew = (await readFence(disk, dataLogDir)) === null;
   await writeFence(disk, dataLogDir, 'pending');
   try {
-    const data = await reader.finish();
+    const status = await reader.readToEnd();
     // A free port proves nothing if ZooKeeper runs in another network namespace.
-    if (data.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
-    return data;
+    if (status.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
+    return status;
   } catch (error) {
     if (isNew) await removeFence(disk, dataLogDir);
     throw error;
@@ -151,7 +187,7 @@ async function fenceAndFinish(
 }
 
 /** False while another process listens on a client port. */
-async function bindPorts(listener: ClientListener): Promise<boolean> {
+async function bindClientPorts(listener: ClientListener): Promise<boolean> {
   const errors = await listener.listen();
   if (errors.some((error) => 'code' in error && error.code === 'EADDRINUSE')) return false;
   await listener.ensureOpen();

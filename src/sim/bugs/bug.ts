@@ -20,7 +20,8 @@ export interface PlantedBug {
     | 'sessions'
     | 'server'
     | 'state'
-    | 'membership';
+    | 'membership'
+    | 'take-over';
   /** What that breaks: the rule, the paper, or where it happened. */
   readonly breaks: string;
   readonly edits: readonly Edit[];

@@ -1,6 +1,7 @@
 import type { Options } from '../options.ts';
-import { type Platform, type Result, Verdict } from '../simulation.ts';
+import { type Platform, Verdict } from '../simulation.ts';
 import type { Edit, PlantedBug } from './bug.ts';
+import type { Judgement } from './build.ts';
 
 /** A build of the simulator and of the servers in it. */
 export type Build = typeof import('./build.ts');
@@ -80,11 +81,13 @@ export class Hunt {
   }
 
   /** What nobody has caught ends a process of production, so it counts as a crash. */
-  private async run(build: Build, seed: number): Promise<Result> {
+  private async run(build: Build, seed: number): Promise<Judgement> {
     const crashes: string[] = [];
     const onRejection = (error: unknown): number => crashes.push(`server ended: ${error}`);
     process.on('unhandledRejection', onRejection);
-    const result = await build.runSeed(seed, this.said, this.platform, this.print);
+    const result = await (this.bug.layer === 'take-over'
+      ? build.runTakeOverSeed(seed)
+      : build.runSeed(seed, this.said, this.platform, this.print));
     // Rejections are reported behind the microtasks of the turn that they came in.
     await new Promise((resolve) => setImmediate(resolve));
     process.off('unhandledRejection', onRejection);

@@ -5,6 +5,7 @@ import { REPLICA_BUGS } from './replica.ts';
 import { SESSION_BUGS } from './sessions.ts';
 import { STATE_BUGS } from './state.ts';
 import { STORAGE_BUGS } from './storage.ts';
+import { TAKE_OVER_BUGS } from './take-over.ts';
 
 /** Each in a build of its own; the production code knows nothing of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
@@ -14,4 +15,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SESSION_BUGS,
   ...STATE_BUGS,
   ...MEMBERSHIP_BUGS,
+  ...TAKE_OVER_BUGS,
 ];

@@ -1,3 +1,4 @@
+import type { ServerStatus } from '../../admin/status.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Client } from '../../client/client.ts';
 import { openClient } from '../../client/open.ts';
@@ -15,11 +16,15 @@ import { World } from '../../io/memory/world.ts';
 import type { Stream } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
+import { requestCutover } from '../../runtime/seed/preload.ts';
+import { fencePath } from '../../storage/zookeeper-fence.ts';
 import { CLIENT_PORT, type Role, simulatedConfig } from '../config.ts';
 import { SimServer } from '../server.ts';
 
 const PLATFORM = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
 const STORAGE_SIZES = { segmentBytesFirst: 16_384, segmentBytesMax: 65_536, reserveBytes: 16_384 };
+
+export const HTTP_OPENED = 'HTTP ports opened';
 
 interface Options {
   seed?: number;
@@ -33,9 +38,11 @@ export class Migration {
   readonly world: World;
   readonly servers: [SimServer, ...SimServer[]];
   readonly errors: Map<number, string> = new Map();
+  readonly statuses: Map<number, ServerStatus> = new Map();
   private readonly network: NetworkWorld;
   private readonly log: string[] = [];
   private readonly digests = new Map<number, string>();
+  private readonly preloaded = new Set<string>();
   private hosts = 0;
 
   constructor({
@@ -44,7 +51,7 @@ export class Migration {
     observers = 0,
     lines = ['quoll.takeOver=true'],
   }: Options = {}) {
-    this.world = new World(seed, new Trace((line) => this.log.push(line)));
+    this.world = new World(seed, new Trace((line) => this.note(line)));
     this.network = new NetworkWorld(this.world);
     const ids = Array.from({ length: voters + observers }, (_, i) => i + 1);
     const roles = new Map<number, Role>(
@@ -57,7 +64,16 @@ export class Migration {
         {
           ...{ id, name: `s${id}`, clockRate: 1, forgetfulDisk: false },
           config: simulatedConfig(['gossip.enabled=false', ...lines], id, roles),
-          setup: { messageSizes: { retainBytes: 100_000, chunkBytes: 4_096 } },
+          setup: {
+            messageSizes: { retainBytes: 100_000, chunkBytes: 4_096 },
+            http: {
+              url: null,
+              open: async () => this.note(HTTP_OPENED),
+              reload: async () => {},
+              close: async () => {},
+            },
+            onStatus: (status) => this.statuses.set(id, status),
+          },
           hooks: {
             onRecovering: ignore,
             onDecided: ignore,
@@ -70,6 +86,11 @@ export class Migration {
       server.level = 2;
       return server;
     }) as Migration['servers'];
+  }
+
+  private note(line: string): void {
+    this.log.push(line);
+    if (line.includes('preloaded: run')) this.preloaded.add(/\bs\d+\b/.exec(line)?.[0] ?? '');
   }
 
   private compare(slot: number, digest: string): void {
@@ -104,7 +125,31 @@ export class Migration {
 
   start(): void {
     this.errors.clear();
-    for (const server of this.servers) if (server.process === null) server.start();
+    for (const server of this.servers.filter(({ process }) => process === null)) {
+      this.preloaded.delete(server.name);
+      server.start();
+    }
+  }
+
+  /** Starts all servers, and waits until each is preloaded or fenced. */
+  async preload(): Promise<void> {
+    this.start();
+    await this.until(() =>
+      this.servers.every((one) => this.preloaded.has(one.name) || isFenced(one)),
+    );
+  }
+
+  /** No ZooKeeper listens, so the take-over begins at once. */
+  async cutOver(): Promise<void> {
+    await this.preload();
+    const request = ({ disk }: SimServer) => requestCutover(disk, '/data');
+    // A request fails if the server has just acted on an earlier one.
+    const requests = this.servers.filter((one) => !isFenced(one)).map(request);
+    await this.settle(Promise.allSettled(requests));
+  }
+
+  count(text: string): number {
+    return this.log.filter((line) => line.includes(text)).length;
   }
 
   async until(isDone: () => boolean): Promise<void> {
@@ -160,12 +205,16 @@ export class Migration {
     );
   }
 
-  /** The children of a znode on each server. */
-  children(path: string): Promise<string[][]> {
+  /** The sorted children of a znode on each server. */
+  async children(path: string): Promise<string[][]> {
+    return (await this.listings(path)).map((names) => names.sort());
+  }
+
+  listings(path: string): Promise<string[][]> {
     const list = async ({ id }: SimServer) => {
       const client = this.client(id);
       await client.sync(path);
-      return (await client.getChildren(path)).sort();
+      return client.getChildren(path);
     };
     return this.settle(Promise.all(this.servers.map(list)));
   }
@@ -206,6 +255,10 @@ export class Migration {
     this.start();
     return hasCrashed;
   }
+}
+
+function isFenced({ disk }: SimServer): boolean {
+  return disk.paths().includes(fencePath('/data'));
 }
 
 /** Numbers of disk operations: all in `test:crash:long`, else a sample. The caller ends the loop. */

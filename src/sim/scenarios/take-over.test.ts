@@ -5,7 +5,8 @@ import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { SimServer } from '../server.ts';
-import { crashPoints, Migration } from './migration.test-helper.ts';
+import { crashPoints, HTTP_OPENED, Migration } from './migration.test-helper.ts';
+import { runTakeOver } from './take-over.test-helper.ts';
 
 const EPOCH = 2 ** 32;
 const ALL = ['early', 'late', 'lock'];
@@ -114,6 +115,15 @@ describe('a take-over', { timeout: 300_000 }, () => {
     }
   });
 
+  it("opens the HTTP ports once, before it loads ZooKeeper's files", async () => {
+    const migration = await new Migration({ voters: 1 }).install(newest);
+    migration.start();
+    await migration.logged(HTTP_OPENED);
+    expect(migration.count('loaded and fenced')).toBe(0);
+    await expectTakenOver(migration);
+    expect(migration.count(HTTP_OPENED)).toBe(1);
+  });
+
   it('does not serve again once ZooKeeper may have run, or without its data', async () => {
     for (const [change, error] of [
       [(server: SimServer) => server.disk.loseEntry(fencePath('/data')), 'either may be newer'],
@@ -170,6 +180,54 @@ describe('a take-over', { timeout: 300_000 }, () => {
   });
 });
 
+describe('a preloaded take-over', () => {
+  const lines = ['quoll.takeOver=preload'];
+  const early = history.files({ snapshotAt: EPOCH + 2, upTo: EPOCH + 3 });
+  const FETCH = 'receiving snapshot';
+
+  it.each([
+    ['sends no snapshot to lagging voters and observers', [early, newest, lagging, early], 0],
+    ['sends a snapshot only to a deposed leader', [deposed, newest, lagging, lagging], 1],
+  ])('%s', async (_, files, fetches) => {
+    const migration = new Migration({ observers: 1, lines });
+    await migration.install(early, early, early, early);
+    await migration.preload();
+    await migration.install(...files);
+    await migration.cutOver();
+    await expectTakenOver(migration);
+    expect(migration.count(FETCH)).toBe(fetches);
+    for (const server of migration.servers) server.powerOff();
+    migration.start();
+    await expectTakenOver(migration);
+    expect(migration.count(FETCH)).toBe(fetches);
+  });
+
+  it.each([
+    ['a standalone server', [newest]],
+    ['the voter with the newest data', [newest, lagging, deposed]],
+    ['a lagging voter', [lagging, newest, lagging]],
+  ])('survives a power failure at any disk operation of %s', async (_, files) => {
+    for (const operation of crashPoints()) {
+      const migration = new Migration({ seed: operation, voters: files.length, lines });
+      const [server] = migration.servers;
+      await migration.install(...files.map(() => early));
+      await migration.preload();
+      await migration.install(...files);
+      await migration.cutOver();
+      const hasCrashed = await migration.crashAt(server, operation);
+      await migration.cutOver();
+      await expectTakenOver(migration);
+      expect(server.disk.paths()).not.toContain('/data/quoll/preloaded-snapshot');
+      if (!hasCrashed) break;
+    }
+  });
+
+  it('gives all servers the same tree from different files, while servers fail', async () => {
+    for (let seed = 1; seed <= fuzzCount(40); seed++)
+      await expect(runTakeOver(seed), `seed ${seed}`).resolves.toBeUndefined();
+  });
+});
+
 describe('a running ZooKeeper', () => {
   const listen = (migration: Migration) =>
     migration.settle(
@@ -192,15 +250,62 @@ describe('a running ZooKeeper', () => {
   ])('loses no write that it adds to %s while Quoll waits for its peers', async (_, files) => {
     const migration = await new Migration().install(lagging, lagging, lagging);
     for (const server of migration.servers.slice(1)) server.start();
-    await migration.world.run(2_000_000);
+    // Between two polls: a server that exits would interrupt the installation.
+    await migration.world.run(2_100_000);
     await migration.install(null, files, files);
     migration.servers[0].start();
     for (const id of [2, 3]) expect(await migration.errorOf(id)).toContain('still growing');
     await migration.world.run(3_000_000);
-    expect(migration.servers[0].isServing).toBe(false);
+    expect(migration.statuses.get(1)?.serving()).toBe(false);
     loseQuollData(migration.servers[0]);
     migration.start();
     await expectTakenOver(migration);
+  });
+
+  it('keeps voters whose log grew while they were down out of the ensemble', async () => {
+    const migration = await new Migration().install(lagging, lagging, lagging);
+    migration.start();
+    await migration.logged('creating the ensemble');
+    for (const server of migration.servers.slice(1)) server.kill();
+    await migration.install(null, newest, newest);
+    await migration.world.run(1_000_000);
+    migration.start();
+    for (const id of [2, 3]) expect(await migration.errorOf(id)).toContain('already belongs');
+  });
+
+  it.each([
+    ['the same log', 1],
+    ['a new log', 5],
+  ])('is reported when it writes to %s after the take-over', async (_, first) => {
+    const later = begin().history;
+    const migration = await new Migration({ voters: 1 }).install(lagging);
+    const [server] = migration.servers;
+    const write = () => migration.install({ [`log.10000000${first}`]: later.log(EPOCH + first) });
+    const restart = () => {
+      server.kill();
+      migration.start();
+    };
+    const expectServing = async (isDetected: boolean) => {
+      expect(await migration.children('/app')).toEqual([['early', 'lock']]);
+      expect(migration.statuses.get(1)?.lateWrites?.isDetected).toBe(isDetected);
+    };
+    migration.start();
+    await migration.world.run(5_000_000);
+    await expectServing(false);
+    later.closeSession(session);
+    await write();
+    await migration.logged('ZooKeeper has run since');
+    restart();
+    await expectServing(true);
+    later.create('/app/lost');
+    await write();
+    await migration.logged('split brain');
+    await expectServing(true);
+    restart();
+    expect(await migration.errorOf(1)).toMatch(/split brain.*--since 0x100000005.*zookeeper-end/s);
+    server.disk.loseEntry('/data/quoll/zookeeper-end');
+    migration.start();
+    await expectServing(false);
   });
 
   it('is followed through a restart, and taken over only after a cutover', async () => {
@@ -217,6 +322,7 @@ describe('a running ZooKeeper', () => {
     await migration.install(newest);
     await migration.world.run(2_000_000);
     expect(await fenceOf(migration, server)).toBeNull();
+    expect(migration.count(HTTP_OPENED)).toBe(0);
     await migration.settle(zooKeeper.close());
     await expectTakenOver(migration);
   });

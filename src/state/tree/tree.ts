@@ -293,6 +293,15 @@ export class Tree extends Znodes implements Parts {
     rows.give(row);
   }
 
+  /** Lists the znode among its siblings as if it had been created last. */
+  moveToFront(row: Row): void {
+    const parent = this.parent(row);
+    this.rows.save(row);
+    this.unlink(parent, row);
+    this.rows.setInt(row, PREVIOUS_SIBLING, 0);
+    this.link(parent, row);
+  }
+
   private unlink(parent: Row, row: Row): void {
     const rows = this.rows;
     const { families } = rows;

@@ -139,6 +139,20 @@ export abstract class Znodes {
     return this.rows.nameLength(row);
   }
 
+  /** Orders names by length, then by their bytes. */
+  compareNames(a: Row, b: Row): number {
+    const { names } = this;
+    const length = this.nameLength(a);
+    const bytesA = names.bytes(a);
+    const bytesB = names.bytes(b);
+    const fromA = names.offset(a);
+    const fromB = names.offset(b);
+    let difference = length - this.nameLength(b);
+    for (let i = 0; difference === 0 && i < length; i++)
+      difference = (bytesA[fromA + i] as number) - (bytesB[fromB + i] as number);
+    return difference;
+  }
+
   writeName(row: Row, writer: Writer): void {
     this.names.writeName(row, writer);
   }

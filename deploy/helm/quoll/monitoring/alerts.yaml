@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: "The server lines of {{ $labels.instance }} differ from the membership"
           description: Finish the rolling restart. The leader's log has the reason.
+      - alert: QuollZooKeeperStillRunning
+        expr: quoll_zookeeper_log_grown == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "ZooKeeper has written to the volume of {{ $labels.instance }} since the take-over"
+          description: Stop all ZooKeeper servers. Quoll's log says how to list the writes that it lacks.
       - alert: QuollWritesRefused
         expr: quoll_writes_refused == 1
         for: 1m

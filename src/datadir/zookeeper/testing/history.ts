@@ -5,7 +5,6 @@ import { Writer } from '../../../base/writer.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { Op, Perm } from '../../../protocol/constants.ts';
 import { type AclEntry, encodeAcl } from '../../../state/acl.ts';
-import { State } from '../../../state/state.ts';
 import { createWhole, writeAll } from '../../../storage/files.ts';
 import { adler32 } from '../adler32.ts';
 import {
@@ -61,16 +60,22 @@ export class History {
     return this.add(Op.closeSession, () => {}, session);
   }
 
-  create(path: string, data = '', { owner, acl = OPEN }: CreateOptions = {}): number {
-    const parent = this.find(path.slice(0, path.lastIndexOf('/')));
+  create(path: string, data = '', options: CreateOptions = {}): number {
+    const record = this.createRecord(path, data, options, 1);
+    return this.add(Op.create, (writer) => writer.raw(record), options.owner);
+  }
+
+  /** One multi. The parents must exist. */
+  createAll(paths: readonly string[], options: CreateOptions = {}): number {
     const write = (writer: Writer): void => {
-      writer.ustring(path);
-      writer.ustring(data);
-      writer.raw(encodeAcl(acl));
-      writer.bool(owner !== undefined);
-      writer.i32(this.builder.tree.cversion(parent) + 1);
+      writer.i32(paths.length);
+      for (const [i, path] of paths.entries()) {
+        const siblings = paths.slice(0, i).filter((one) => parentOf(one) === parentOf(path));
+        writer.i32(Op.create);
+        writer.buffer(this.createRecord(path, '', options, siblings.length + 1));
+      }
     };
-    return this.add(Op.create, write, owner);
+    return this.add(Op.multi, write, options.owner);
   }
 
   setData(path: string, data: string): number {
@@ -122,7 +127,7 @@ export class History {
   snapshot(at: number = this.zxid): Uint8Array {
     const builder = new TreeBuilder(OPTIONS);
     for (const { zxid, bytes } of this.entries) if (zxid <= at) applyBody(builder, bytes);
-    const state = new State(OPTIONS, builder.context);
+    const { state } = builder;
     state.zxid = at;
     for (const { high, low, timeoutMs, list } of builder.owners.values()) {
       if (timeoutMs !== null) state.sessions.open(high, low, timeoutMs, new Uint8Array(0), list);
@@ -149,6 +154,21 @@ export class History {
     };
   }
 
+  private createRecord(
+    path: string,
+    data: string,
+    { owner, acl = OPEN }: CreateOptions,
+    nth: number,
+  ): Uint8Array {
+    const writer = new Writer();
+    writer.ustring(path);
+    writer.ustring(data);
+    writer.raw(encodeAcl(acl));
+    writer.bool(owner !== undefined);
+    writer.i32(this.builder.tree.cversion(this.find(parentOf(path))) + nth);
+    return writer.written();
+  }
+
   private find(path: string): number {
     const bytes = utf8Encode(path);
     return this.builder.tree.find(bytes, 0, bytes.length);
@@ -167,6 +187,10 @@ export async function writeFiles(
       if (bytes.length > 0) await writeAll(file, [bytes], 0);
     });
   }
+}
+
+function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'));
 }
 
 function applyBody(builder: TreeBuilder, body: Uint8Array): void {

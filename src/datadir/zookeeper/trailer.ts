@@ -1,0 +1,145 @@
+import { equalBytes } from '../../base/bytes.ts';
+import { DecodeError, Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import { replay } from '../../replica/replay.ts';
+import { Context } from '../../state/context.ts';
+import { Ensemble } from '../../state/ensemble.ts';
+import type { State, StateOptions } from '../../state/state.ts';
+import { nextInPreorder } from '../../state/tree/preorder.ts';
+import { GENESIS_HASH } from '../../storage/record.ts';
+import { convert, find } from './conversion.ts';
+import { Transaction } from './transaction.ts';
+import { TreeBuilder } from './tree-builder.ts';
+
+/**
+ * A preloading server writes its first snapshot before ZooKeeper stops, and appends the rest:
+ * ```
+ * snapshot := state-slice* "QTRAILER" trailer       (the marker is a slice of its own)
+ * trailer  := version:i32 containers:i32 ttls:i32 owners:i32 owner* (transaction:buffer)* end
+ * owner    := high:i32 low:i32 list:i32 isOpen:bool timeoutMs:i32
+ * end      := -1:i32 lastZxid:f64 firstZxid:f64 genesis:buffer fingerprint:buffer
+ * ```
+ * Loading repeats `TreeBuilder.apply` and `convert`, so their results are part of this format.
+ */
+export const TRAILER_MARKER: Uint8Array = Uint8Array.from('QTRAILER', (one) => one.charCodeAt(0));
+const VERSION = 1;
+
+/** What turns ZooKeeper's last state into Quoll's first. */
+export interface Completion {
+  readonly lastZxid: number;
+  readonly firstZxid: number;
+  /** The body of the genesis entry; null for a standalone server. */
+  readonly genesis: Uint8Array | null;
+}
+
+export interface Completed {
+  readonly state: State;
+  readonly warnings: readonly string[];
+  /** The end of the trailer. */
+  readonly end: Uint8Array;
+}
+
+/** No slice of a state is this short. */
+export function isTrailerMarker(slice: Uint8Array): boolean {
+  return sameBytes(slice, TRAILER_MARKER);
+}
+
+export function encodeTrailerStart({ context, owners }: TreeBuilder): Uint8Array {
+  const writer = new Writer();
+  for (const value of [VERSION, context.lists.containers, context.lists.ttls, owners.size])
+    writer.i32(value);
+  for (const { high, low, list, timeoutMs } of owners.values()) {
+    for (const value of [high, low, list]) writer.i32(value);
+    writer.bool(timeoutMs !== null);
+    writer.i32(timeoutMs ?? 0);
+  }
+  return writer.written();
+}
+
+export function encodeTransaction(writer: Writer, { bytes, from, to }: Transaction): void {
+  writer.i32(to - from);
+  writer.raw(bytes, from, to);
+}
+
+/** Takes time in proportion to the sessions and quotas. The builder is unusable afterwards. */
+export function complete(
+  builder: TreeBuilder,
+  { lastZxid, firstZxid, genesis }: Completion,
+  secrets: Secrets,
+): Completed {
+  const { state, warnings } = convert(builder, lastZxid, secrets, false);
+  state.zxid = firstZxid;
+  // The entry is in no log, so its hash and proposer do not matter.
+  if (genesis !== null) replay(state, [genesisEntry(() => GENESIS_HASH, 0, genesis)]);
+  const end = new Writer();
+  end.i32(-1);
+  end.f64(lastZxid);
+  end.f64(firstZxid);
+  end.buffer(genesis);
+  end.buffer(fingerprintOf(state, secrets));
+  return { state, warnings, end: end.written() };
+}
+
+/** Applies transactions and an end. Throws DecodeError unless that gives the writer's state. */
+export function completeFrom(
+  reader: Reader,
+  builder: TreeBuilder,
+  apply: (transaction: Transaction) => void,
+  secrets: Secrets,
+): Completed {
+  const transaction = new Transaction();
+  const body = new Reader();
+  for (let from = reader.span(); reader.length >= 0; from = reader.span()) {
+    body.reset(reader.bytes, reader.view, from, reader.at);
+    transaction.decode(body);
+    apply(transaction);
+  }
+  const expected = reader.bytes.subarray(reader.at - 4, reader.end);
+  const completion = { lastZxid: reader.f64(), firstZxid: reader.f64(), genesis: reader.buffer() };
+  const completed = complete(builder, completion, secrets);
+  if (!sameBytes(completed.end, expected)) throw new DecodeError('state fingerprint mismatch');
+  return completed;
+}
+
+/** The state of a snapshot, given what precedes its marker and what follows it. */
+export function applyTrailer(
+  { tree, acls, sessions }: State,
+  trailer: Uint8Array,
+  options: StateOptions,
+  secrets: Secrets,
+): State {
+  const reader = new Reader(trailer);
+  const version = reader.i32();
+  if (version !== VERSION) throw new DecodeError(`unsupported snapshot trailer format ${version}`);
+  const lists = { containers: reader.i32(), ttls: reader.i32() };
+  const context = new Context(tree, lists, acls, sessions, new Ensemble(options.levelSupported));
+  const builder = new TreeBuilder(options, context);
+  builder.isSorted = true;
+  for (let count = reader.i32(); count > 0; count--) {
+    const owner = { high: reader.i32(), low: reader.i32(), list: reader.i32() };
+    const isOpen = reader.bool();
+    const timeoutMs = reader.i32();
+    builder.owners.set(owner.high, owner.low, { ...owner, timeoutMs: isOpen ? timeoutMs : null });
+  }
+  return completeFrom(reader, builder, (one) => builder.apply(one), secrets).state;
+}
+
+/** The state digest, and the znodes below /zookeeper, which it omits. */
+function fingerprintOf({ tree, acls, digestHigh, digestLow }: State, secrets: Secrets): Uint8Array {
+  const writer = new Writer();
+  for (const value of [digestHigh, digestLow, tree.count, tree.dataBytes]) writer.f64(value);
+  const top = find(tree, '/zookeeper');
+  for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
+    tree.writePath(row, writer);
+    tree.writeStat(row, writer);
+    tree.writeData(row, writer);
+    writer.raw(acls.get(tree.acl(row)).encoded);
+  }
+  return secrets.sha256(writer.written());
+}
+
+function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && equalBytes(a, 0, b, 0, b.length);
+}

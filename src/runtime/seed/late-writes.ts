@@ -1,0 +1,105 @@
+import { errorOf } from '../../base/error-of.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { type LogEnd, LogWatch } from '../../datadir/zookeeper/log-watch.ts';
+import type { Disk } from '../../io/disk.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { readMarker, writeMarker } from '../../storage/marker.ts';
+import type { Io } from '../io.ts';
+
+/** `ZXID LOG OFFSET`: where ZooKeeper's log ended when it was fenced. */
+const MARKER = 'zookeeper-end';
+const POLL_MS = 2_000;
+const LOG_EVERY_MS = 60_000;
+const HAS_RUN = 'ZooKeeper has run since the take-over';
+const HAS_WRITES = 'split brain: ZooKeeper has logged client writes since the take-over';
+
+export interface FencedEnd extends LogEnd {
+  readonly zxid: number;
+}
+
+export async function readFencedEnd(disk: Disk, dataDir: string): Promise<FencedEnd | null> {
+  const text = await readMarker(disk, pathsOf(dataDir).own, MARKER);
+  const fields = /^(\d{1,16}) (\d{1,16}) (\d{1,15})\n$/.exec(text ?? '');
+  if (fields === null) return null;
+  return { zxid: Number(fields[1]), log: Number(fields[2]), offset: Number(fields[3]) };
+}
+
+export async function writeFencedEnd(disk: Disk, dataDir: string, end: FencedEnd): Promise<void> {
+  const { own } = pathsOf(dataDir);
+  await disk.makeDirectory(own);
+  await writeMarker(disk, own, MARKER, `${end.zxid} ${end.log} ${end.offset}\n`);
+}
+
+/**
+ * Detects a ZooKeeper that outlived the take-over in another network namespace. A running server
+ * only reports it: stopping would not bring those writes back, and would fail Quoll's clients too.
+ */
+export class LateWrites {
+  private readonly io: Io;
+  private readonly dataDir: string;
+  private readonly directory: string;
+  private readonly advice: string;
+  private readonly watch: LogWatch;
+  private readonly loggedMs = new Map<string, number>();
+  private cancel = (): void => {};
+  private isStopped = false;
+
+  private constructor({ dataDir, dataLogDir }: ServerConfig, io: Io, end: FencedEnd) {
+    this.io = io;
+    this.dataDir = dataDir;
+    this.directory = zooKeeperDirectories(dataDir, dataLogDir).logs;
+    this.watch = new LogWatch(io.disk, this.directory, end);
+    this.advice =
+      'Stop all ZooKeeper servers. List the writes that Quoll lacks with ' +
+      `"quoll log ${this.directory} --since ${zxidText(end.zxid + 1)} --data", ` +
+      `then remove ${pathsOf(dataDir).own}/${MARKER} to continue without them`;
+  }
+
+  /** Null if there was no take-over. Throws if clients have written to ZooKeeper since. */
+  static async check(config: ServerConfig, io: Io): Promise<LateWrites | null> {
+    const end = await readFencedEnd(io.disk, config.dataDir);
+    if (end === null) return null;
+    const late = new LateWrites(config, io, end);
+    await late.poll();
+    if (late.watch.hasClientWrites) throw unusable(late.directory, HAS_WRITES, late.advice);
+    return late;
+  }
+
+  get isDetected(): boolean {
+    return this.watch.hasGrown && !this.isStopped;
+  }
+
+  /** Polls until `stop`, or until the operator removes the marker. */
+  start(): void {
+    if (this.isStopped) return;
+    const { hasGrown, hasClientWrites } = this.watch;
+    if (hasGrown)
+      this.log('error', hasClientWrites ? HAS_WRITES : HAS_RUN, { advice: this.advice });
+    this.cancel = this.io.clock.after(POLL_MS, () => void this.poll().then(() => this.start()));
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancel();
+  }
+
+  /** Quoll no longer needs ZooKeeper's files, so a failure to read them must not stop it. */
+  private async poll(): Promise<void> {
+    try {
+      if ((await readFencedEnd(this.io.disk, this.dataDir)) === null) this.stop();
+      else await this.watch.poll();
+    } catch (error) {
+      this.log('warn', "cannot check ZooKeeper's log", { reason: errorOf(error).message });
+    }
+  }
+
+  private log(level: 'warn' | 'error', message: string, fields: Record<string, string>): void {
+    const nowMs = this.io.clock.monotonicMs();
+    if (nowMs - (this.loggedMs.get(message) ?? Number.NEGATIVE_INFINITY) < LOG_EVERY_MS) return;
+    this.loggedMs.set(message, nowMs);
+    this.io.logger[level](fields, message);
+  }
+}
