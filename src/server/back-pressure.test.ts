@@ -94,7 +94,7 @@ describe('a client that reads slowly', () => {
     return { server, peer };
   }
 
-  /** All are answered at once, when the write is. */
+  /** The reads are deferred until the write is applied. */
   function clientWithReadsBehindWrite(limits: ConstructorParameters<typeof TestServer>[0] = {}) {
     const server = new TestServer({ frameBytesMax: 2 * big, ...limits });
     const peer = server.client(4_000);
@@ -128,11 +128,11 @@ describe('a client that reads slowly', () => {
     const { server, peer } = clientWithReadsBehindWrite();
     finishAll(server);
     peer.send(request(Xid.ping, Op.ping));
-    const counts = Array.from({ length: 6 }, () => {
+    const counts = Array.from({ length: 7 }, () => {
       server.clock.advance(2_000);
       return readOn({ server, peer });
     });
-    expect(counts).toEqual([4, 6, 8, 10, 13, 15]);
+    expect(counts).toEqual([4, 6, 8, 10, 12, 14, 15]);
     server.clock.advance(6_000);
     expect(peer.closed).toBe(true);
   });

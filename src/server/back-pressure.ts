@@ -57,6 +57,7 @@ const OPCODE_AT = 4;
  * A write after a request that waits for a barrier may not be submitted yet. Its outcome could
  * come before the leader has named the slot that the barrier waits for: then the reply would take
  * the place of the one ahead, and reads in between would see what the session wrote after them.
+ * The same applies after requests that wait for the client to read.
  */
 export function waitsForBarrier(
   { pending }: Caller,
@@ -65,7 +66,7 @@ export function waitsForBarrier(
   length: number,
 ): boolean {
   return (
-    pending.barriers > 0 &&
+    (pending.barriers > 0 || pending.isHeld) &&
     length >= 8 &&
     operationOf(view.getInt32(at + OPCODE_AT)).kind === 'write'
   );

@@ -2,7 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Client } from '../replica/sessions/attachment.ts';
-import { createBody, pathBody, replies, request, setBody } from './server.test-helper.ts';
+import {
+  connectRequest,
+  createBody,
+  pathBody,
+  replies,
+  request,
+  setBody,
+} from './server.test-helper.ts';
 import { concat, TestServer } from './test-server.test-helper.ts';
 
 /** A server whose barriers are passed when the test says so, as where a leader has to be asked. */
@@ -49,5 +56,53 @@ describe('requests behind a sync', () => {
     barriers.shift()?.onBarrier();
     server.clock.settle();
     expect(replies(peer).map(({ xid }) => xid)).toEqual([1, 2, 3]);
+  });
+});
+
+describe('a delayed read', () => {
+  const get = (xid: number) => request(xid, Op.getData, pathBody('/a', false));
+
+  function serverWithDelay(data = '') {
+    const server = new TestServer({ frameBytesMax: 1_000_000 });
+    const peer = server.client();
+    peer.send(request(1, Op.create, createBody('/a', data)));
+    server.clock.settle();
+    const delayed: Client[] = [];
+    server.replica.delayRead = (client) => delayed.push(client) === 1;
+    return { server, peer, delayed };
+  }
+
+  it('keeps back-pressure and order for the requests after it', () => {
+    const { server, peer, delayed } = serverWithDelay('x'.repeat(600_000));
+    const xids = [2, 3, 4, 5, 6, 7, 8, 9];
+    peer.reading = false;
+    server.exchange(peer, ...xids.map(get), request(10, Op.setData, setBody('/a', '')));
+    delayed[0]?.onBarrier();
+    server.clock.settle();
+    expect([...server.context.connections][0]?.heldBytes).toBeLessThan(2_000_000);
+    peer.resumeReading();
+    server.clock.settle();
+    expect(replies(peer).map(({ xid }) => xid)).toEqual([1, ...xids, 10]);
+    expect(replies(peer).filter(({ body }) => body.length > 600_000)).toHaveLength(xids.length);
+  });
+
+  it('does not undo later activity of its session on another server', () => {
+    const { server, peer, delayed } = serverWithDelay();
+    server.exchange(peer, get(2));
+    server.clock.advance(20);
+    const leases = [...server.replica.expiry.values()];
+    const nowMs = server.clock.monotonicMs();
+    for (const lease of leases) lease.heardMs = nowMs;
+    delayed[0]?.onBarrier();
+    expect(leases.map(({ heardMs }) => heardMs)).toEqual([nowMs]);
+  });
+
+  it('is not overtaken by a rejection in a read-only session', () => {
+    const { server } = serverWithDelay();
+    server.readOnly = true;
+    const peer = server.network.dial();
+    peer.send(connectRequest({ readOnly: true }));
+    const answers = server.exchange(peer, get(1), request(2, Op.sync, pathBody('/')));
+    expect(answers.map(({ xid }) => xid)).toEqual([1, 2]);
   });
 });

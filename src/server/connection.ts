@@ -202,6 +202,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
       this.context.sendQueue.addBulk(this);
     }
     if (this.phase === 'leaving' && this.output.bytes === 0) this.stream.end();
+    if (this.pending.isHeld)
+      drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
     this.frames.resume();
     return sent;
   }

@@ -1,3 +1,4 @@
+import { OUTPUT_HIGH_WATER_BYTES } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { authorize } from './authorize.ts';
@@ -32,7 +33,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     caller.context.replica.requestBarrier(caller);
   } else if (caller.pending.count > 0) {
     defer(caller, reader, from, PendingKind.request);
-  } else if (operation.kind === 'read' && caller.context.replica.delayRead(caller, caller.nowMs)) {
+  } else if (operation.kind === 'read' && delaysRead(caller)) {
     defer(caller, reader, from, PendingKind.barrier);
   } else {
     operation.handler(caller, reader, xid, opcode);
@@ -40,15 +41,17 @@ export function handleRequest(caller: Caller, reader: Reader): void {
 }
 
 /**
- * Runs deferred requests up to the next unfinished write or barrier. It must not wait for the
- * client to read: a later write may be applied right after this call, and a read that ran only
- * then would see a state newer than its position in the session.
+ * Runs deferred requests up to the next unfinished write or barrier. It waits for the client to
+ * read only if no write follows: that write may be applied right after this call, and a read that
+ * ran only then would see a state newer than its position in the session.
  */
 export function drainPending(caller: Caller, reader: Reader, nowMs: number): void {
   const { pending, replies } = caller;
   while (pending.count > 0) {
     const { kind } = pending;
     if (kind === PendingKind.write || kind === PendingKind.barrier) return;
+    if (pending.requests === pending.count && replies.output.bytes > OUTPUT_HIGH_WATER_BYTES)
+      return;
     if (kind === PendingKind.error) {
       const { xid, detail } = pending;
       pending.pop();
@@ -59,7 +62,7 @@ export function drainPending(caller: Caller, reader: Reader, nowMs: number): voi
       reader.reset(bytes, view, from, to);
       runDeferred(caller, reader);
       replies.recordDeferred(elapsedMs(nowMs, arrivedUs));
-      if (pending.requests > 0) replies.checkDeferredOutput();
+      if (pending.requests > 0 && pending.requests < pending.count) replies.checkDeferredOutput();
     }
     if (caller.phase === 'leaving' || caller.phase === 'closed') return;
   }
@@ -77,7 +80,7 @@ function runDeferred(caller: Caller, reader: Reader): void {
   const opcode = reader.i32();
   const current = caller.identities;
   caller.identities = caller.deferredIdentities.shift() ?? current;
-  recordActivity(caller, opcode);
+  caller.lastOpcode = opcode;
   operationOf(opcode).handler(caller, reader, xid, opcode);
   caller.identities = current;
 }
@@ -85,6 +88,11 @@ function runDeferred(caller: Caller, reader: Reader): void {
 function recordActivity(caller: Caller, opcode: number): void {
   if (caller.attachment !== null) caller.attachment.lease.heardMs = caller.nowMs;
   caller.lastOpcode = opcode;
+}
+
+/** A read-only session defers nothing, because `rejectReadOnly` replies at once. */
+function delaysRead(caller: Caller): boolean {
+  return caller.readOnlySession === null && caller.context.replica.delayRead(caller, caller.nowMs);
 }
 
 /** True if everything that was decided before the request arrived must be applied first. */

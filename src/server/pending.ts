@@ -65,6 +65,11 @@ export class Pending {
     return this.count === 0 ? 0 : (this.ring[this.head] as number);
   }
 
+  /** The oldest request waits only for the client to read earlier replies. */
+  get isHeld(): boolean {
+    return this.kind === PendingKind.request;
+  }
+
   /** The client's xid; of a request, which carries its own: arrival, as `extra` has it. */
   get xid(): number {
     return this.ring[this.head + 1] as number;

@@ -219,7 +219,7 @@ export class Replies implements BodyWriter {
     if (this.output.isTooMuch) this.dropSlowClient();
   }
 
-  /** Reads that waited for a write cannot be paused, so only disconnecting bounds their replies. */
+  /** Reads that a write follows cannot be paused, so only disconnecting bounds their replies. */
   checkDeferredOutput(): void {
     const { pool } = this.owner.context;
     if (this.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
