@@ -215,6 +215,15 @@ it('answers bad requests with a 4xx and a JSON reason, and changes nothing', asy
   expect(run.said.count('HTTP request failed')).toBe(0);
 });
 
+it('rejects an invalid Host without a web stream, which would detach an ArrayBuffer', async () => {
+  const socket = dial((await startHttp()).http);
+  const getReader = vi.spyOn(ReadableStream.prototype, 'getReader');
+  onTestFinished(() => getReader.mockRestore());
+  socket.write('GET /livez HTTP/1.0\r\nhost: a b\r\n\r\n');
+  expect(await text(socket)).toMatch(/ 400 .*invalid URL or Host/s);
+  expect(getReader).not.toHaveBeenCalled();
+});
+
 it('closes a connection whose request never ends', async () => {
   const socket = dial((await startHttp('admin.idleTimeout=100')).http);
   socket.write('GET /livez HTTP/1.1\r\n');

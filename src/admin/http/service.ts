@@ -1,9 +1,16 @@
-import { createServer, type Server, STATUS_CODES } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
 import { type App, adminApp, metricsApp } from './app.ts';
 import { badRequest, HttpError } from './errors.ts';
 import type { HttpHost, HttpService } from './host.ts';
+import { sendJson } from './send.ts';
 import { SessionPool } from './session-pool.ts';
 import { HttpSocket } from './socket.ts';
 
@@ -28,12 +35,6 @@ export function createService(host: HttpHost, consoleDirectory: URL): HttpServic
 }
 
 function serverOf(app: App): Server {
-  const listener = getRequestListener(app.fetch, {
-    // For HTTP/1.0 health checks, which send no Host.
-    hostname: 'localhost',
-    overrideGlobalObjects: false,
-    errorHandler: () => Response.json(badRequest('invalid URL or Host header'), { status: 400 }),
-  });
   const pipelined = new WeakMap<Duplex, { count: number }>();
   const server = createServer(
     { keepAliveTimeout: 0, requireHostHeader: false },
@@ -45,10 +46,20 @@ function serverOf(app: App): Server {
       response.setHeader('x-content-type-options', 'nosniff');
       response.setHeader('cache-control', 'no-store');
       if (++pending.count > PIPELINED_MAX) socket.destroy();
-      else void listener(request, response);
+      else void handle(app, request, response);
     },
   );
   return server.on('clientError', rejectMalformed);
+}
+
+/** The listener is made per request, because its error handler is not given the response. */
+function handle(app: App, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  return getRequestListener(app.fetch, {
+    // For HTTP/1.0 health checks, which send no Host.
+    hostname: 'localhost',
+    overrideGlobalObjects: false,
+    errorHandler: () => sendJson(response, badRequest('invalid URL or Host header'), 400),
+  })(request, response);
 }
 
 function rejectMalformed(cause: NodeJS.ErrnoException, socket: Duplex): void {
