@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
@@ -11,7 +11,7 @@ import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
-import { pathBody } from '../server/server.test-helper.ts';
+import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
 import { freePorts, type TestRun } from './running-server.test-helper.ts';
 
@@ -127,6 +127,27 @@ it.each(['TLS', 'SASL', 'TLS, SASL and a key file'])(
     await ensemble.until(async () => /no_?key\S*\t1\n/i.test(await first.word('mntr')));
   },
 );
+
+it('installs a snapshot over TLS', async () => {
+  const lines = [...(await credentials()).lines, 'sslQuorum=true'];
+  const ensemble = await ensembleOf([...lines, 'snapSizeLimitInKb=64'], { size: 2 });
+  const client = await ensemble.run(1).client();
+  const data = 'x'.repeat(900_000);
+  expect(await client.create('/c', data)).toBe(0);
+  const oldestSegment = (id: number) =>
+    readdirSync(`${ensemble.directory(id)}/data/quoll/log`)
+      .filter((name) => name.endsWith('.qlog'))
+      .sort()[0];
+  const first = new Map(ensemble.ids.map((id) => [id, oldestSegment(id)]));
+  await ensemble.until(async () => {
+    await client.call(Op.setData, setBody('/c', data));
+    return ensemble.ids.every((id) => oldestSegment(id) !== first.get(id));
+  });
+  const observer = await ensemble.join(lines);
+  await observer.said.times(1, 'receiving snapshot from peer');
+  // The install closes client connections.
+  await ensemble.until(async () => (await (await observer.client()).create('/c/n', '', 2)) === 0);
+});
 
 it('admits only trusted server certificates, and a member only with its own', async () => {
   const { ca, own, lines } = await credentials();
