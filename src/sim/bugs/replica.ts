@@ -99,7 +99,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    name: 'a read index serves whoever asked later, too',
+    name: 'a read index also serves later requests',
     layer,
     breaks: 'each read needs a fresh read index; etcd #20418',
     edits: [

@@ -7,7 +7,7 @@ const SHORT = [400, 400, 600, 600];
 /** Mistakes about who is alive, and where. */
 export const SESSION_BUGS: readonly PlantedBug[] = [
   {
-    name: 'somebody who does not lead expires sessions',
+    name: 'a non-leader expires sessions',
     layer,
     breaks: 'only the leader expires sessions, through the log',
     edits: [
@@ -20,7 +20,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     focus: { ...LEADERS_CHANGE, clients: 4, timeoutsMs: SHORT },
   },
   {
-    name: 'a new leader starts all clocks anew, whatever the log says of silence',
+    name: 'a new leader restarts all session timers and ignores logged idle times',
     layer,
     breaks: 'under fast changes of leaders no session ever ends',
     edits: [
@@ -68,7 +68,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    name: 'nobody expires sessions',
+    name: 'no server expires sessions',
     isFast: true,
     layer,
     breaks: "programmer's guide, ZooKeeper Sessions",
