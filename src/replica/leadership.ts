@@ -285,7 +285,7 @@ export class Leadership {
   private raiseLevel(absent: readonly number[]): void {
     const { state, peers, serverId, proposals } = this;
     if (state.levelSupported <= state.level) return;
-    const levels = new Map(peers.levels).set(serverId, state.levelSupported);
+    const levels = new Map(peers.levels).set(serverId, peers.ownLevel ?? state.levelSupported);
     const { voters } = this.paxos.configuration.quorums;
     const level = Math.min(...levels.values());
     if (level <= state.level || voters.some(({ id }) => !levels.has(id) && !absent.includes(id)))

@@ -17,6 +17,8 @@ export interface Touch {
 export interface PeerPort {
   /** The behaviour level that each connected replica can follow; absent: nobody is connected. */
   readonly levels?: ReadonlyMap<number, number>;
+  /** The level that this replica and its dynamic observers can follow. */
+  readonly ownLevel?: number;
   send(to: number, message: Message): void;
   /** False: commands for `to` have to wait, for a turn that will come. Absent: never. */
   takesCommands?(to: number): boolean;

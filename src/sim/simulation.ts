@@ -1,5 +1,6 @@
 import { AssertionError } from '../base/assert.ts';
 import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
+import { RECONNECT_MS_MAX } from '../cluster/observers/level-limit.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
 import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
@@ -126,7 +127,9 @@ export class Simulation {
         'reconciler: the membership does not match the files and disks',
       ]);
     }
-    await world.run(SETTLING_MS * 1_000, this.hasFindings);
+    // Members hold the feature level for a while after a restart.
+    const holdMs = this.options.faults.includes('upgrade') ? RECONNECT_MS_MAX : 0;
+    await world.run((SETTLING_MS + holdMs) * 1_000, this.hasFindings);
     this.isSettled = !this.hasFindings();
     return this.judge();
   }

@@ -48,11 +48,9 @@ const orders = {
     await upgrade(scenario, 'leader', leader);
     await upgrade(scenario, 'voter', second);
     await restart(scenario, 'crash and restart released voter', last, 'released', 'SIGKILL');
-    // The feature level rises without waiting for dynamic observers, so they precede the last voter.
-    const [configured, dynamic] = observers;
-    await upgrade(scenario, 'observer', dynamic);
     await upgrade(scenario, 'voter', last);
-    await upgrade(scenario, 'observer', configured);
+    // The dynamic observer is last, so it alone holds back the feature level.
+    for (const id of observers) await upgrade(scenario, 'observer', id);
   },
 };
 

@@ -11,12 +11,12 @@ import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';
 import { putBallot, putDigests, takeRest, takeTouches } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import type { Hello } from '../transport/hello.ts';
+import type { Greeting } from '../transport/hello.ts';
 import { SILENCE_MS_MAX } from '../transport/out-link.ts';
 import type { Tail } from './tail.ts';
 
 export interface ObserverLinkOptions {
-  readonly hello: Hello;
+  readonly hello: Greeting;
   readonly frames: FrameStream;
   readonly replica: Replica;
   readonly tail: Tail;
@@ -34,6 +34,8 @@ interface Pending {
 export class ObserverLink implements FrameHandler, RelayedObserver {
   readonly origin: number;
   readonly identity: Uint8Array;
+  readonly level: number;
+  readonly address: string;
   private readonly options: ObserverLinkOptions;
   /** The last slot that it has or was sent; null while it is sent nothing. */
   private sentSlot: number | null = null;
@@ -48,6 +50,8 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.options = options;
     this.origin = options.hello.serverId;
     this.identity = options.hello.identity;
+    this.level = options.hello.level;
+    this.address = options.frames.stream.remoteAddress;
     options.frames.onRoom = () => this.push();
   }
 

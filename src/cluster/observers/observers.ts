@@ -6,6 +6,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
+import { LevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
 import { Tail } from './tail.ts';
 
@@ -33,6 +34,7 @@ export interface ObserversOptions {
 
 /** A member's side of the observers that hang on it and that nobody has configured. */
 export class Observers {
+  readonly levelLimit: LevelLimit;
   private readonly options: ObserversOptions;
   private readonly links = new Map<number, ObserverLink>();
   private readonly tail: Tail;
@@ -44,6 +46,7 @@ export class Observers {
 
   constructor(options: ObserversOptions) {
     this.options = options;
+    this.levelLimit = new LevelLimit(options.io);
     this.tail = new Tail(options.applied);
   }
 
@@ -52,7 +55,9 @@ export class Observers {
   }
 
   start(replica: Replica): void {
-    const { listener, clock, io } = this.options;
+    const { listener, clock, io, applied } = this.options;
+    // After a restart, this server's observers may not have reconnected anywhere yet.
+    if (applied.slot > 0) this.levelLimit.hold(replica.state.level);
     this.lastCheckMs = io.nowMs();
     listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
     this.stopChecks = clock.every(CHECK_EVERY_MS, () => this.check(replica));
@@ -90,6 +95,7 @@ export class Observers {
       onClosed: () => this.links.delete(origin),
     });
     this.links.set(origin, link);
+    this.holdLevel(replica, link);
     frames.begin(FrameType.welcome).raw(identity);
     frames.end();
     link.open();
@@ -123,9 +129,14 @@ export class Observers {
     // The disk's answer, too, may lie ready.
     if (!wasStalled) this.unavailableReason = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
+      this.holdLevel(replica, link);
       if (this.unavailableReason !== null) link.close();
       else link.check(nowMs, wasStalled);
     }
+  }
+
+  private holdLevel({ state }: Replica, { level, address }: ObserverLink): void {
+    if (level < state.levelSupported) this.levelLimit.holdFor(level, address);
   }
 
   private refusalReason({ heldUpMs }: Replica): string | null {

@@ -21,6 +21,8 @@ export interface OutLinkOptions {
   /** Where else this replica has been seen since. */
   readonly seenAt?: () => readonly Peer[];
   readonly hello: Hello;
+  /** The feature level to report, if it can change. */
+  readonly level?: () => number;
   /** The identity that the other one must have; null: whichever. */
   readonly identity: Uint8Array | null;
   readonly onOpen: () => void;
@@ -88,7 +90,9 @@ export class OutLink implements FrameHandler {
       return;
     }
     if (this.frames === null) return;
-    frames.begin(FrameType.alive).bool(hasRoom);
+    const writer = frames.begin(FrameType.alive);
+    writer.bool(hasRoom);
+    if (this.options.level !== undefined) writer.i32(this.options.level());
     frames.end();
   }
 
@@ -149,7 +153,8 @@ export class OutLink implements FrameHandler {
 
   private dial(): void {
     this.isWaiting = false;
-    const { io, clock, addresses, seenAt } = this.options;
+    const { clock, addresses, seenAt, level } = this.options;
+    const io = level === undefined ? this.options.io : { ...this.options.io, level: level() };
     // What the configuration says comes first: whoever makes up the rest leads nobody astray.
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];

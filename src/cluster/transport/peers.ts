@@ -9,6 +9,7 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort, Touch } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { DuplicateIdDetector } from './duplicate-id-detector.ts';
 import {
   inFrames,
@@ -59,6 +60,8 @@ export interface PeersOptions {
   readonly fetch: (from: number) => void;
   /** False while the disk of this replica's log is full. */
   readonly hasRoom: () => boolean;
+  /** The highest feature level that this member's dynamic observers allow. */
+  readonly levelLimit?: () => number;
   /** Where else a member has been seen than where the configuration has it. */
   readonly seenAt?: (member: PeerAddress) => readonly Peer[];
 }
@@ -119,6 +122,12 @@ export class Peers implements PeerPort {
   /** Ends the connection that another replica speaks on; it may come again, and be refused. */
   letGo(id: number): void {
     this.incoming.get(id)?.destroy();
+  }
+
+  get ownLevel(): number {
+    const { io, levelLimit } = this.options;
+    const supported = io.level ?? LEVEL_SUPPORTED;
+    return Math.min(supported, levelLimit?.() ?? supported);
   }
 
   isConnected(id: number): boolean {
@@ -231,6 +240,7 @@ export class Peers implements PeerPort {
       clock,
       addresses: member.addresses,
       hello,
+      level: () => this.ownLevel,
       identity: member.identity,
       seenAt: () => this.options.seenAt?.(member) ?? [],
       onOpen: () => this.replica?.inbox.onConnected(id),
@@ -280,6 +290,7 @@ export class Peers implements PeerPort {
       case FrameType.alive:
         if (payload.bool()) this.withDiskSpace.add(from);
         else this.withDiskSpace.delete(from);
+        if (payload.remaining > 0) this.levels.set(from, payload.i32());
         return;
       case FrameType.message:
         replica.inbox.onMessage(from, decodeMessage(payload));

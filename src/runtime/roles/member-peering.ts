@@ -89,6 +89,7 @@ export class MemberPeering implements Peering {
       onLearner: (hello, isHere) => this.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
       seenAt: (member) => this.seenAt(member),
+      levelLimit: () => this.observers.levelLimit.value,
       hasRoom: () => storage.log.hasRoom,
     });
     this.observers = new Observers({

@@ -140,6 +140,17 @@ describe('edited server lines', () => {
     expect(await scene.endOf(3)).toContain('belongs to a removed server');
   });
 
+  it('restore the voters that a wrong file and an outage removed', async () => {
+    const scene = await ensemble(THREE);
+    await scene.electedMeanwhile();
+    await roll(scene, ONE, files([]));
+    expect(scene.ensemble(1)?.hasMembershipMismatch()).toBe(true);
+    scene.kill(3);
+    await converges(scene, ONE);
+    await roll(scene, [3, 1], files(THREE));
+    await converges(scene, THREE);
+  });
+
   it('shrink an ensemble right after its bootstrap', async () => {
     const scene = await ensemble(THREE);
     scene.start(1, files(ONE, 'quoll.applyServerLines=always'));
@@ -192,6 +203,28 @@ describe('edited server lines', () => {
     await roll(scene, ids, files(ids, ...more));
     await converges(scene, ids);
   });
+});
+
+it.each([
+  [1, 1_500_000],
+  [2, 1_500_000],
+  [3, 0],
+])('the feature level waits for an old observer that joined server %i', async (through, gapUs) => {
+  const scene = await ensemble(THREE, [], 1);
+  await scene.electedMeanwhile();
+  const join = files([], `gossip.join=s${through}:2888`, 'gossip.insecure=true');
+  scene.start(4, join);
+  await scene.follow(...THREE, 4);
+  scene.level = LEVEL_SUPPORTED;
+  for (const id of [...THREE, ...THREE]) {
+    scene.start(id, files(THREE));
+    await scene.world.run(gapUs);
+  }
+  await scene.world.run(12_000_000);
+  expect([scene.featureLevel(1), scene.isServing(4)]).toEqual([1, true]);
+  expect(count(scene, 'holds back the feature level')).toBeGreaterThan(0);
+  scene.start(4, join);
+  await scene.until(() => scene.featureLevel(4) === LEVEL_SUPPORTED);
 });
 
 describe('reconfig', () => {

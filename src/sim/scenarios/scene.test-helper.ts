@@ -7,6 +7,7 @@ import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Err, Op } from '../../protocol/constants.ts';
+import type { State } from '../../state/state.ts';
 import { SimClient } from '../client.ts';
 import { CLIENT_PORT, SUPER_AUTH, simulatedConfig } from '../config.ts';
 import { History } from '../history.ts';
@@ -22,6 +23,7 @@ export class Scene {
   /** The feature level of servers started from now on. */
   level = 1;
   private readonly statuses = new Map<number, ServerStatus>();
+  private readonly states = new Map<number, State>();
   /** Who has led, in that order. */
   readonly leaders: number[] = [];
   readonly said: string[] = [];
@@ -47,7 +49,11 @@ export class Scene {
       {
         ...{ id, name: `s${machine}`, clockRate: 1, forgetfulDisk: false },
         config: simulatedConfig(lines, id, new Map()),
-        setup: { messageSizes: SIZES, onStatus: (status) => this.statuses.set(machine, status) },
+        setup: {
+          messageSizes: SIZES,
+          prepare: (state) => void this.states.set(machine, state),
+          onStatus: (status) => this.statuses.set(machine, status),
+        },
         hooks: {
           onRecovering: () => {},
           onDecided: () => {},
@@ -67,6 +73,10 @@ export class Scene {
 
   ensemble(id: number): ServerStatus['ensemble'] {
     return this.statuses.get(id)?.ensemble ?? null;
+  }
+
+  featureLevel(id: number): number | undefined {
+    return this.states.get(id)?.level;
   }
 
   isServing(id: number): boolean {

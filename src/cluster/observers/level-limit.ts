@@ -1,0 +1,37 @@
+import type { PeerIo } from '../transport/listener.ts';
+
+/** Time for an observer to notice that its member is gone, and to connect to another. */
+export const RECONNECT_MS_MAX = 5_000;
+const WARN_EVERY_MS = 60_000;
+
+/** Keeps the feature level from rising above what a member's dynamic observers support. */
+export class LevelLimit {
+  private readonly io: PeerIo;
+  /** For each level, when the hold on it ends. */
+  private readonly untilMs = new Map<number, number>();
+  private warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(io: PeerIo) {
+    this.io = io;
+  }
+
+  /** Infinity if nothing holds the level. */
+  get value(): number {
+    const nowMs = this.io.nowMs();
+    for (const [level, untilMs] of this.untilMs) if (untilMs <= nowMs) this.untilMs.delete(level);
+    return Math.min(...this.untilMs.keys());
+  }
+
+  hold(level: number): void {
+    this.untilMs.set(level, this.io.nowMs() + RECONNECT_MS_MAX);
+  }
+
+  /** Call it repeatedly while an observer of an older version is connected. */
+  holdFor(level: number, from: string): void {
+    this.hold(level);
+    const { logger, nowMs } = this.io;
+    if (nowMs() - this.warnedMs < WARN_EVERY_MS) return;
+    this.warnedMs = nowMs();
+    logger.warn({ from }, 'an older dynamic observer holds back the feature level; upgrade it');
+  }
+}
