@@ -44,7 +44,7 @@ const BURSTS = [
   { name: 'sessions', what: '{N} connect', size: 10_000 },
   { name: 'wide', what: '20 listings of {N} children', size: 100_000 },
   { name: 'ephemerals', what: 'the owner of {N} closes', size: 20_000 },
-  { name: 'watches', what: '{N} are set', size: 1_000_000 },
+  { name: 'watches', what: '{N} are set', size: 100_000 },
 ].map((burst) => ({ kind: 'burst', metrics: { cpuMs: [], stallMs: [] }, ...burst }));
 
 const CASES = [

@@ -21,9 +21,9 @@ export function spread(samples) {
   return (Math.max(...samples) - Math.min(...samples)) / 2 / middle;
 }
 
-/** System time as a share of all CPU time. */
+/** System time as a share of all CPU time, or null below one clock tick. */
 export function kernelShare({ user, system }) {
-  return system > 0 ? system / (user + system) : 0;
+  return user + system > 0 ? system / (user + system) : null;
 }
 
 export function formatNumber(value) {

@@ -1,4 +1,4 @@
-// Draws the figures of docs/plots/*.json as SVG files beside them, for docs/benchmarks.md.
+// Draws the figures of docs/plots/*.json as SVG files beside them, for docs/benchmarks/scaling.md.
 //   npm run sim:gossip -- --json docs/plots/gossip.json
 //   npm run --silent sim -- --reads 0,1,2,4,8,16 > docs/plots/reads.jsonl
 //   node bench/observers.mjs > docs/plots/reads-measured.jsonl

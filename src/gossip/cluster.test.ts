@@ -82,7 +82,7 @@ describe('a cluster', () => {
   });
 });
 
-/** The figures of docs/benchmarks.md at a size that a test can afford. */
+/** The figures of docs/benchmarks/scaling.md at a size that a test can afford. */
 describe('measured', () => {
   it('a cluster costs little, finds the dead, and passes the log on', () => {
     const figures = measure({ members: 30, voters: 3, loss: 0.05, seed: 3 }, 4);

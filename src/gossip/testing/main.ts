@@ -4,7 +4,7 @@ import { type Figures, measure, type Setting } from './measure.ts';
 export const USAGE = `npm run sim:gossip -- [--members 10,100,1000] [--loss 0,0.05] [--voters 3] [--samples 30]
                       [--seed 1] [--false-alarms MEMBERS] [--json FILE]
 
-Prints the figures of docs/benchmarks.md as tables. 1,000 members take some minutes. With --json the
+Prints the tables of docs/benchmarks/scaling.md. 1,000 members take some minutes. With --json the
 figures go into a file too, from which npm run plots draws.`;
 
 type Say = (line: string) => void;
