@@ -9,7 +9,10 @@ import { measureFailover } from './failover.mjs';
 import { appendFloor, startEcho, startReplicatedEcho } from './floors.mjs';
 import { formatValue } from './stats.mjs';
 
-const WARM_UP_ARGS = ['-c', 66, '-d', 16, '-r', 50];
+/** Several stages, because closing sessions and unpipelined requests cause recompilation. */
+const WARM_UP_DEPTHS = [16, 1, 16];
+/** On two cores the JVM is still compiling when V8 has finished. */
+const PEER_WARM_UP_FACTOR = 3;
 const FLOORS = ['echo', 'loggedEcho', 'replicatedEcho', 'append'];
 /** A slow load takes this many samples' time in one piece. */
 const SLOW_FACTOR = 3;
@@ -21,6 +24,10 @@ function checkDisk(directory) {
   if (bavail * bsize < FREE_BYTES_MIN) throw new Error('less than 2 GB of disk space is free');
 }
 
+function warmUpSeconds({ warmUp }, { name }) {
+  return name === 'zookeeper' ? warmUp * PEER_WARM_UP_FACTOR : warmUp;
+}
+
 /** Also replaces a server that exited during an earlier case. */
 async function startAll({ servers, generator, options, progress }) {
   for (const server of servers) {
@@ -28,9 +35,11 @@ async function startAll({ servers, generator, options, progress }) {
     await server.stop('SIGKILL');
     server.wipe();
     await server.start('/');
-    progress(`${server.name} (${server.version}): warming up for ${options.warmUp} s`);
-    const args = [...WARM_UP_ARGS, server.address];
-    await generator.measure(args, { seconds: options.warmUp, warmupSeconds: 0, pids: server.pids });
+    const seconds = warmUpSeconds(options, server);
+    progress(`${server.name} (${server.version}): warming up for ${seconds} s`);
+    const stage = { seconds: seconds / WARM_UP_DEPTHS.length, warmupSeconds: 0, pids: [] };
+    for (const depth of WARM_UP_DEPTHS)
+      await generator.measure(['-c', 66, '-d', depth, '-r', 50, server.address], stage);
     server.pause();
   }
 }
@@ -38,16 +47,16 @@ async function startAll({ servers, generator, options, progress }) {
 /** One sample of each participant, beginning with another one in every round. */
 async function measureRound(bench, testCase, participants, row, round) {
   const { generator, options, progress } = bench;
-  const ownWarmUp = round === 0 && testCase.ownWarmUp ? options.warmUp / 5 : 0;
-  const pace = { seconds: options.seconds, warmupSeconds: options.leadIn + ownWarmUp };
+  const warmUpShare = round === 0 && testCase.ownWarmUp ? 0.2 : 0;
   for (let i = 0; i < participants.length; i++) {
     const participant = participants[(i + round) % participants.length];
+    const warmupSeconds = options.leadIn + warmUpShare * warmUpSeconds(options, participant);
     checkDisk(bench.workDir);
     await participant.resume();
     const { address, pids } = participant.subject;
     const args = [...testCase.args, ...participant.args, address];
     const sample = await generator
-      .measure(args, { ...pace, pids })
+      .measure(args, { seconds: options.seconds, warmupSeconds, pids })
       .finally(() => participant.pause());
     row.samples[participant.name]?.push(sample[testCase.metric]);
     row.floors[participant.name]?.push(sample[testCase.metric]);

@@ -22,13 +22,13 @@ import { SWEEP_CASES, sweepPlot, sweepVerdict } from './sweep.mjs';
  * The event-loop delay is sampled 100 times a second, so its p99.9 needs long `snapshotSeconds`.
  */
 const PRESETS = {
-  full: { rounds: 5, longRounds: 3, seconds: 5, leadIn: 1, warmUp: [20, 30], snapshotSeconds: 60 },
+  full: { rounds: 5, longRounds: 3, seconds: 5, leadIn: 1, warmUp: [10, 30], snapshotSeconds: 60 },
   short: {
     rounds: 3,
     longRounds: 1,
     seconds: 1,
     leadIn: 0.2,
-    warmUp: [15, 25],
+    warmUp: [10, 15],
     snapshotSeconds: 20,
   },
   quick: { rounds: 1, longRounds: 3, seconds: 1, leadIn: 1, warmUp: [1, 1], snapshotSeconds: 2 },
@@ -48,7 +48,7 @@ const USAGE = `npm run bench -- [options]
   --plot FILE          the sweep as SVG
   --rounds N           rounds of each load and start (5)
   --long-rounds N      rounds of each burst and restart (3)
-  --warm-up S          seconds of warm-up for each server (20; ensembles 30)
+  --warm-up S          seconds of warm-up (10; ensembles 30); three times as long for the peer
   --scale F            factor for the size of the bursts (1)
   --seconds S          measured seconds of each sample (5)
   --keys N             znodes of the cases about a million (1000000)
