@@ -158,8 +158,9 @@ async function measureRestarts(bench, server, testCase, row) {
   const lastKey = `/zkload/k${String(bench.options.keys - 1).padStart(7, '0')}`;
   for (let round = 0; round < bench.options.longRounds; round++) {
     rmSync(server.dataDir, { recursive: true, force: true });
+    if (round + 1 >= bench.options.longRounds) renameSync(pristine, server.dataDir);
     // Not fs.cp: it refuses sockets, which a killed server may leave as its lock.
-    execFileSync('cp', ['-a', pristine, server.dataDir]);
+    else execFileSync('cp', ['-a', pristine, server.dataDir]);
     execFileSync('sync');
     await timeStart(bench, row, server, lastKey);
     await server.stop('SIGKILL');

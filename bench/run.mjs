@@ -26,7 +26,7 @@ const PRESETS = {
   short: {
     rounds: 3,
     longRounds: 1,
-    seconds: 1,
+    seconds: 0.8,
     leadIn: 0.2,
     warmUp: [10, 15],
     snapshotSeconds: 20,
@@ -52,7 +52,7 @@ const USAGE = `npm run bench -- [options]
   --scale F            factor for the size of the bursts (1)
   --seconds S          measured seconds of each sample (5)
   --keys N             znodes of the cases about a million (1000000)
-  --short              full sizes with few samples: 3 rounds of 1 s, one long round
+  --short              full sizes with few samples: 3 rounds of 0.8 s, one long round
   --quick              one round, one second, 100,000 znodes: does it work at all?
   --json FILE          everything that was measured, saved after each case
   --markdown FILE      the table as markdown; docs/benchmarks.md keeps its text and other cases
