@@ -13,6 +13,7 @@ export class Writer {
   /** Where the next byte goes; also the number of bytes written since the last `clear`. */
   at = 0;
   private lastLent: Uint8Array | null = null;
+  private olderLent: Uint8Array | null = null;
 
   constructor(capacity = 256) {
     this.bytes = new Uint8Array(capacity);
@@ -30,7 +31,7 @@ export class Writer {
     if (!isMuch) return;
     this.bytes = this.bytes.slice(0, at + 256);
     this.view = viewOf(this.bytes);
-    this.lastLent = null;
+    this.lastLent = this.olderLent = null;
   }
 
   /** Makes room for `count` more bytes; `bytes` and `view` may be replaced. */
@@ -41,7 +42,7 @@ export class Writer {
     grown.set(this.bytes.subarray(0, this.at));
     this.bytes = grown;
     this.view = viewOf(grown);
-    this.lastLent = null;
+    this.lastLent = this.olderLent = null;
   }
 
   u8(value: number): void {
@@ -128,13 +129,15 @@ export class Writer {
   }
 
   /**
-   * As `written`, for whoever forgets the object at once: it is the last one again if that was as
-   * long.
+   * As `written`, for a caller that does not keep the view. The last two views are reused, because
+   * message sizes often repeat or alternate.
    */
   lend(): Uint8Array {
     const last = this.lastLent;
     if (last !== null && last.length === this.at) return last;
-    this.lastLent = this.written();
+    const older = this.olderLent;
+    this.olderLent = last;
+    this.lastLent = older !== null && older.length === this.at ? older : this.written();
     return this.lastLent;
   }
 }

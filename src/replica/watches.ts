@@ -69,7 +69,8 @@ export class Watches {
     return this.paths.size;
   }
 
-  add(watcher: Watcher, path: string, mode: number): void {
+  /** Returns how many connections watch `path` now. */
+  add(watcher: Watcher, path: string, mode: number): number {
     let entry = this.paths.get(path);
     if (entry === undefined) {
       entry = { path, modes: new Map() };
@@ -77,8 +78,8 @@ export class Watches {
       this.heapBytes += PATH_BYTES + 2 * path.length;
     }
     const before = entry.modes.get(watcher) ?? 0;
-    if ((before & mode) === mode) return;
-    this.store(entry, watcher, before, before | mode);
+    if ((before & mode) !== mode) this.store(entry, watcher, before, before | mode);
+    return entry.modes.size;
   }
 
   /** The modes in which `watcher` watches exactly `path`. */

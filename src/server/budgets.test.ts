@@ -106,6 +106,19 @@ describe('one event loop turn', () => {
     expect(meter.writes).toBe(1_000);
   });
 
+  it('answers an unrelated read while the watchers of one znode read it again', () => {
+    const server = serverAfter(create('/a'), create('/b'));
+    const bystander = server.client();
+    const { meter, sendAll } = meteredClients(server, 1_000);
+    sendAll(get('/a', true));
+    bystander.send(get('/b', true));
+    server.clock.runTurn();
+    expect(replies(bystander)).toHaveLength(1);
+    expect(meter.writes).toBeLessThan(400);
+    server.clock.settle();
+    expect(meter.writes).toBe(1_000);
+  });
+
   it('sends events at least as fast as writes produce them', () => {
     const path = `/${'a'.repeat(2_000)}`;
     const server = serverAfter(create(path));

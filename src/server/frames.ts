@@ -50,7 +50,7 @@ export class FrameReader {
     }
     const { reader } = this;
     // Streams may hand out one object again and again.
-    if (reader.bytes !== bytes) reader.reset(bytes, viewOf(bytes), 0, 0);
+    if (reader.bytes !== bytes) reader.reset(bytes, sharedViewOf(bytes), 0, 0);
     const at = this.parse(bytes, reader.view, 0, bytes.length);
     if (at >= bytes.length || this.isClosing()) return;
     const expected = bytes.length - at >= 4 ? this.expectedBytes(bytes, at) : 0;
@@ -185,4 +185,16 @@ export class FrameReader {
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
     return Math.max(0, Math.min(length, this.caller.context.limits.frameBytesMax)) + 4;
   }
+}
+
+let lastBytes: Uint8Array = new Uint8Array(0);
+let lastView: DataView = viewOf(lastBytes);
+
+/** Sockets share their read buffer, so equal requests of many connections need only one view. */
+function sharedViewOf(bytes: Uint8Array): DataView {
+  if (bytes !== lastBytes) {
+    lastBytes = bytes;
+    lastView = viewOf(bytes);
+  }
+  return lastView;
 }

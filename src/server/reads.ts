@@ -7,6 +7,8 @@ import { exceedsWatchLimit } from './watch-requests.ts';
 
 /** Encoding a list of this many children takes about a connection's share of a turn. */
 const WIDE_CHILDREN_MIN = 4_096;
+/** The watchers of a znode all read it again after a change. So many would delay other clients. */
+const POPULAR_WATCHERS = 128;
 
 /** True if the request at the reader's position lists very many children. */
 export function isWideListing({ context }: Caller, reader: Reader, opcode: number): boolean {
@@ -36,7 +38,8 @@ export function readWatchable(caller: Caller, reader: Reader, opcode: number): n
   const path = utf8Decode(reader.bytes, from, from + length);
   const child = opcode === Op.getChildren || opcode === Op.getChildren2;
   const mode = child ? WatchMode.child : WatchMode.data;
-  caller.context.replica.watches.add(caller, path, mode);
+  const watchers = caller.context.replica.watches.add(caller, path, mode);
+  if (watchers > POPULAR_WATCHERS) caller.replies.sendAsBulk();
   return code;
 }
 

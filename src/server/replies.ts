@@ -46,6 +46,7 @@ export class Replies implements BodyWriter {
   private replyAt = 0;
   /** Bytes of the current reply that are not in the writer. */
   private sharedBytes = 0;
+  private isBulk = false;
   /** Replies of this turn whose latency is recorded at the flush. */
   private untimed = 0;
 
@@ -64,6 +65,7 @@ export class Replies implements BodyWriter {
     const writer = this.output.writer;
     this.replyAt = writer.at;
     this.sharedBytes = 0;
+    this.isBulk = false;
     writer.reserve(REPLY_HEADER_BYTES + 96);
     writer.at += REPLY_HEADER_BYTES;
     return writer;
@@ -89,6 +91,11 @@ export class Replies implements BodyWriter {
     }
     if (bytes.length < SHARED_BYTES_MIN) out.raw(bytes);
     else this.share(bytes);
+  }
+
+  /** The current reply waits for the bulk budget, however short it is. */
+  sendAsBulk(): void {
+    this.isBulk = true;
   }
 
   /** Ends the reply; with an error the body, if any was written, is taken back. */
@@ -178,7 +185,8 @@ export class Replies implements BodyWriter {
     this.recordReply(xid, zxid);
     const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
     this.encodedBytes += bytes;
-    this.owner.markDirty();
+    if (this.isBulk) this.owner.context.sendQueue.addBulk(this.owner);
+    else this.owner.markDirty();
     this.finishFrame(xid, zxid, error);
     this.owner.context.counters.responseBytes.record(bytes + this.sharedBytes);
   }
