@@ -73,7 +73,7 @@ describe.each([
     const client = await dial(network, listener.port);
     client.say('ab');
     client.say('cd');
-    await client.until(() => accepted.length === 1);
+    await expect.poll(() => accepted.length).toBe(1);
     const server = accepted[0] as End;
     await server.until(() => server.text === 'abcd');
     server.say('ef');
@@ -90,7 +90,7 @@ describe.each([
     const text = Array.from({ length: 200_000 }, (_, i) => String(i)).join(' ');
     client.say(text);
     client.say('.');
-    await client.until(() => accepted.length === 1);
+    await expect.poll(() => accepted.length).toBe(1);
     const server = accepted[0] as End;
     await server.until(() => server.text.endsWith('.'));
     server.say(server.text);

@@ -1,6 +1,8 @@
 import { connect, createServer, type Socket } from 'node:net';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
+import { AcceptBatch } from './accept-batch.ts';
 import { readInto, sharedReading, writerPastStream } from './accepted-socket.ts';
+import { NodeClock } from './clock.ts';
 import { lookup } from './lookups.ts';
 import { SocketStream } from './socket-stream.ts';
 
@@ -64,13 +66,14 @@ export async function listenTcp(
   adopt: (accepted: Socket) => Socket,
 ): Promise<Listener> {
   const sockets = new Set<Socket>();
-  const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) => {
+  const batch = new AcceptBatch<Socket>(new NodeClock(), (accepted) => {
     const socket = adopt(accepted).on('error', ignoreError);
     if (socket.destroyed) return;
     if (!keepsAlive) socket.unref();
     sockets.add(socket);
     socket.prependListener('close', () => sockets.delete(socket));
   });
+  const server = createServer({ noDelay: true, pauseOnConnect: true }, (it) => batch.add(it));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(
@@ -93,6 +96,7 @@ export async function listenTcp(
     port: bound.port,
     stopAccepting: () => void server.close(),
     close: async () => {
+      batch.startAll();
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       const gone = [...sockets].map(
         (socket) => new Promise((resolve) => socket.once('close', resolve)),

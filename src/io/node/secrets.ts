@@ -1,13 +1,29 @@
-import { createHash, getHashes, randomBytes } from 'node:crypto';
+import { createHash, getHashes, hash, randomBytes, randomFillSync } from 'node:crypto';
 import type { Secrets } from '../secrets.ts';
 
+const POOL_BYTES = 2_048;
+const POOLED_BYTES_MAX = 32;
+
 export class NodeSecrets implements Secrets {
+  /** A call to the generator costs about the same for one session password as for a hundred. */
+  private readonly pool = new Uint8Array(POOL_BYTES);
+  private poolAt = POOL_BYTES;
+
   randomBytes(count: number): Uint8Array {
-    return randomBytes(count);
+    if (count > POOLED_BYTES_MAX) return randomBytes(count);
+    if (this.poolAt + count > POOL_BYTES) {
+      randomFillSync(this.pool);
+      this.poolAt = 0;
+    }
+    const from = this.poolAt;
+    this.poolAt += count;
+    const bytes = this.pool.slice(from, this.poolAt);
+    this.pool.fill(0, from, this.poolAt);
+    return bytes;
   }
 
   sha256(bytes: Uint8Array): Uint8Array {
-    return createHash('sha256').update(bytes).digest();
+    return hash('sha256', bytes, 'buffer');
   }
 
   digest(algorithm: string, bytes: Uint8Array): Uint8Array | null {

@@ -1,0 +1,34 @@
+import type { Clock } from '../clock.ts';
+
+const WAIT_MS_MAX = 10;
+
+/**
+ * Groups connections that are accepted in consecutive event loop turns. libuv accepts one per turn,
+ * so each session of a restarting fleet would otherwise take a log write of its own.
+ */
+export class AcceptBatch<T> {
+  private readonly clock: Clock;
+  private readonly start: (connection: T) => void;
+  private readonly waiting: T[] = [];
+
+  constructor(clock: Clock, start: (connection: T) => void) {
+    this.clock = clock;
+    this.start = start;
+  }
+
+  add(connection: T): void {
+    if (this.waiting.push(connection) === 1) this.wait(0, this.clock.monotonicMs() + WAIT_MS_MAX);
+  }
+
+  startAll(): void {
+    for (const connection of this.waiting.splice(0)) this.start(connection);
+  }
+
+  private wait(countBefore: number, untilMs: number): void {
+    this.clock.afterTurn(() => {
+      const { length } = this.waiting;
+      if (length > countBefore && this.clock.monotonicMs() < untilMs) this.wait(length, untilMs);
+      else this.startAll();
+    });
+  }
+}
