@@ -1,13 +1,15 @@
 // Compares `quoll import` with ZooKeeper's own start on a directory that ZooKeeper wrote.
-// Usage: node bench/import.mjs [--znodes 1000000] [--runs 3] [--zookeeper 3.9.5]
+// Usage: node bench/import.mjs [--znodes 1000000] [--runs 3] [--zookeeper 3.9.5] [--generated]
+// --generated imports a generated snapshot instead, and needs no JVM.
 import assert from 'node:assert/strict';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { Connection } from '../test/lib/wire.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
 import { environment, peakResidentBytes, run, settledResidentBytes } from './processes.mjs';
+import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 import { median } from './stats.mjs';
 
 const CHILDREN = 1000;
@@ -21,6 +23,7 @@ const { values } = parseArgs({
     znodes: { type: 'string', default: '1000000' },
     runs: { type: 'string', default: '3' },
     zookeeper: { type: 'string', default: '3.9.5' },
+    generated: { type: 'boolean' },
   },
 });
 const parents = Math.ceil(Number(values.znodes) / CHILDREN);
@@ -54,6 +57,8 @@ async function writeBatches(count, batch) {
 
 /** The restart between the two steps makes ZooKeeper write a snapshot of the whole tree. */
 async function writeSource() {
+  const kept = join(projectRoot, `.tmp/bench-${zookeeper}-${parents}k`);
+  if (existsSync(kept)) return kept;
   const paths = (parent) => [
     parent,
     ...Array.from({ length: CHILDREN - 1 }, (_, i) => `${parent}/child-${i}`),
@@ -64,6 +69,8 @@ async function writeSource() {
   await writeBatches(Math.min(parents, LOGGED_WRITES / CHILDREN), (parent) =>
     paths(parent).map(update),
   );
+  renameSync(join(source, 'data'), kept);
+  return kept;
 }
 
 async function measureImport() {
@@ -73,7 +80,9 @@ async function measureImport() {
   const command = [
     join(projectRoot, 'dist/quoll.cjs'),
     'import',
-    join(source, 'data'),
+    dataDir,
+    '--data-log-dir',
+    dataDir,
     '--into',
     join(imported, 'data'),
   ];
@@ -94,7 +103,8 @@ async function measure() {
   const quoll = await start('quoll', imported);
   const servingBytes = await settledResidentBytes(quoll.child.pid, 10_000);
   await quoll.stop();
-  cpSync(source, copy, { recursive: true });
+  if (values.generated) return { ...result, servingBytes };
+  cpSync(dataDir, join(copy, 'data'), { recursive: true });
   const startedMs = performance.now();
   const server = await start(zookeeper, copy);
   const startMs = performance.now() - startedMs;
@@ -105,7 +115,8 @@ async function measure() {
 
 rmSync(root, { recursive: true, force: true });
 console.log(describeMachine(machineFacts(true)));
-await writeSource();
+mkdirSync(root, { recursive: true });
+const dataDir = await (values.generated ? zooKeeperDirectory(parents * CHILDREN) : writeSource());
 const runs = [];
 while (runs.length < Number(values.runs)) runs.push(await measure());
 rmSync(root, { recursive: true });
@@ -117,8 +128,11 @@ ${parents * CHILDREN} znodes of ${DATA.length} bytes, median of ${runs.length} r
 | | Time | Resident memory |
 | --- | --- | --- |
 | \`quoll import\` | ${of('importMs', 1000, 2)} s | ${of('importBytes', MIB)} MiB at peak |
-| ZooKeeper ${values.zookeeper}, start | ${of('startMs', 1000, 2)} s | ${of('startBytes', MIB)} MiB at peak |
 | Quoll serving the result | | ${of('servingBytes', MIB)} MiB |
 
-Import time / ZooKeeper's start: ${of('importMs', of('startMs'), 2)} (goal: at most 0.5)
 Import memory / serving memory: ${of('importBytes', of('servingBytes'), 2)} (goal: at most 1.5)`);
+if (!values.generated) {
+  console.log(`
+ZooKeeper ${values.zookeeper} starts in ${of('startMs', 1000, 2)} s, with ${of('startBytes', MIB)} MiB at peak
+Import time / ZooKeeper's start: ${of('importMs', of('startMs'), 2)} (goal: at most 0.5)`);
+}
