@@ -2,15 +2,23 @@
 // Usage: node bench/import.mjs [--znodes 1000000] [--runs 3] [--zookeeper 3.9.5] [--generated]
 // --generated imports a generated snapshot instead, and needs no JVM.
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { Connection } from '../test/lib/wire.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
 import { environment, peakResidentBytes, run, settledResidentBytes } from './processes.mjs';
-import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 import { median } from './stats.mjs';
+import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 
 const CHILDREN = 1000;
 const DATA = 'x'.repeat(100);

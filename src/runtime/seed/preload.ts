@@ -59,7 +59,7 @@ async function followUntilCutover(
     const { replay } = reader;
     // A rewrite would lengthen the pause, so it waits longer once the cutover is requested.
     if (stage.follows(replay) && stage.trailerShare < (isArmed ? 1 : 0.5)) await stage.flush();
-    else if (replay?.isFuzzy === false) {
+    else if (replay?.isFuzzy === false && (await stage.hasSpaceFor(replay))) {
       reported = 'it is writing a snapshot';
       await writeMarker(disk, own, STATUS, reported);
       await stage.write(replay);

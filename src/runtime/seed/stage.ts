@@ -25,6 +25,11 @@ const HASH_BYTES = 32;
 const TRAILER_BYTES = { min: 64 * MIB, max: 512 * MIB };
 /** The minimum is for observers, whose position the voters do not know. */
 const HANDOFF_BYTES = { min: MIB, max: 16 * MIB };
+const LOW_SPACE = 'low disk space: the first snapshot will be written during the pause';
+
+function trailerLimit(baseBytes: number): number {
+  return Math.min(Math.max(baseBytes, TRAILER_BYTES.min), TRAILER_BYTES.max);
+}
 
 function stagePath(dataDir: string): string {
   return `${pathsOf(dataDir).own}/preloaded-snapshot`;
@@ -46,7 +51,8 @@ type StageIo = Pick<Io, 'disk' | 'checksums' | 'clock' | 'secrets' | 'logger' | 
  */
 export class Stage {
   private readonly io: StageIo;
-  private readonly path: string;
+  private readonly dataDir: string;
+  private hasWarned = false;
   private staged: { readonly replay: Replay; readonly file: StagedSnapshot } | null = null;
   private baseBytes = 0;
   private unwritten = new Writer();
@@ -56,7 +62,7 @@ export class Stage {
 
   constructor(io: StageIo, dataDir: string) {
     this.io = io;
-    this.path = stagePath(dataDir);
+    this.dataDir = dataDir;
   }
 
   /** False if the reader has started over since the file was written. */
@@ -66,8 +72,18 @@ export class Stage {
 
   /** The share of its limit that the trailer takes. */
   get trailerShare(): number {
-    const limit = Math.min(Math.max(this.baseBytes, TRAILER_BYTES.min), TRAILER_BYTES.max);
-    return (this.current.file.bytes - this.baseBytes) / limit;
+    return (this.current.file.bytes - this.baseBytes) / trailerLimit(this.baseBytes);
+  }
+
+  /** ZooKeeper exits on a full disk, so space must remain for its next snapshot and log too. */
+  async hasSpaceFor({ builder }: Replay): Promise<boolean> {
+    const { bytesUsed } = builder.state;
+    const neededBytes = 2 * (bytesUsed + trailerLimit(bytesUsed)) - (this.staged?.file.bytes ?? 0);
+    const { freeBytes } = await this.io.disk.space(this.dataDir);
+    if (freeBytes >= neededBytes) return true;
+    if (!this.hasWarned) this.io.logger.warn({ freeBytes, neededBytes }, LOW_SPACE);
+    this.hasWarned = true;
+    return false;
   }
 
   /** Writes the whole state, which must not be fuzzy, and records transactions from then on. */
@@ -80,7 +96,7 @@ export class Stage {
       await this.sort(replay);
     }
     await this.staged?.file.discard();
-    const file = await StagedSnapshot.create(disk, checksums, this.path);
+    const file = await StagedSnapshot.create(disk, checksums, stagePath(this.dataDir));
     this.staged = { replay, file };
     const image = builder.state.beginImage();
     const next = (bytes: number): Uint8Array | null => {
@@ -145,11 +161,13 @@ export class Stage {
   /** Frees the memory, and removes the file unless it has become the first snapshot. */
   async discard(): Promise<void> {
     const { staged } = this;
+    if (staged === null) return;
+    staged.replay.onApplied = null;
     this.staged = null;
     this.unwritten = new Writer();
     this.recent = [];
     this.recentBytes = 0;
-    await staged?.file.discard();
+    await staged.file.discard();
   }
 
   private get current(): NonNullable<Stage['staged']> {

@@ -222,6 +222,17 @@ describe('a preloaded take-over', () => {
     }
   });
 
+  it('leaves scarce disk space to ZooKeeper', async () => {
+    const migration = await new Migration({ lines }).install(newest, lagging, lagging);
+    const { disk } = migration.servers[0];
+    disk.capacityBytes = 100 * 2 ** 20;
+    await migration.preload();
+    expect(disk.paths()).not.toContain('/data/quoll/preloaded-snapshot');
+    await migration.cutOver();
+    await expectTakenOver(migration);
+    expect([migration.count('low disk space'), migration.count(FETCH)]).toEqual([1, 2]);
+  });
+
   it('gives all servers the same tree from different files, while servers fail', async () => {
     for (let seed = 1; seed <= fuzzCount(40); seed++)
       await expect(runTakeOver(seed), `seed ${seed}`).resolves.toBeUndefined();
