@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeDisk } from './disk.ts';
 import { fs } from './file-calls.ts';
 import { useFileThreads } from './file-threads.ts';
@@ -36,6 +38,16 @@ test.runIf(process.platform !== 'win32')(
     expect(await file.read(target.subarray(1), 0)).toBe(4);
     expect([...target]).toEqual([0, 3, 4, 1, 2, 0]);
     expect(await file.size()).toBe(4);
+    const posts = vi.spyOn(Worker.prototype, 'postMessage');
+    onTestFinished(() => posts.mockRestore());
+    const [long, copy] = [randomBytes(5_000_001), Buffer.alloc(5_000_001)];
+    for (let at = 0; at < long.length; ) {
+      const parts = [long.subarray(at, at + 3), long.subarray(at + 3), new Uint8Array(0)];
+      at += await new Promise<number>((done) => file.write(parts, at, (_, count) => done(count)));
+    }
+    await file.read(copy, 0);
+    expect(copy.equals(long)).toBe(true);
+    expect(posts.mock.calls.flatMap(([, transferred]) => transferred ?? [])).toEqual([]);
     await file.close();
     await disk.rename(path, `${path}.1`);
     expect(await disk.list(`${directory}/d`)).toEqual(['log.1']);

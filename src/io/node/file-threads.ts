@@ -5,17 +5,22 @@ import { fs } from './file-calls.ts';
 const THREADS_MAX = 4;
 /** A thread costs several megabytes, so another starts only when a call has waited this long. */
 const GROW_AFTER_MS = 20;
+/**
+ * Data passes through shared memory of this size; longer reads and writes are cut short. Buffers
+ * are never transferred: after the first transfer, V8 slows down every typed array in the thread.
+ */
+const SHARED_BYTES = 2_097_152;
 
 /** Inline, because loading an ES module from a file would itself wait for libuv's pool. */
 const PROGRAM = `
 const fs = require('node:fs');
-const { parentPort } = require('node:worker_threads');
+const { parentPort, workerData } = require('node:worker_threads');
 parentPort.on('message', ([name, args]) => {
   try {
+    if (name === 'read' || name === 'write') args.splice(1, 0, workerData, 0);
     const result = fs[name + 'Sync'](...args);
     const isStats = name.includes('stat');
-    if (name !== 'read') parentPort.postMessage([null, isStats ? plain(result) : result]);
-    else parentPort.postMessage([null, args[1].subarray(0, result)], [args[1].buffer]);
+    parentPort.postMessage([null, isStats ? plain(result) : result]);
   } catch ({ message, code, errno, syscall, path }) {
     parentPort.postMessage([{ message, code, errno, syscall, path }]);
   }
@@ -32,7 +37,10 @@ type Done = (error: Error | null, result?: unknown) => void;
 interface Call {
   readonly name: string;
   readonly args: readonly unknown[];
-  readonly transfer: ArrayBuffer[];
+  /** Copied to the thread's shared memory before the call. */
+  readonly source?: readonly Uint8Array[];
+  /** Filled from it after the call. */
+  readonly target?: Uint8Array;
   readonly done: Done;
 }
 
@@ -45,25 +53,22 @@ export function useFileThreads(): void {
   const plain = Object.keys(fs).map((name) => [
     name,
     (...args: unknown[]): void =>
-      pool.run({ name, args: args.slice(0, -1), transfer: [], done: args.at(-1) as Done }),
+      pool.run({ name, args: args.slice(0, -1), done: args.at(-1) as Done }),
   ]);
   const writev = (fd: number, parts: Uint8Array[], position: number, done: Done): void => {
-    // Posting a view would copy the whole buffer that it is part of.
-    const copies = parts.map((part) => new Uint8Array(part));
-    const transfer = copies.map((copy) => copy.buffer);
-    pool.run({ name: 'writev', args: [fd, copies, position], transfer, done });
+    let length = 0;
+    const source = parts.map((part) => {
+      const fitting = part.subarray(0, SHARED_BYTES - length);
+      length += fitting.length;
+      return fitting;
+    });
+    pool.run({ name: 'write', args: [fd, length, position], source, done });
   };
   const write: RangeCall = (fd, bytes, from, length, position, done) =>
     writev(fd, [bytes.subarray(from, from + length)], position, done);
   const read: RangeCall = (fd, bytes, from, length, position, done) => {
-    const target = new Uint8Array(length);
-    const copyBack: Done = (error, result) => {
-      const received = error === null ? (result as Uint8Array) : [];
-      bytes.set(received, from);
-      done(error, received.length);
-    };
-    const args = [fd, target, 0, length, position];
-    pool.run({ name: 'read', args, transfer: [target.buffer], done: copyBack });
+    const target = bytes.subarray(from, from + Math.min(length, SHARED_BYTES));
+    pool.run({ name: 'read', args: [fd, target.length, position], target, done });
   };
   Object.assign(fs, Object.fromEntries(plain), { read, write, writev });
 }
@@ -77,9 +82,14 @@ type RangeCall = (
   done: Done,
 ) => void;
 
+interface FileThread {
+  readonly worker: Worker;
+  readonly shared: Buffer;
+}
+
 class FileThreads {
   private readonly queue: Call[] = [];
-  private readonly idle: Worker[] = [];
+  private readonly idle: FileThread[] = [];
   private readonly running = new Map<Worker, Call>();
   private growth: NodeJS.Timeout | undefined;
   private count = 0;
@@ -95,10 +105,17 @@ class FileThreads {
 
   private dispatch(): void {
     while (this.queue.length > 0 && this.idle.length > 0) {
-      const [call, worker] = [this.queue.shift() as Call, this.idle.pop() as Worker];
+      const call = this.queue.shift() as Call;
+      const { worker, shared } = this.idle.pop() as FileThread;
+      let at = 0;
+      for (const part of call.source ?? []) {
+        // V8 copies unaligned data to shared memory byte by byte; `Buffer.fill` uses memcpy.
+        if (part.length > 0) shared.fill(part, at, at + part.length);
+        at += part.length;
+      }
       this.running.set(worker, call);
       worker.ref();
-      worker.postMessage([call.name, call.args], call.transfer);
+      worker.postMessage([call.name, call.args]);
     }
     const [oldest] = this.queue;
     if (oldest === undefined || this.growth !== undefined) return;
@@ -113,9 +130,11 @@ class FileThreads {
   /** A thread's `error` event has no listener on purpose: a lost write must stop the server. */
   private startThread(): void {
     this.count++;
+    const shared = Buffer.from(new SharedArrayBuffer(SHARED_BYTES));
     // One thread may close what another opened, so none may close descriptors when it exits.
     const worker = new Worker(PROGRAM, {
       eval: true,
+      workerData: shared,
       execArgv: [],
       env: {},
       trackUnmanagedFds: false,
@@ -124,7 +143,8 @@ class FileThreads {
       const call = this.running.get(worker);
       this.running.delete(worker);
       worker.unref();
-      this.idle.push(worker);
+      if (failure === null) call?.target?.set(shared.subarray(0, result as number));
+      this.idle.push({ worker, shared });
       this.dispatch();
       call?.done(failure && Object.assign(new Error(failure.message), failure), result);
     });
