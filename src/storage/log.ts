@@ -18,7 +18,10 @@ import { type OpenSegment, openSegments, SegmentSupply, type SupplyOptions } fro
 import type { Anchor, LogEntry } from './types.ts';
 
 export type AppendDone = (error: Error | null) => void;
-export type LogOptions = Omit<SupplyOptions, 'isBlank' | 'onReady' | 'onSkipped' | 'onFailure'>;
+export type LogOptions = Omit<
+  SupplyOptions,
+  'isBlank' | 'bytesAppended' | 'onReady' | 'onSkipped' | 'onFailure'
+>;
 
 /** What recovery found. */
 export interface LogContent {
@@ -82,6 +85,7 @@ export class Log {
     const supplyOptions = {
       ...options,
       isBlank: content.tail.slot === 0,
+      bytesAppended: () => this.bytesAppended,
       onReady: () => this.resume(),
       onSkipped: (segment: Segment) => this.segments.push(segment),
       onFailure: (error: Error) => this.onSupplyFailure(error),

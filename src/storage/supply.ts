@@ -25,6 +25,8 @@ export interface SupplyOptions {
   readonly reserve: Reserve;
   /** Nothing has ever been logged. */
   readonly isBlank: boolean;
+  /** Bytes that the log has appended so far. */
+  readonly bytesAppended: () => number;
   readonly onReady: () => void;
   /** A segment is left empty for ever. */
   readonly onSkipped: (segment: Segment) => void;
@@ -38,6 +40,11 @@ export interface SupplyOptions {
 const GROWTH = 4;
 /** Synced in pieces, so that appends meanwhile wait for one of these at most. */
 const SYNC_EVERY_BYTES = 1_048_576;
+/**
+ * A piece is at least this many times what the log appended during the previous one. Each disk call
+ * takes a turn of the event loop, so with pieces of a fixed size a busy log runs out of segments.
+ */
+const LEAD = 4;
 const RETRY_MS = 1_000;
 /**
  * Nothing is prepared for so long after the first start, unless the log gets there before: else the
@@ -210,13 +217,16 @@ export class SegmentSupply {
   }
 
   private async fill(file: DiskFile, bytes: number): Promise<void> {
-    let synced = 0;
-    for (let at = SEGMENT_HEADER_BYTES; at < bytes; at += ZEROS.length) {
+    let appended = 0;
+    for (let at = SEGMENT_HEADER_BYTES; at < bytes; ) {
       if (this.closed) throw new Error('the log was closed');
-      await writeAll(file, [ZEROS.subarray(0, Math.min(ZEROS.length, bytes - at))], at);
-      if (at - synced < SYNC_EVERY_BYTES) continue;
-      await file.sync();
-      synced = at;
+      const before = this.options.bytesAppended();
+      const piece = this.wantedBytes > 0 ? bytes : Math.max(SYNC_EVERY_BYTES, LEAD * appended);
+      const end = Math.min(bytes, roundUp(at + piece));
+      await writeAll(file, zeroBuffers(end - at), at);
+      at = end;
+      if (at < bytes) await file.sync();
+      appended = this.options.bytesAppended() - before;
     }
   }
 
@@ -291,6 +301,11 @@ export async function openSegments(
     opened.push({ segment, file: await openForAppends(options.disk, segment, options.forceSync) });
   }
   return opened;
+}
+
+function zeroBuffers(bytes: number): Uint8Array[] {
+  const length = Math.ceil(bytes / ZEROS.length);
+  return Array.from({ length }, (_, i) => ZEROS.subarray(0, bytes - i * ZEROS.length));
 }
 
 function roundUp(bytes: number): number {
