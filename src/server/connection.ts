@@ -133,6 +133,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     else drainPending(this, this.frames.reader, this.context.replica.appliedMs);
   }
 
+  get isPipelining(): boolean {
+    return this.pending.count > 1 || this.frames.isPaused;
+  }
+
   onBarrier(): void {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     this.pending.passBarrier();

@@ -23,13 +23,16 @@ it('delays no reads during a stall', () => {
   expect(delay.begin(reader, 8, 5_002)).toBe(true);
 });
 
-it('takes a tenth of the time of a busy reader under constant writes', () => {
+it.each([
+  [0.1, false],
+  [0.01, true],
+])('takes %d of the time of a busy reader under constant writes', (share, isPipelining) => {
   const delay = new ReadDelay();
-  const reader = { onBarrier: () => {} };
+  const reader = { onBarrier: () => {}, isPipelining };
   let delayedMs = 0;
   for (let ms = 0; ms < 100_000; ms++) {
     if (delay.begin(reader, ms, ms)) delayedMs++;
     delay.applied(ms, ms + 1);
   }
-  expect(delayedMs / 100_000).toBeCloseTo(0.1);
+  expect(delayedMs / 100_000).toBeCloseTo(share);
 });

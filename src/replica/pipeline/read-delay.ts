@@ -1,6 +1,6 @@
 import type { Client } from '../sessions/attachment.ts';
 
-type Reader = Pick<Client, 'onBarrier'>;
+type Reader = Pick<Client, 'onBarrier' | 'isPipelining'>;
 
 interface DelayedRead {
   readonly reader: Reader;
@@ -12,6 +12,8 @@ interface DelayedRead {
 const DELAY_MS_MAX = 20;
 /** Under constant writes every read would wait, so each connection gets this share of time. */
 const TIME_SHARE = 1 / 10;
+/** A delay that also holds up the requests after the read costs much more throughput. */
+const PIPELINED_TIME_SHARE = 1 / 100;
 /** The period over which that share is averaged. */
 const WINDOW_MS = 1_000;
 
@@ -51,7 +53,8 @@ export class ReadDelay {
     const fromMs = Math.max(this.repaidAtMs.get(reader) ?? sinceMs, sinceMs);
     // One hiccup must not switch the delay off for seconds.
     const delayMs = Math.min(nowMs - sinceMs, DELAY_MS_MAX);
-    this.repaidAtMs.set(reader, fromMs + delayMs / TIME_SHARE);
+    const share = reader.isPipelining === true ? PIPELINED_TIME_SHARE : TIME_SHARE;
+    this.repaidAtMs.set(reader, fromMs + delayMs / share);
     reader.onBarrier();
   }
 }

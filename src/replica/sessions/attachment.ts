@@ -10,6 +10,8 @@ export interface Client extends Watcher {
   onAttached(attachment: Attachment | null): void;
   /** The next write of this connection has been applied; the outcome is valid during the call. */
   onOutcome(outcome: Outcome): void;
+  /** More than one request of this connection is waiting. */
+  readonly isPipelining?: boolean;
   /** The oldest barrier that this connection asked for has been passed. */
   onBarrier(): void;
   /** What had to wait until the leader had heard of the session may go on. */
