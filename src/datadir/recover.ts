@@ -1,4 +1,5 @@
 import { configurationIn } from '../cluster/voters.ts';
+import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { NO_BALLOT } from '../paxos/ballot.ts';
@@ -29,6 +30,7 @@ export interface Recovered {
 export interface RecoverOptions {
   readonly storage: Storage;
   readonly clock: Clock;
+  readonly checksums?: Checksums;
   readonly secrets: Secrets;
   readonly serverId: number;
   readonly maxTreeBytes: number;
@@ -69,6 +71,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     return { state, ...anchor };
   });
   const state = base?.state ?? new State(treeOptions);
+  state.tree.useNativeCrc32(options.checksums);
   if (base === null) options.prepare?.(state);
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };

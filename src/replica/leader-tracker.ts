@@ -8,6 +8,7 @@ import type { Outbox } from './pipeline/outbox.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { Proposer } from './pipeline/proposer.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
+import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
 import type { Freshness } from './sessions/freshness.ts';
 import type { LocalSessions } from './sessions/local-sessions.ts';
@@ -26,6 +27,7 @@ export interface LeaderTrackerOptions {
   readonly forwarder: Forwarder;
   readonly outbox: Outbox;
   readonly readIndexes: ReadIndexQueue;
+  readonly received: ReceivedBuffers;
   readonly relay: Relay;
   readonly sessions: LocalSessions;
   readonly freshness: Freshness;
@@ -73,6 +75,7 @@ export class LeaderTracker {
     if (leaderId !== forwarder.leaderId || !sameBallot(ballot, forwarder.leaderBallot)) {
       stats.noteLeader(leaderId, clock.monotonicMs());
       if (forwarder.leaderId === serverId) this.stopLeading();
+      this.options.received.forget();
       forwarder.leaderId = leaderId;
       forwarder.leaderBallot = ballot;
       readIndexes.discardAnswers();

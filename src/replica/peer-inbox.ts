@@ -1,4 +1,5 @@
 import { viewOf } from '../base/bytes.ts';
+import type { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
@@ -13,6 +14,7 @@ import type { Touch } from './peer-port.ts';
 import type { Forwarder } from './pipeline/forwarder.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
+import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
 import type { Freshness } from './sessions/freshness.ts';
 import type { Turn } from './turn.ts';
@@ -27,6 +29,7 @@ export interface PeerInboxOptions {
   readonly proposals: ProposalQueue;
   readonly forwarder: Forwarder;
   readonly readIndexes: ReadIndexQueue;
+  readonly received: ReceivedBuffers;
   readonly relay: Relay;
   readonly freshness: Freshness;
   readonly digests: DigestCheck;
@@ -43,19 +46,31 @@ export class PeerInbox {
     this.options = options;
   }
 
-  onMessage(from: number, message: Message): void {
-    const { paxos, state, turn } = this.options;
+  /** `buffer` is the pooled memory that the message refers to. */
+  onMessage(from: number, message: Message, buffer?: Writer): void {
+    const { paxos, state, turn, received } = this.options;
     if (!isFromVoter(message, paxos, state)) return;
+    const { lastSlot } = paxos;
     paxos.receive(from, message);
+    if (message.type === 'prepare') received.forget();
+    if (message.type === 'accept' && buffer !== undefined && paxos.lastSlot > lastSlot) {
+      received.hold(message.entries, buffer);
+    }
     turn.wake();
   }
 
   /** False if the bytes are not valid commands, so the sender cannot be trusted. */
-  onForward(from: number, ballot: Ballot, number: number, bytes: Uint8Array): boolean {
+  onForward(
+    from: number,
+    ballot: Ballot,
+    number: number,
+    bytes: Uint8Array,
+    buffer?: Writer,
+  ): boolean {
     const { leader, turn, proposals } = this.options;
     if (!leader.leadsUnder(ballot)) return true;
     turn.wake();
-    return proposals.arrive(from, number, bytes, viewOf(bytes), 0, bytes.length);
+    return proposals.arrive(from, number, bytes, viewOf(bytes), 0, bytes.length, buffer);
   }
 
   /** Relays a chunk from an observer connected to this replica; false if it is malformed. */

@@ -20,6 +20,7 @@ import { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Proposer } from './pipeline/proposer.ts';
 import { ReadDelay } from './pipeline/read-delay.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
+import { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import { Relay } from './pipeline/relay.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
@@ -97,7 +98,8 @@ export class Replica {
     const up = { outbox, readIndexes, freshness, sessions, leadership, relay, proposals };
     this.forwarder = new Forwarder({ ...options, ...up });
     const { turn, digests, proposer, forwarder } = this;
-    const parts = { ...options, ...up, turn, stats, digests, proposer, forwarder };
+    const received = new ReceivedBuffers();
+    const parts = { ...options, ...up, received, turn, stats, digests, proposer, forwarder };
     this.leader = new LeaderTracker({ ...parts, reportTouches: () => this.reportTouches() });
     this.inbox = new PeerInbox({ ...parts, leader: this.leader });
     const down = { stats, digestPoints, watches, sessions, leadership, proposals, outbox, relay };
@@ -114,6 +116,7 @@ export class Replica {
         this.readDelay.applied(entry.slot, this.applier.appliedMs);
         readIndexes.applied(entry.slot);
         this.proposer.release(entry.slot);
+        received.release(Math.min(entry.slot, paxos.releasedSlot));
       },
       onIdle: () => this.applied(),
       onTooOld: options.onFatal,
@@ -340,7 +343,9 @@ export class Replica {
   private propose(): void {
     // States that differ may not drift further apart; whoever leads next still opens.
     if (this.digests.isDisputed && this.isLeading) return;
-    this.proposer.propose(this.writes.isIdle);
+    const { proposer, writes } = this;
+    const hasProposed = proposer.propose(writes.isIdle, writes.pendingBytes);
+    if (hasProposed && proposer.hasFullBatch) this.turn.wake();
   }
 
   private step(): void {

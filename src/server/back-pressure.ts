@@ -23,7 +23,7 @@ export function isStalled(caller: Caller, nowMs: number): boolean {
     pending.count >= OUTSTANDING_REQUESTS_MAX ||
     pending.requests >= REQUESTS_DEFERRED_MAX ||
     pending.hasCostlyRead ||
-    pending.byteCount >= OUTSTANDING_BYTES_MAX ||
+    pending.byteCount + pending.writeBytes >= OUTSTANDING_BYTES_MAX ||
     context.inFlight.requests >= context.limits.outstandingMax ||
     context.replica.pendingBytes >= context.limits.memory.pendingWriteBytes
   );

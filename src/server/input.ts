@@ -1,11 +1,19 @@
-import { viewOf } from '../base/bytes.ts';
+import { writeBuffers } from '../base/buffer-pool.ts';
+import { Writer } from '../base/writer.ts';
 
 /** The rest of what a connection has sent: half a frame, or frames that are not wanted yet. */
 export class Input {
-  bytes: Uint8Array = EMPTY;
-  view: DataView = EMPTY_VIEW;
+  private buffer = EMPTY;
   from = 0;
   to = 0;
+
+  get bytes(): Uint8Array {
+    return this.buffer.bytes;
+  }
+
+  get view(): DataView {
+    return this.buffer.view;
+  }
 
   get length(): number {
     return this.to - this.from;
@@ -28,20 +36,21 @@ export class Input {
     if (this.from < this.to) return;
     this.from = this.to = 0;
     // An idle connection keeps no buffer: there may be many thousands of them.
-    this.bytes = EMPTY;
-    this.view = EMPTY_VIEW;
+    this.replace(EMPTY);
   }
 
   private makeRoom(needed: number): void {
-    const target = needed <= this.bytes.length ? this.bytes : new Uint8Array(needed + 64);
-    target.set(this.bytes.subarray(this.from, this.to));
+    const target = needed <= this.bytes.length ? this.buffer : writeBuffers.take(needed + 64);
+    target.bytes.set(this.bytes.subarray(this.from, this.to));
     this.to -= this.from;
     this.from = 0;
-    if (target === this.bytes) return;
-    this.bytes = target;
-    this.view = viewOf(target);
+    if (target !== this.buffer) this.replace(target);
+  }
+
+  private replace(buffer: Writer): void {
+    writeBuffers.release(this.buffer);
+    this.buffer = buffer;
   }
 }
 
-const EMPTY = new Uint8Array(0);
-const EMPTY_VIEW = viewOf(EMPTY);
+const EMPTY = new Writer(0);

@@ -11,7 +11,7 @@ export const PendingKind = {
   barrier: 4,
 } as const;
 
-const FIELDS = 4;
+const FIELDS = 5;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
@@ -37,6 +37,8 @@ export class Pending {
   count = 0;
   /** Requests among them that are executed later. */
   requests = 0;
+  /** Total size of the writes among them. */
+  writeBytes = 0;
   /** Those among them that wait for a barrier. */
   barriers = 0;
   /** Deferred requests all run in one turn, so none is read after a costly one until it has run. */
@@ -85,13 +87,15 @@ export class Pending {
     return this.ring[this.head + 3] as number;
   }
 
-  push(kind: number, xid: number, detail: number, extra: number): void {
+  push(kind: number, xid: number, detail: number, extra: number, writeBytes = 0): void {
     if (this.count * FIELDS === this.ring.length) this.grow();
     const at = (this.head + this.count * FIELDS) % this.ring.length;
     this.ring[at] = kind;
     this.ring[at + 1] = xid;
     this.ring[at + 2] = detail;
     this.ring[at + 3] = extra;
+    this.ring[at + 4] = writeBytes;
+    this.writeBytes += writeBytes;
     this.count++;
     this.inFlight.requests++;
   }
@@ -144,6 +148,7 @@ export class Pending {
       }
     }
     if (this.large[0] === this.popped) this.releaseLarge();
+    this.writeBytes -= this.ring[this.head + 4] as number;
     this.head = (this.head + FIELDS) % this.ring.length;
     this.count--;
     this.popped++;
@@ -155,6 +160,7 @@ export class Pending {
     while (this.large.length > 0) this.releaseLarge();
     this.inFlight.requests -= this.count;
     this.popped += this.count;
+    this.writeBytes = 0;
     this.count = this.requests = this.barriers = 0;
     this.bytesFrom = this.bytesTo = 0;
   }

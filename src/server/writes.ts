@@ -14,8 +14,7 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
   }
   const { at: from, bytes, end } = reader;
   const { audit } = context;
-  const formed = opcode === Op.closeSession || wellFormedWrite(opcode, reader);
-  if (opcode === Op.multi ? formed && hasNullAcl(reader) : !formed) {
+  if (opcode === Op.multi ? hasNullAcl(reader) : !wellFormedWrite(opcode, reader)) {
     refuse(caller, xid, Err.marshallingError);
     return;
   }
@@ -27,7 +26,7 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
     refuse(caller, xid, Err.systemError);
     return;
   }
-  caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000);
+  caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000, end - from);
   const { commands } = context.replica;
   if (context.memoryFull() && takesMemory(opcode, reader)) {
     commands.reject(attachment, opcode, xid, Err.quotaExceeded);

@@ -144,18 +144,25 @@ export function takesMemory(opcode: number, body: Reader): boolean {
 }
 
 /**
- * Whether a well-formed multi has a create with a null ACL list. ZooKeeper 3.9 fails to decode that
- * before it assigns a zxid, except in the record of createTTL.
+ * Whether a multi is well formed and has a create with a null ACL list. ZooKeeper 3.9 fails to
+ * decode that before it assigns a zxid, except in the record of createTTL.
  */
 export function hasNullAcl(body: Reader): boolean {
   const from = body.at;
   let found = false;
-  for (let header = from; !found && structure.decodeOfMulti(body); header = body.at) {
-    const type = body.view.getInt32(header);
-    found = isCreate(type) && type !== Op.createTTL && body.view.getInt32(structure.aclFrom) < 0;
+  try {
+    for (let header = from; structure.decodeOfMulti(body); header = body.at) {
+      const type = body.view.getInt32(header);
+      found ||=
+        isCreate(type) && type !== Op.createTTL && body.view.getInt32(structure.aclFrom) < 0;
+    }
+    return found;
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return false;
+  } finally {
+    body.at = from;
   }
-  body.at = from;
-  return found;
 }
 
 /** Holds nothing between two calls. */

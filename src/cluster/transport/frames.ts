@@ -1,4 +1,5 @@
-import { copyBytes, viewOf } from '../../base/bytes.ts';
+import { POOLED_BYTES_MIN, writeBuffers } from '../../base/buffer-pool.ts';
+import { copyBytes, partOf, viewOf } from '../../base/bytes.ts';
 import {
   COMMANDS_AHEAD_BYTES,
   PEER_FRAME_BYTES_MAX,
@@ -60,6 +61,8 @@ const HEADER_BYTES = 8;
 const GREETING_BYTES_MAX = 65_536;
 /** To begin with: it grows to what the connection carries. */
 const BUFFER_BYTES = 4_096;
+/** Room for a frame's header and its fixed fields. */
+const HEADROOM_BYTES = 512;
 const KEPT_BYTES_MAX = 4_194_304;
 /**
  * Heartbeats and acknowledgements are shorter, and nobody keeps them. Whatever has an entry is
@@ -86,8 +89,10 @@ function complete(writer: Writer, frameAt: number, checksums: Checksums): void {
 }
 
 export interface FrameHandler {
+  /** Large frames arrive in a `buffer` from `writeBuffers`, which the handler may release. */
+  readonly poolsFrames?: boolean;
   /** A whole frame; its bytes are the handler's to keep. DecodeError: they make no sense. */
-  onFrame(type: number, payload: Reader): void;
+  onFrame(type: number, payload: Reader, buffer?: Writer): void;
   onClose(): void;
 }
 
@@ -114,6 +119,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private readonly header = new Uint8Array(HEADER_BYTES);
   private readonly headerView = viewOf(this.header);
   private body: Uint8Array | null = null;
+  private bodyBuffer: Writer | undefined;
   private filled = 0;
   private readonly reader = new Reader();
   private readonly now: () => number;
@@ -148,10 +154,10 @@ export class FrameStream implements StreamHandler, Flushable {
   }
 
   /** Starts a frame; write the payload, then call `end`. */
-  begin(type: number): Writer {
+  begin(type: number, expectedBytes = 0): Writer {
+    this.writer = writeBuffers.reserve(this.writer, expectedBytes + HEADROOM_BYTES);
     const { writer } = this;
     this.frameAt = writer.at;
-    writer.reserve(HEADER_BYTES + 1);
     writer.at += HEADER_BYTES;
     writer.u8(type);
     return writer;
@@ -197,6 +203,7 @@ export class FrameStream implements StreamHandler, Flushable {
     const sent = this.inFlight;
     this.inFlight = null;
     if (sent !== null && this.writer.at === 0) this.recycle(sent);
+    else if (sent !== null) writeBuffers.release(sent);
     const isEmpty = this.writer.at === 0;
     this.flush();
     if (isEmpty) this.hasLeft();
@@ -239,11 +246,18 @@ export class FrameStream implements StreamHandler, Flushable {
       this.destroy();
       return;
     }
+    if (length >= POOLED_BYTES_MIN && this.handler.poolsFrames === true) {
+      this.bodyBuffer = writeBuffers.take(length);
+      this.body = partOf(this.bodyBuffer.bytes, 0, length);
+      return;
+    }
     this.body = length <= PASSING_BYTES_MAX ? passing.take(length) : new Uint8Array(length);
   }
 
   private deliver(body: Uint8Array): void {
+    const buffer = this.bodyBuffer;
     this.body = null;
+    this.bodyBuffer = undefined;
     const crc = this.headerView.getUint32(4);
     if (this.checksums.crc32(body, 0, body.length, 0) !== crc) {
       this.destroy();
@@ -253,7 +267,7 @@ export class FrameStream implements StreamHandler, Flushable {
     const type = this.reader.u8();
     if (type === FrameType.alive && this.reader.remaining === 0) return;
     try {
-      this.handler.onFrame(type, this.reader);
+      this.handler.onFrame(type, this.reader, buffer);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.destroy();

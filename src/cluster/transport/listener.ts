@@ -141,7 +141,8 @@ export class PeerListener {
       this.known.set(frames, hello);
       frames.trust();
       frames.handler = {
-        onFrame: (frameType, body) => accepted.onFrame(frameType, body),
+        poolsFrames: accepted.poolsFrames === true,
+        onFrame: (frameType, body, buffer) => accepted.onFrame(frameType, body, buffer),
         onClose: () => {
           this.known.delete(frames);
           accepted.onClose();

@@ -140,7 +140,9 @@ export class Peers implements PeerPort {
   }
 
   send(to: number, message: Message): void {
-    this.write(to, FrameType.message, (writer) => encodeMessage(writer, message));
+    let bytes = 0;
+    if (message.type === 'accept') for (const { body } of message.entries) bytes += body.length;
+    this.write(to, FrameType.message, (writer) => encodeMessage(writer, message), bytes);
   }
 
   takesCommands(to: number): boolean {
@@ -148,11 +150,12 @@ export class Peers implements PeerPort {
   }
 
   forward(to: number, ballot: Ballot, { number, commands }: Chunk): void {
-    this.write(to, FrameType.forward, (writer) => {
+    const encode = (writer: Writer): void => {
       putBallot(writer, ballot);
       writer.f64(number);
       writer.raw(commands.bytes, 0, commands.at);
-    });
+    };
+    this.write(to, FrameType.forward, encode, commands.at);
   }
 
   relay(to: number, ballot: Ballot, origin: number, number: number, bytes: Uint8Array): void {
@@ -216,10 +219,10 @@ export class Peers implements PeerPort {
     for (const { frames } of this.outgoing.values()) frames?.flush();
   }
 
-  private write(to: number, type: number, encode: (writer: Writer) => void): void {
+  private write(to: number, type: number, encode: (writer: Writer) => void, bytes = 0): void {
     const frames = this.outgoing.get(to)?.frames;
     if (frames == null) return;
-    encode(frames.begin(type));
+    encode(frames.begin(type, bytes));
     frames.end();
   }
 
@@ -263,7 +266,8 @@ export class Peers implements PeerPort {
     this.options.onLearner(hello, true);
     this.outgoing.get(id)?.hurry();
     return {
-      onFrame: (type, payload) => this.receive(id, type, payload),
+      poolsFrames: true,
+      onFrame: (type, payload, buffer) => this.receive(id, type, payload, buffer),
       onClose: () => {
         if (this.incoming.get(id) !== frames) return;
         this.incoming.delete(id);
@@ -283,7 +287,7 @@ export class Peers implements PeerPort {
     logger.warn({ server: id, from: newer.stream.remoteAddress }, DUPLICATE_ID);
   }
 
-  private receive(from: number, type: number, payload: Reader): void {
+  private receive(from: number, type: number, payload: Reader, buffer?: Writer): void {
     const { replica } = this;
     if (replica === null) return;
     switch (type) {
@@ -293,13 +297,13 @@ export class Peers implements PeerPort {
         if (payload.remaining > 0) this.levels.set(from, payload.i32());
         return;
       case FrameType.message:
-        replica.inbox.onMessage(from, decodeMessage(payload));
+        replica.inbox.onMessage(from, decodeMessage(payload), buffer);
         return;
       case FrameType.forward:
-        receiveChunk(replica, from, payload);
+        receiveChunk(replica, from, payload, buffer);
         return;
       case FrameType.relayed:
-        receiveChunk(replica, payload.i32(), payload);
+        receiveChunk(replica, payload.i32(), payload, buffer);
         return;
       case FrameType.report:
         replica.inbox.onReport(from, takeBallot(payload), payload.f64(), takeTouches(payload));
@@ -342,9 +346,9 @@ export class Peers implements PeerPort {
   }
 }
 
-function receiveChunk(replica: Replica, origin: number, payload: Reader): void {
+function receiveChunk(replica: Replica, origin: number, payload: Reader, buffer?: Writer): void {
   const ballot = takeBallot(payload);
   const number = payload.f64();
-  if (replica.inbox.onForward(origin, ballot, number, takeRest(payload))) return;
+  if (replica.inbox.onForward(origin, ballot, number, takeRest(payload), buffer)) return;
   throw new DecodeError('chunk contains invalid commands');
 }

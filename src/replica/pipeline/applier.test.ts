@@ -78,6 +78,17 @@ describe('applying what is decided', () => {
     expect(bench.told.filter((one) => one === 'idle')).toHaveLength(1);
   });
 
+  it('checks the time after every long command', () => {
+    const bench = new Bench();
+    bench.onOutcome = () => bench.clock.advance(2.5);
+    const writer = new Writer();
+    const long = encodeCommand({ kind: CommandKind.mark, body: new Uint8Array(32_768) });
+    for (let i = 0; i < 4; i++) writer.buffer(long);
+    bench.applier.add([{ ...entry(1, 1, 0), body: writer.written() }]);
+    bench.applier.run();
+    expect(bench.told).toHaveLength(1);
+  });
+
   it('does so between entries of a command each, too', () => {
     const bench = new Bench();
     bench.onOutcome = () => bench.clock.advance(0.5);

@@ -9,6 +9,8 @@ import type { State } from '../../state/state.ts';
 /** Apply yields to the loop after this long, so that reads and pings wait no longer than that. */
 const APPLY_SLICE_MS = 2;
 const CLOCK_EVERY_COMMANDS = 16;
+/** A long command, such as a large multi, counts as one more per 2 KiB. */
+const COMMAND_BYTES_LOG2 = 11;
 
 /** Applies decided entries in slices of time. Between two commands anything else may happen. */
 export class Applier {
@@ -110,7 +112,8 @@ export class Applier {
       reader.skip(length);
       command.reset(reader.bytes, reader.view, from, from + length);
       this.onOutcome(this.state.apply(command));
-      if (++this.untimed < CLOCK_EVERY_COMMANDS) continue;
+      this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2);
+      if (this.untimed < CLOCK_EVERY_COMMANDS) continue;
       this.untimed = 0;
       this.appliedMs = this.clock.monotonicMs();
       this.isLate = this.appliedMs > this.deadlineMs;

@@ -1,6 +1,15 @@
 import { assert } from '../../base/assert.ts';
+import { writeBuffers } from '../../base/buffer-pool.ts';
 import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import { Writer } from '../../base/writer.ts';
+
+/**
+ * The size at which chunks and batches are closed. The leader hashes one batch per turn, so this
+ * bounds the turn, and lets the disk and the followers work on one batch while it hashes the next.
+ */
+export const FULL_BATCH_BYTES = 262_144;
+/** Room for a command's length and header, and for a short body. */
+const HEADROOM_BYTES = 256;
 
 /**
  * Gathers commands: `length:i32 command` each. What has been taken stays untouched until it is
@@ -10,19 +19,18 @@ export class Batches {
   private filling = new Writer(4_096);
   private readonly sealed: Writer[] = [];
   private readonly free: Writer[] = [];
+  private sealedBytes = 0;
   private commandAt = -1;
 
   /** Bytes gathered and not yet taken. */
   get pendingBytes(): number {
-    let bytes = this.filling.at;
-    for (const writer of this.sealed) bytes += writer.at;
-    return bytes;
+    return this.sealedBytes + this.filling.at;
   }
 
   /** Where the next command goes: write it, then call `close`. */
-  open(): Writer {
+  open(expectedBytes = 0): Writer {
     assert(this.commandAt < 0, 'one command at a time');
-    this.sealWhenFull();
+    this.makeRoom(expectedBytes);
     this.commandAt = this.filling.at;
     this.filling.i32(0);
     return this.filling;
@@ -35,7 +43,7 @@ export class Batches {
 
   /** Takes over whole commands, lengths included; returns the writer that got them, at its end. */
   add(commands: Uint8Array, from: number, to: number): Writer {
-    this.sealWhenFull();
+    this.makeRoom(to - from);
     this.filling.raw(commands, from, to);
     return this.filling;
   }
@@ -43,7 +51,10 @@ export class Batches {
   /** The oldest batch that holds something, or null; give it back with `release`. */
   take(): Writer | null {
     const oldest = this.sealed.shift();
-    if (oldest !== undefined) return oldest;
+    if (oldest !== undefined) {
+      this.sealedBytes -= oldest.at;
+      return oldest;
+    }
     if (this.filling.at === 0) return null;
     const batch = this.filling;
     this.filling = this.unused();
@@ -54,18 +65,24 @@ export class Batches {
     batch.clear();
     // A batch that one huge command blew up is not kept: memory stays bounded by what is usual.
     if (batch.bytes.length <= 2 * BATCH_BYTES_MAX && this.free.length < 4) this.free.push(batch);
+    else writeBuffers.release(batch);
   }
 
   /** Forgets all that was gathered. */
   clear(): void {
     this.filling.clear();
     this.sealed.length = 0;
+    this.sealedBytes = 0;
   }
 
-  private sealWhenFull(): void {
-    if (this.filling.at < BATCH_BYTES_MAX) return;
-    this.sealed.push(this.filling);
-    this.filling = this.unused();
+  private makeRoom(bytes: number): void {
+    // A short command, such as the marker after a full chunk, is not worth another batch.
+    if (this.filling.at >= (bytes === 0 ? BATCH_BYTES_MAX : FULL_BATCH_BYTES)) {
+      this.sealed.push(this.filling);
+      this.sealedBytes += this.filling.at;
+      this.filling = this.unused();
+    }
+    this.filling = writeBuffers.reserve(this.filling, bytes + HEADROOM_BYTES);
   }
 
   private unused(): Writer {

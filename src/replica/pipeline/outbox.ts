@@ -21,6 +21,7 @@ export interface Chunk {
 export class Outbox {
   private readonly gathering = new Batches();
   private readonly chunks: Chunk[] = [];
+  private chunkBytes = 0;
   /** How many of `chunks` have been handed out since the last `rewind`. */
   private sent = 0;
   private sentBytes = 0;
@@ -40,9 +41,7 @@ export class Outbox {
 
   /** Bytes that have not been applied yet. */
   get pendingBytes(): number {
-    let bytes = this.gathering.pendingBytes;
-    for (const { commands } of this.chunks) bytes += commands.at;
-    return bytes;
+    return this.gathering.pendingBytes + this.chunkBytes;
   }
 
   get isEmpty(): boolean {
@@ -50,8 +49,8 @@ export class Outbox {
   }
 
   /** Where the next command goes: write it, then call `close`. */
-  open(): Writer {
-    return this.gathering.open();
+  open(expectedBytes = 0): Writer {
+    return this.gathering.open(expectedBytes);
   }
 
   close(): void {
@@ -88,6 +87,7 @@ export class Outbox {
   release(number: number): void {
     const index = this.chunks.findIndex((chunk) => chunk.number === number);
     for (const chunk of this.chunks.splice(0, index + 1)) {
+      this.chunkBytes -= chunk.commands.at;
       if (this.sent > 0) {
         this.sent--;
         this.sentBytes -= chunk.commands.at;
@@ -101,6 +101,7 @@ export class Outbox {
     if (commands === null) return null;
     const chunk = { number: this.nextNumber++, commands };
     this.chunks.push(chunk);
+    this.chunkBytes += commands.at;
     return chunk;
   }
 }

@@ -38,7 +38,7 @@ export class OwnCommands {
     to: number,
   ): void {
     const { write } = CommandKind;
-    this.beginOf(write, attachment, opcode, cxid, identities).copy(body, from, to);
+    this.beginOf(write, attachment, opcode, cxid, identities, to - from).copy(body, from, to);
     this.end();
   }
 
@@ -59,6 +59,7 @@ export class OwnCommands {
     opcode: number,
     cxid: number,
     identities: Identities,
+    bodyBytes = 0,
   ): Writer {
     const { header } = this;
     header.opcode = opcode;
@@ -67,12 +68,12 @@ export class OwnCommands {
     header.sessionLow = attachment.low;
     header.generation = attachment.generation;
     header.sequence = ++attachment.sequence;
-    return this.encode(kind, identities);
+    return this.encode(kind, identities, bodyBytes);
   }
 
-  private encode(kind: number, identities: Identities): Writer {
+  private encode(kind: number, identities: Identities, bodyBytes = 0): Writer {
     this.header.kind = kind;
-    const writer = this.outbox.open();
+    const writer = this.outbox.open(bodyBytes + identities.encoded.length);
     this.header.encode(writer, identities.encoded);
     return writer;
   }

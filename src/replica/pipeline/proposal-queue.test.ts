@@ -17,6 +17,7 @@ import {
   CommandKind,
 } from '../../state/command.ts';
 import { type CommandInput, encodeCommand } from '../../state/testing/commands.ts';
+import { FULL_BATCH_BYTES } from './batches.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 
 const FLAGS = CommandFlag.enforceQuota | CommandFlag.skipACL;
@@ -76,14 +77,14 @@ describe('what arrives at the leader', () => {
     arrive(probe, 2, 1, chunkOf(body(0)));
     const markBytes = (probe.take()?.at ?? 0) - emptyBytes;
     // One byte less than what closes a batch, here and at the replica that sent the longest one.
-    const gathered = body(BATCH_BYTES_MAX - 1 - emptyBytes - markBytes);
+    const gathered = body(FULL_BATCH_BYTES - 1 - emptyBytes - markBytes);
     const sentAhead = body(BATCH_BYTES_MAX - 1 - emptyBytes);
     const longest = body(JUTE_MAXBUFFER_MAX + IDENTITIES_BYTES_MAX);
     const proposals = intakeAt();
     arrive(proposals, 2, 1, chunkOf(gathered));
     arrive(proposals, 3, 1, chunkOf(sentAhead, longest));
     const batchBytes = proposals.take()?.at ?? 0;
-    expect(batchBytes).toBeGreaterThan(JUTE_MAXBUFFER_MAX + 2 * (BATCH_BYTES_MAX - 1));
+    expect(batchBytes).toBeGreaterThan(JUTE_MAXBUFFER_MAX + FULL_BATCH_BYTES + BATCH_BYTES_MAX - 2);
     expect(batchBytes).toBeLessThanOrEqual(LOG_BODY_BYTES_MAX);
   });
 

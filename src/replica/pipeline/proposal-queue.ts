@@ -1,10 +1,11 @@
+import { writeBuffers } from '../../base/buffer-pool.ts';
 import { BATCH_BYTES_MAX, LOG_BODY_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import { Op } from '../../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import { Batches } from './batches.ts';
+import { Batches, FULL_BATCH_BYTES } from './batches.ts';
 
 /** Where the header of a command holds what the leader stamps. */
 const FLAGS_AT = 2;
@@ -22,6 +23,8 @@ interface Arrival {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly to: number;
+  /** Pooled memory that holds `bytes`, released once they are copied. */
+  readonly buffer: Writer | undefined;
   /** What is before has been taken. */
   at: number;
 }
@@ -72,10 +75,11 @@ export class ProposalQueue {
     view: DataView,
     from: number,
     to: number,
+    buffer?: Writer,
   ): boolean {
     if (!areSubmittable(view, from, to)) return false;
     if (this.arrivals.some((one) => one.origin === origin && one.number === number)) return true;
-    this.arrivals.push({ origin, number, bytes, view, to, at: from });
+    this.arrivals.push({ origin, number, bytes, view, to, buffer, at: from });
     this.bytesWaiting += to - from;
     return true;
   }
@@ -149,13 +153,14 @@ export class ProposalQueue {
   }
 
   private fill(): void {
-    while (this.held === null) {
+    while (this.held === null && this.batches.pendingBytes < FULL_BATCH_BYTES) {
       const arrival = this.arrivals[0];
       if (arrival === undefined) return;
       if (arrival.at < arrival.to) this.copy(arrival);
       // The mark says that all of the chunk was applied before it: what is held is part of it.
       if (this.held !== null || arrival.at < arrival.to) continue;
       this.arrivals.shift();
+      if (arrival.buffer !== undefined) writeBuffers.release(arrival.buffer);
       this.begin(CommandKind.mark, arrival.origin, 0, 0, arrival.number);
       this.end();
     }

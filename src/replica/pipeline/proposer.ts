@@ -1,4 +1,3 @@
-import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import { EntryKind } from '../../paxos/entry.ts';
@@ -7,6 +6,7 @@ import type { State } from '../../state/state.ts';
 import { openingBody } from '../opening.ts';
 import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
 import type { ReplicaStats } from '../stats.ts';
+import { FULL_BATCH_BYTES } from './batches.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
 /**
@@ -15,6 +15,8 @@ import type { ProposalQueue } from './proposal-queue.ts';
  * and several messages on every one of them.
  */
 const SLOTS_UNDECIDED_MAX = 2;
+/** Full batches are proposed ahead of a busy disk up to this size, and share its next write. */
+const UNWRITTEN_BYTES_MAX = 4_194_304;
 /**
  * Each reconfiguration is followed by an election. For this long after it, a reconfig waits for
  * followers to sync instead of failing. Writes queued after the reconfig wait too.
@@ -48,17 +50,18 @@ export class Proposer {
   }
 
   /**
-   * True if something was proposed. A batch only while the disk is idle: while it works the next
-   * one gathers.
+   * True if something was proposed. While the disk is busy with `unwrittenBytes`, the next batch
+   * collects commands until it is full.
    */
-  propose(diskIsIdle: boolean): boolean {
+  propose(diskIsIdle: boolean, unwrittenBytes = 0): boolean {
     const { paxos, proposals, clock, stats } = this.options;
     if (paxos.wantsOpening) {
       paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.isAlone));
       return true;
     }
-    if (!paxos.isOpen || !diskIsIdle) return false;
-    if (this.isAhead) return false;
+    if (!paxos.isOpen || unwrittenBytes >= UNWRITTEN_BYTES_MAX) return false;
+    const isAhead = !diskIsIdle || paxos.lastSlot - paxos.decidedSlot >= SLOTS_UNDECIDED_MAX;
+    if (isAhead && !this.hasFullBatch) return false;
     const batch = proposals.take();
     if (batch === null) return this.proposeReconfig();
     stats.batchBytes.record(batch.at);
@@ -67,11 +70,8 @@ export class Proposer {
     return true;
   }
 
-  /** Whether the next batch had better gather for a while; a full one gains nothing by it. */
-  private get isAhead(): boolean {
-    const { paxos, proposals } = this.options;
-    const undecided = paxos.lastSlot - paxos.decidedSlot;
-    return undecided >= SLOTS_UNDECIDED_MAX && proposals.pendingBytes < BATCH_BYTES_MAX;
+  get hasFullBatch(): boolean {
+    return this.options.proposals.pendingBytes >= FULL_BATCH_BYTES;
   }
 
   /** Everything up to the slot has been applied: buffers that nobody refers to serve again. */

@@ -55,6 +55,7 @@ export class DataDirectory {
     const recovered = await recover({
       storage,
       written,
+      checksums: io.checksums,
       clock,
       secrets,
       serverId: role.serverId,

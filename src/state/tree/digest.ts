@@ -4,6 +4,7 @@ import { Writer } from '../../base/writer.ts';
 import {
   AVERSION,
   BLOB,
+  BLOB_CHUNK,
   CVERSION,
   DATA_LENGTH,
   DIGEST,
@@ -30,6 +31,15 @@ const SLASH = 0x2f;
 const NO_ROW: Row = 0;
 /** So many touched rows wait for their digests at most; settling them takes a millisecond. */
 const TOUCHED_MAX = 4096;
+/** The same limit for the data of those rows. */
+const TOUCHED_BYTES_MAX = 4_194_304;
+/** Below this length, calling native code costs more than it saves. */
+const NATIVE_BYTES_MIN = 768;
+
+/** The CRC-32 of `bytes[from, to)`, continued from `seed`. */
+export interface NativeCrc32 {
+  crc32(bytes: Uint8Array, from: number, to: number, seed: number): number;
+}
 
 /**
  * ZooKeeper's tree digest: the sum of CRC-32(path, data, stat) over the znodes.
@@ -46,9 +56,11 @@ export class Digest {
   private readonly names: Names;
   high = 0;
   low = 0;
+  native: NativeCrc32 | undefined;
   /** The first `touchedCount` are touched. To set the length of an array costs more than to count. */
   private readonly touched: number[] = [];
   private touchedCount = 0;
+  private touchedBytes = 0;
   private readonly path: Writer = new Writer(256);
   /** While settling, the parent whose `prefixOfChildren` was last computed: siblings are frequent. */
   private prefixParent: Row = NO_ROW;
@@ -78,9 +90,11 @@ export class Digest {
   }
 
   /** Before a saved row's data changes, and when a row becomes a znode (with DIGEST 0). */
-  touchContent(row: Row): void {
+  touchContent(row: Row, newBytes: number): void {
     const flags = this.rows.int(row, BLOB);
     if ((flags & FLAG_SYSTEM) !== 0) return;
+    const counted = (flags & FLAG_CONTENT) === 0 ? 0 : this.rows.int(row, DATA_LENGTH);
+    if (newBytes > counted) this.touchedBytes += newBytes - counted;
     if ((flags & FLAG_TOUCHED) === 0) {
       this.subtract(this.rows.int(row, DIGEST) >>> 0);
       this.touched[this.touchedCount++] = row;
@@ -96,11 +110,12 @@ export class Digest {
 
   /** Between two commands: keeps what is put off within bounds. */
   settleMany(): void {
-    if (this.touchedCount >= TOUCHED_MAX) this.settle();
+    if (this.touchedCount >= TOUCHED_MAX || this.touchedBytes >= TOUCHED_BYTES_MAX) this.settle();
   }
 
   settle(): void {
     const { touched, touchedCount } = this;
+    this.touchedBytes = 0;
     if (touchedCount === 0) return;
     assert(!this.rows.undoing, 'settled inside a transaction');
     for (let i = 0; i < touchedCount; i++) this.enter(touched[i] as number);
@@ -137,6 +152,10 @@ export class Digest {
     const from = this.names.offset(row);
     const dataLength = rows.int(row, DATA_LENGTH);
     const to = from + rows.nameLength(row) + Math.max(dataLength, 0);
+    if (dataLength >= NATIVE_BYTES_MIN && this.native !== undefined) {
+      const chunk = this.names.arena.chunks[rows.int(row, BLOB_CHUNK)] as Uint8Array;
+      return ~this.statPart(row, ~this.native.crc32(chunk, from, to, ~prefix >>> 0));
+    }
     return ~this.statPart(row, crc32Register(this.names.view(row), from, to, prefix));
   }
 

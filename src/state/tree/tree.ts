@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes, copyWords, viewOf } from '../../base/bytes.ts';
 import { sipHash32 } from '../../base/siphash.ts';
 import { Arena } from './arena.ts';
-import { Digest } from './digest.ts';
+import { Digest, type NativeCrc32 } from './digest.ts';
 import { TreeImage } from './image.ts';
 import {
   ACL,
@@ -132,6 +132,11 @@ export class Tree extends Znodes implements Parts {
     return this.bytesUsed >= this.maxBytes;
   }
 
+  /** Speeds up the digest of large values, with the same result. */
+  useNativeCrc32(native: NativeCrc32 | undefined): void {
+    this.digest.native = native;
+  }
+
   get digestHigh(): number {
     this.digest.settle();
     return this.digest.high;
@@ -234,7 +239,7 @@ export class Tree extends Znodes implements Parts {
     ints[at + BLOB] = arena.offset | flags | (Math.min(nameLength, NAME_IS_LONG) << NAME_SHIFT);
     if (nameLength >= NAME_IS_LONG) rows.extras.set(row, LONG_NAME, nameLength);
     ints[at + DATA_LENGTH] = dataLength;
-    this.digest.touchContent(row);
+    this.digest.touchContent(row, dataLength);
     assert(this.index.insert(hash, row), 'znode already exists');
     return row;
   }
@@ -323,7 +328,7 @@ export class Tree extends Znodes implements Parts {
   setData(row: Row, bytes: Uint8Array, from: number, length: number): void {
     const { rows, arena } = this;
     rows.save(row);
-    this.digest.touchContent(row);
+    this.digest.touchContent(row, length);
     const size = Math.max(length, 0);
     const nameLength = rows.nameLength(row);
     const word = rows.int(row, BLOB);
