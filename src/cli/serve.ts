@@ -14,7 +14,7 @@ export interface ServeHost {
   /** No terminal is to end it when it is closed. */
   readonly isDetached: boolean;
   createLogger(config: ServerConfig): ProcessLogger;
-  /** `stopped` ends a start that waits for other servers, with its reason. */
+  /** `stopped` ends a start that loads data or waits for other servers, with its reason. */
   startServer(config: ServerConfig, logger: Logger, stopped: AbortSignal): Promise<RunningServer>;
   /** Calls back on each request to stop, and on each error that nobody caught. */
   onSignal(callback: (signal: string) => void): void;
@@ -89,7 +89,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
   throw error;
 }
 
-/** Somebody stopped a server that was waiting for others and had not begun to serve. */
+/** A signal arrived before the server began to serve. */
 class StoppedError extends Error {
   override readonly name = 'StoppedError';
 }

@@ -42,6 +42,8 @@ export interface RecoverOptions {
   readonly prepare?: (blank: State) => void;
   /** It is one of an ensemble, whose other voters bring back what its log has lost. */
   readonly isMember?: boolean;
+  /** Ends recovery with its reason, after the current slice or batch of entries. */
+  readonly stopped?: AbortSignal | undefined;
   /** Sees what is replayed. */
   readonly hooks?: ReplicaHooks;
 }
@@ -63,6 +65,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     if (options.written?.slot === snapshot.slot) return { state: options.written, ...anchor };
     const loader = new SnapshotLoader(treeOptions, secrets);
     for await (const slice of snapshot.slices) {
+      options.stopped?.throwIfAborted();
       loader.accept(slice);
       if (!loader.keepsSlices) snapshot.reuseMemory();
     }
@@ -105,6 +108,7 @@ async function replayDecided(
   let waiting: Entry[] = [];
   let replayedCommands = 0;
   for await (const entries of storage.entries(hasPeers)) {
+    options.stopped?.throwIfAborted();
     const decidedSlot = decides ? Number.POSITIVE_INFINITY : storage.decidedSlot;
     waiting = waiting.length === 0 ? entries : [...waiting, ...entries];
     const count = waiting.findIndex(({ slot }) => slot > decidedSlot);

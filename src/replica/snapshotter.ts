@@ -3,7 +3,9 @@ import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
+import type { StateImage } from '../state/image.ts';
 import type { State } from '../state/state.ts';
+import { SnapshotDeadline } from './snapshot-deadline.ts';
 
 /** Where a snapshot stands in the history. */
 export interface SnapshotPoint {
@@ -13,16 +15,19 @@ export interface SnapshotPoint {
   readonly zxid: number;
 }
 
+export interface SnapshotSource {
+  readonly expectedBytes: number;
+  next(maxBytes: number): Uint8Array | null;
+  throwIfCancelled(): void;
+}
+
 /** Makes snapshots durable and lets go of the log behind them. */
 export interface SnapshotStore {
   /** Log bytes since the last snapshot was begun, those that recovery read included. */
   readonly bytesSinceSnapshot: number;
   /** True if the volume is too small for the usual interval, and a snapshot of this size fits. */
   isSnapshotDue(snapshotBytes: number): boolean;
-  writeSnapshot(
-    point: SnapshotPoint,
-    source: { next(maxBytes: number): Uint8Array | null },
-  ): Promise<unknown>;
+  writeSnapshot(point: SnapshotPoint, source: SnapshotSource): Promise<unknown>;
 }
 
 /** Replayed in about half a second. */
@@ -32,6 +37,14 @@ const LOG_BYTES_MIN = 67_108_864;
  * is, the reserve included, and another server may ask for it ten times a second.
  */
 const REST_MS = 30_000;
+/** A byte of log takes about as long to replay as this many bytes of state take to load. */
+const REPLAY_COST = 12;
+/** A smaller state always gets its last snapshot: any working disk writes it quickly. */
+const LARGE_STATE_BYTES = 33_554_432;
+/** The rest of a state's memory, such as the path index, is not written. */
+const WRITTEN_SHARE = 0.85;
+
+class CancelledError extends Error {}
 
 /**
  * Decides when an image of the state is written: after so many bytes of log, and at shutdown. One
@@ -43,10 +56,16 @@ export class Snapshotter {
   private readonly logger: Logger;
   private readonly clock: Clock;
   private readonly onFatal: (error: Error) => void;
+  private readonly onBacklog: (() => void) | undefined;
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
   private isWanted = false;
+  /** Repairs requested, and how many of them a completed snapshot has covered. */
+  private repairs = 0;
+  private repaired = 0;
+  private shutdownMs: number | null = null;
+  private isCancelled = false;
   private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
   private snapshotSlot: number;
@@ -65,6 +84,8 @@ export class Snapshotter {
     snapshotSlot: number;
     /** The disk can no longer be trusted: the process has to stop and recover. */
     onFatal: (error: Error) => void;
+    /** So much was logged during a snapshot that the next may be due, even if no slot follows. */
+    onBacklog?: () => void;
   }) {
     this.state = options.state;
     this.storage = options.storage;
@@ -73,21 +94,35 @@ export class Snapshotter {
     this.logBytesMax = options.logBytesMax;
     this.snapshotSlot = options.snapshotSlot;
     this.onFatal = options.onFatal;
+    this.onBacklog = options.onBacklog;
   }
 
   /** Call it after each slot, between two commands: only there an image is exact at its slot. */
   applied(slot: number, hash: Uint8Array): void {
-    if (this.running !== null || !this.isDue(slot)) return;
+    if (this.running !== null || this.isCancelled || !this.isDue(slot)) return;
     const { isWanted } = this;
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {
       this.running = null;
+      if (this.snapshotSlot === slot && this.storage.bytesSinceSnapshot >= LOG_BYTES_MIN)
+        this.onBacklog?.();
     });
   }
 
   /** One is missing: the next slot is a place for it, however little log there is. */
   request(): void {
     this.isWanted = true;
+  }
+
+  /** As `request`, when memory may hold the only intact copy: a shutdown waits for this one. */
+  requestRepair(): void {
+    this.repairs++;
+    this.request();
+  }
+
+  /** Starts the time limit for snapshots. The log has every write, so cancelling loses nothing. */
+  beginShutdown(): void {
+    this.shutdownMs ??= this.clock.monotonicMs();
   }
 
   /** No snapshot is being written any more. */
@@ -104,10 +139,20 @@ export class Snapshotter {
     while (this.running !== null) await this.running;
     const point = now();
     if (point === null || point.slot <= this.snapshotSlot) return;
+    if (this.isOptional && (this.isCancelled || this.isReplayShort)) return;
     this.running = this.write(point.slot, point.hash).finally(() => {
       this.running = null;
     });
     await this.running;
+  }
+
+  private get isOptional(): boolean {
+    return this.repaired === this.repairs && this.state.bytesUsed >= LARGE_STATE_BYTES;
+  }
+
+  /** Replay would add less than a tenth to the next start, far less than a snapshot takes. */
+  private get isReplayShort(): boolean {
+    return this.storage.bytesSinceSnapshot * REPLAY_COST < this.state.bytesUsed / 10;
   }
 
   private isDue(slot: number): boolean {
@@ -121,25 +166,54 @@ export class Snapshotter {
   }
 
   /**
-   * A third of an image: after a crash the log behind it is read in about the time that the image
-   * takes, and writing images takes at most three times what the log takes. And a fixed part, so
-   * that a small tree is not written again and again.
+   * As much log as replays in the time that the snapshot takes to load: a large state may stop
+   * without a last snapshot. The fixed minimum keeps a small tree from being written constantly.
    */
   private logBytesLimit(stateBytes: number): number {
-    return Math.min(this.logBytesMax, Math.max(LOG_BYTES_MIN, stateBytes / 3));
+    return Math.min(this.logBytesMax, Math.max(LOG_BYTES_MIN, stateBytes / REPLAY_COST));
+  }
+
+  private sourceOf(image: StateImage): SnapshotSource {
+    const expectedBytes = this.state.bytesUsed * WRITTEN_SHARE;
+    let bytesLeft = expectedBytes;
+    let deadline: SnapshotDeadline | undefined;
+    return {
+      expectedBytes,
+      next: (maxBytes) => {
+        const slice = image.next(maxBytes);
+        bytesLeft = slice === null ? 0 : Math.max(0, bytesLeft - slice.length);
+        return slice;
+      },
+      throwIfCancelled: () => {
+        if (this.shutdownMs === null || !this.isOptional) return;
+        deadline ??= new SnapshotDeadline(this.clock, this.shutdownMs);
+        if (deadline.isMissed(bytesLeft)) throw new CancelledError();
+      },
+    };
   }
 
   private async write(slot: number, hash: Uint8Array, isWanted = false): Promise<void> {
     const startedMs = this.clock.monotonicMs();
+    const { repairs } = this;
     const image = this.state.beginImage();
     try {
-      await this.storage.writeSnapshot({ slot, hash, zxid: this.state.zxid }, image);
+      await this.storage.writeSnapshot({ slot, hash, zxid: this.state.zxid }, this.sourceOf(image));
+      this.repaired = repairs;
       this.snapshotSlot = slot;
       this.failedAtBytes = 0;
       const tookMs = this.clock.monotonicMs() - startedMs;
       this.tookMs.record(tookMs);
       this.logger.info({ slot, ms: Math.round(tookMs) }, 'snapshot written');
     } catch (error) {
+      if (error instanceof CancelledError) {
+        this.isCancelled = true;
+        const logBytes = this.storage.bytesSinceSnapshot;
+        this.logger.info(
+          { slot, logBytes },
+          'snapshot cancelled to shut down in time; the next start replays the log',
+        );
+        return;
+      }
       this.failed++;
       this.failedAtBytes = this.storage.bytesSinceSnapshot;
       if (isDiskError(error, 'ENOSPC')) {

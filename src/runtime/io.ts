@@ -56,7 +56,7 @@ export interface Io {
   readonly memory?: ProcessMemory;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
-  /** Ends a start that still waits for other servers, which may take for ever. */
+  /** Ends a start that still loads its data or waits for other servers. */
   readonly stopped?: AbortSignal;
   /** Who shows it is on this machine (`local-access.ts`); absent: nobody can. */
   readonly localToken?: string;

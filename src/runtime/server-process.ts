@@ -46,7 +46,7 @@ export class ServerProcess implements RunningServer {
   private instance: ReplicaInstance | null = null;
   private storage: Storage | null = null;
   private readonly listener: ClientListener;
-  private closing = false;
+  private readonly closing = new AbortController();
   private hasFailed = false;
   private pendingRestart: Promise<void> = Promise.resolve();
 
@@ -100,7 +100,7 @@ export class ServerProcess implements RunningServer {
     let storage = await directory.open(clusterId);
     this.storage = storage;
     try {
-      const recovered = await directory.recover(storage, written);
+      const recovered = await directory.recover(storage, io.stopped, written);
       status.enter('bootstrapping');
       let bootstrapped = await role.bootstrap(storage, recovered);
       // Bootstrap has installed the snapshot of a peer.
@@ -109,7 +109,7 @@ export class ServerProcess implements RunningServer {
         await storage.close();
         storage = await directory.open(null);
         this.storage = storage;
-        bootstrapped = await directory.recover(storage);
+        bootstrapped = await directory.recover(storage, io.stopped);
       }
       await this.listener.ensureOpen();
       await this.startInstance(storage, bootstrapped);
@@ -136,8 +136,8 @@ export class ServerProcess implements RunningServer {
   }
 
   async close(): Promise<void> {
-    if (this.closing) return;
-    this.closing = true;
+    if (this.closing.signal.aborted) return;
+    this.closing.abort();
     this.status.enter('stopping');
     const failure = await this.shutDown().then(() => null, errorOf);
     this.io.keyFile?.stop();
@@ -190,7 +190,7 @@ export class ServerProcess implements RunningServer {
 
   /** After an error nobody serves from this disk before it is recovered by another process. */
   private get isStopped(): boolean {
-    return this.closing || this.hasFailed;
+    return this.closing.signal.aborted || this.hasFailed;
   }
 
   /** Starts the next instance from disk. A full disk is retried, since space may be freed. */
@@ -203,7 +203,7 @@ export class ServerProcess implements RunningServer {
         await new Promise<void>((resolve) => this.io.clock.after(DISK_FULL_RETRY_MS, resolve));
       }
     } catch (error) {
-      this.settle(errorOf(error));
+      if (error !== this.closing.signal.reason) this.settle(errorOf(error));
     }
   }
 
@@ -212,7 +212,7 @@ export class ServerProcess implements RunningServer {
     let storage: Storage | null = null;
     try {
       storage = await this.directory.open(null);
-      await this.startInstance(storage, await this.directory.recover(storage));
+      await this.startInstance(storage, await this.directory.recover(storage, this.closing.signal));
       this.storage = storage;
       return true;
     } catch (error) {

@@ -47,3 +47,20 @@ it('so does an observer that finds no ensemble', async () => {
   const lines = [`gossip.join=127.0.0.1:${await freePort()}`];
   await startAndStop(lines, 'empty data directory: contacting the join addresses');
 });
+
+it.each(['snapshot', 'log'])(
+  'a server stops while it loads its %s, and loses nothing',
+  async (part) => {
+    const first = await TestRun.start([]);
+    const { directory } = first;
+    expect(await (await first.client()).create('/kept')).toBe(0);
+    await first.end(true);
+    if (part === 'log') rmSync(`${directory}/data/quoll/snapshots`, { recursive: true });
+    const [stopped, said] = [AbortSignal.abort(new Error('enough')), new Said()];
+    await expect(TestRun.start([], { directory, said, stopped })).rejects.toThrow('enough');
+    expect(said.count('recovered')).toBe(0);
+    const next = await TestRun.start([], { directory });
+    onTestFinished(() => next.end());
+    expect(await (await next.client()).create('/kept/child')).toBe(0);
+  },
+);

@@ -82,9 +82,14 @@ export class LogOpening {
     );
     const entries = recovery.entries();
     let step = await entries.next();
-    for (; step.done !== true; step = await entries.next()) {
-      this.decidedSlot = recovery.decidedSlot;
-      yield step.value;
+    try {
+      for (; step.done !== true; step = await entries.next()) {
+        this.decidedSlot = recovery.decidedSlot;
+        yield step.value;
+      }
+    } finally {
+      // Closes the segment if the caller stops early.
+      if (step.done !== true) await entries.return(undefined as never);
     }
     const log = await this.open(step.value);
     if (step.value.mustReset) await resetLog(superblock, log, step.value.tail);

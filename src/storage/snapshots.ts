@@ -1,29 +1,18 @@
 import type { Checksums } from '../io/checksums.ts';
-import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
+import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
 import { createWhole, listIfThere, numberInName, withFile } from './files.ts';
 import type { Reserve } from './reserve.ts';
 import {
-  CHUNK_HEADER_BYTES,
-  encodeChunkHeader,
   encodeSnapshotHeader,
   readSnapshotInfo,
-  SliceTally,
   SNAPSHOT_EXTENSION,
-  SNAPSHOT_HEADER_BYTES,
   type SnapshotHeader,
   snapshotName,
 } from './snapshot-file.ts';
 import { readSlices, verifySnapshot } from './snapshot-reader.ts';
+import { writeChunks } from './snapshot-writer.ts';
 import type { SliceSource, SnapshotContent, SnapshotHandle, SnapshotInfo } from './types.ts';
-
-/**
- * Small enough that copying and summing one does not delay the loop, and room for all rows of a
- * chunk of the tree: the loader leaves them where they were read to.
- */
-export const SLICE_BYTES = 266_240;
-/** Synced on the way, so that the last sync does not flood the device while appends wait. */
-const SYNC_EVERY_BYTES = 8_388_608;
 
 export interface SnapshotsOptions {
   readonly disk: Disk;
@@ -193,38 +182,15 @@ export class Snapshots {
     source: SliceSource,
     beforeNaming: () => Promise<void> = async () => {},
   ): Promise<SnapshotInfo> {
-    const { disk, directory } = this.options;
+    const { disk, directory, reserve, checksums, clusterId } = this.options;
     const name = snapshotName(header.slot);
     await createWhole(disk, directory, name, async (file) => {
-      await this.writeContent(file, header, source);
+      await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
+      await writeChunks(file, source, this.options);
       await file.sync();
-      await verifySnapshot(file, this.options.checksums, this.options.clusterId);
+      await verifySnapshot(file, checksums, clusterId, () => source.throwIfCancelled?.());
       await beforeNaming();
     });
     return this.note(header.slot);
-  }
-
-  private async writeContent(
-    file: DiskFile,
-    header: SnapshotHeader,
-    source: SliceSource,
-  ): Promise<void> {
-    const { checksums, clusterId } = this.options;
-    const tally = new SliceTally(checksums);
-    const chunkHeader = new Uint8Array(CHUNK_HEADER_BYTES);
-    await this.options.reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
-    let at = SNAPSHOT_HEADER_BYTES;
-    let synced = 0;
-    for (;;) {
-      const slice = source.next(SLICE_BYTES);
-      if (slice === null) break;
-      tally.add(encodeChunkHeader(checksums, chunkHeader, slice), slice.length);
-      await this.options.reserve.write(file, [chunkHeader, slice], at);
-      at += CHUNK_HEADER_BYTES + slice.length;
-      if (at - synced < SYNC_EVERY_BYTES) continue;
-      await file.sync();
-      synced = at;
-    }
-    await this.options.reserve.write(file, [tally.footer()], at);
   }
 }

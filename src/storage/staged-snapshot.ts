@@ -11,7 +11,7 @@ import {
   type SnapshotHeader,
 } from './snapshot-file.ts';
 import { verifySnapshot } from './snapshot-reader.ts';
-import { SLICE_BYTES } from './snapshots.ts';
+import { SLICE_BYTES } from './snapshot-writer.ts';
 import type { SliceSource } from './types.ts';
 
 /** Bounds the time that `seal` takes. */

@@ -284,10 +284,15 @@ export class Storage {
     const opening = new LogOpening(parts, base);
     const entries = opening.entries();
     let step = await this.nextOf(entries);
-    for (; step.done !== true; step = await this.nextOf(entries)) {
-      this.decidedSlot = Math.max(this.decidedSlot, opening.decidedSlot);
-      for (const entry of step.value) this.bytesAtSnapshot -= entry.body.length;
-      yield step.value;
+    try {
+      for (; step.done !== true; step = await this.nextOf(entries)) {
+        this.decidedSlot = Math.max(this.decidedSlot, opening.decidedSlot);
+        for (const entry of step.value) this.bytesAtSnapshot -= entry.body.length;
+        yield step.value;
+      }
+    } finally {
+      // Closes the files if the caller stops early.
+      if (step.done !== true) await entries.return(undefined as never);
     }
     this.opened = step.value;
     this.retention = new Retention(this.parts, this.snapshots, this.opened);

@@ -30,6 +30,10 @@ export interface Identity {
 /** What an image is written from: slices until null. */
 export interface SliceSource {
   next(maxBytes: number): Uint8Array | null;
+  /** An estimate of the total, which sets the size of writes. */
+  readonly expectedBytes?: number;
+  /** Called between writes and during verification. A throw removes the unfinished file. */
+  throwIfCancelled?(): void;
 }
 
 export interface SnapshotInfo extends Anchor {

@@ -49,11 +49,12 @@ export class DataDirectory {
     });
   }
 
-  async recover(storage: Storage, written?: State): Promise<Recovered> {
+  async recover(storage: Storage, stopped?: AbortSignal, written?: State): Promise<Recovered> {
     const { config, io, role } = this;
     const { clock, secrets, logger, hooks, prepare, levelSupported } = io;
     const recovered = await recover({
       storage,
+      stopped,
       written,
       checksums: io.checksums,
       clock,

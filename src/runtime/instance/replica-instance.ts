@@ -62,7 +62,7 @@ export class ReplicaInstance {
     const logBytesMax = config.snapSizeLimitBytes;
     const onFatal = (error: Error): void => this.fail(error);
     const snapshots = { state, storage, logger, clock, logBytesMax, snapshotSlot, onFatal };
-    this.snapshotter = new Snapshotter(snapshots);
+    this.snapshotter = new Snapshotter({ ...snapshots, onBacklog: () => this.snapshotIfDue() });
     const peering = this.createPeering();
     this.peering = peering;
     const onApplied = (entry: Entry): void => this.applied(entry);
@@ -149,9 +149,10 @@ export class ReplicaInstance {
     return this.replica.expireSession(high, low);
   }
 
-  /** Answers what was accepted, hands leadership over, writes a snapshot, closes. */
+  /** Answers what was accepted, hands leadership over, writes a snapshot if time allows, closes. */
   async close(): Promise<void> {
     if (this.ended) return;
+    this.snapshotter.beginShutdown();
     if (this.restarting !== null) {
       await this.drain.snapshotInstall(this.restarting);
       return;
@@ -204,7 +205,7 @@ export class ReplicaInstance {
       restartFromSnapshot: (install) => this.restartFromSnapshot(install),
       mayRestart: () => this.mayRestart(),
       writeSnapshot: () => {
-        if (storage.snapshots.newestSlot < this.replica.state.slot) this.writeSnapshot();
+        if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
       },
     });
   }
@@ -291,19 +292,22 @@ export class ReplicaInstance {
     handleCorruption(damage, {
       logger: io.logger,
       snapshotSlot: () => storage.snapshots.newestSlot,
-      writeSnapshot: () => this.writeSnapshot(),
+      writeSnapshot: () => this.repairWithSnapshot(),
     });
   }
 
   /** Now, if nothing is being applied, else behind the slot that is. */
-  private writeSnapshot(): void {
-    this.snapshotter.request();
+  private repairWithSnapshot(): void {
+    this.snapshotter.requestRepair();
     this.snapshotIfDue();
   }
 
   private openBackup(client: string): Promise<SnapshotHandle> {
     const { snapshotter, replica } = this;
-    const writeSnapshot = (): void => this.writeSnapshot();
+    const writeSnapshot = (): void => {
+      snapshotter.request();
+      this.snapshotIfDue();
+    };
     const isEnded = (): boolean => this.ended || this.restarting !== null;
     const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
     return openBackupSnapshot(

@@ -48,7 +48,7 @@ export class HashPartitions {
     }
   }
 
-  /** A page of zeros. The index reuses drained pages as segments, so partitioning costs no memory. */
+  /** A page of zeros. The index reuses drained pages as segments, so they cost no extra memory. */
   takePage(): Int32Array {
     return this.spare.pop()?.fill(0) ?? new Int32Array(this.pageWords);
   }

@@ -1,0 +1,93 @@
+import type { Checksums } from '../io/checksums.ts';
+import type { DiskFile } from '../io/disk.ts';
+import type { Reserve } from './reserve.ts';
+import {
+  CHUNK_HEADER_BYTES,
+  encodeChunkHeader,
+  SliceTally,
+  SNAPSHOT_HEADER_BYTES,
+} from './snapshot-file.ts';
+import type { SliceSource } from './types.ts';
+
+/**
+ * Small enough that copying and summing one does not delay the loop, and room for all rows of a
+ * chunk of the tree: the loader leaves them where they were read to.
+ */
+export const SLICE_BYTES = 266_240;
+const CHUNK_BYTES: number = CHUNK_HEADER_BYTES + SLICE_BYTES;
+/** Synced on the way, so that the last sync does not flood the device while appends wait. */
+const SYNC_EVERY_BYTES = 8_388_608;
+/**
+ * Each write takes an event loop turn, in which a busy server also appends to the log. A large
+ * snapshot puts several slices into a write, or the log would grow as fast as the snapshot.
+ */
+const WRITES_EXPECTED = 512;
+const SLICES_PER_WRITE_MAX = 16;
+
+/** Writes a snapshot's chunks and footer. No I/O is in flight when it returns or throws. */
+export async function writeChunks(
+  file: DiskFile,
+  source: SliceSource,
+  { checksums, reserve }: { readonly checksums: Checksums; readonly reserve: Reserve },
+): Promise<void> {
+  const batches = new Batches(source, checksums);
+  let at = SNAPSHOT_HEADER_BYTES;
+  let synced = 0;
+  let syncing: Promise<void> | null = null;
+  try {
+    for (let buffers = batches.next(); buffers.length > 0; buffers = batches.next()) {
+      await reserve.write(file, buffers, at);
+      for (const { length } of buffers) at += length;
+      source.throwIfCancelled?.();
+      if (at - synced < SYNC_EVERY_BYTES) continue;
+      await syncing;
+      syncing = file.sync();
+      // The next await reports a failure; until then it must not count as unhandled.
+      syncing.catch(() => {});
+      synced = at;
+    }
+  } finally {
+    if (syncing !== null) await syncing;
+  }
+  await reserve.write(file, [batches.tally.footer()], at);
+}
+
+/** Turns slices into chunks, and groups those into writes. */
+class Batches {
+  readonly tally: SliceTally;
+  private readonly source: SliceSource;
+  private readonly checksums: Checksums;
+  private readonly header = new Uint8Array(CHUNK_HEADER_BYTES);
+  /** All chunks of a write but the last, because a slice is valid only until the next. */
+  private readonly copies: Uint8Array;
+  private isOver = false;
+
+  constructor(source: SliceSource, checksums: Checksums) {
+    this.source = source;
+    this.checksums = checksums;
+    this.tally = new SliceTally(checksums);
+    const wanted = Math.floor((source.expectedBytes ?? 0) / (WRITES_EXPECTED * SLICE_BYTES));
+    const slices = Math.max(1, Math.min(wanted, SLICES_PER_WRITE_MAX));
+    this.copies = new Uint8Array((slices - 1) * CHUNK_BYTES);
+  }
+
+  /** The buffers of the next write, valid until the next call; none at the end. */
+  next(): Uint8Array[] {
+    const { header, copies } = this;
+    const buffers: Uint8Array[] = [];
+    let at = 0;
+    while (!this.isOver && buffers.length === 0) {
+      const slice = this.source.next(SLICE_BYTES);
+      this.isOver = slice === null;
+      if (slice === null) break;
+      this.tally.add(encodeChunkHeader(this.checksums, header, slice), slice.length);
+      if (at + header.length + slice.length > copies.length) buffers.push(header, slice);
+      else {
+        copies.set(header, at);
+        copies.set(slice, at + header.length);
+        at += header.length + slice.length;
+      }
+    }
+    return at === 0 ? buffers : [copies.subarray(0, at), ...buffers];
+  }
+}
