@@ -20,6 +20,11 @@ const KEPT_BLOCK_BYTES = 2_097_152;
 /** Files of more than this many blocks get larger ones, so a busy loop needs no more turns. */
 const BLOCKS_MAX = 512;
 const BLOCK_SCALE_MAX = 4;
+/**
+ * V8 starts a full garbage collection whenever buffers have grown by 64 MiB, however large the last
+ * step was. So the blocks that are kept of a large file are allocated this much at a time.
+ */
+const AREA_BYTES_MAX = 268_435_456;
 /** The processor that copies them from the kernel waits for memory most of the time. */
 const BLOCKS_AHEAD = 2;
 /** In front of a block: room for the slice that began in the block before. */
@@ -110,6 +115,8 @@ class BlockStream {
   private next: number;
   private readonly ahead: Block[] = [];
   private readonly unused: Uint8Array[] = [];
+  /** Memory for further blocks. */
+  private area: Uint8Array = this.bytes;
 
   constructor(file: ReadableFile, from: number, to: number, blockBytes: number) {
     this.file = file;
@@ -193,7 +200,15 @@ class BlockStream {
     for (let unused = this.unused.pop(); unused !== undefined; unused = this.unused.pop()) {
       if (unused.length === bytes) return unused;
     }
-    return this.file.allocate(bytes);
+    if (this.blockBytes < KEPT_BLOCK_BYTES * BLOCK_SCALE_MAX) return this.file.allocate(bytes);
+    if (this.area.length === 0) {
+      const needed = Math.ceil((this.to - this.next) / this.blockBytes);
+      const limit = Math.floor(AREA_BYTES_MAX / bytes);
+      this.area = this.file.allocate(bytes * Math.min(needed, limit));
+    }
+    const block = this.area.subarray(0, bytes);
+    this.area = this.area.subarray(bytes);
+    return block;
   }
 
   async stop(): Promise<void> {

@@ -13,6 +13,7 @@ export const LARGE_MAX_BYTES = 1_073_741_824;
 export const CHUNKS_MAX = 2_097_152;
 /** Free chunks kept for the next class that needs one; the others are left to the collector. */
 const POOL_MAX = 8;
+const BORROWED_SHARE_MIN = 7 / 8;
 
 /** Words of a chunk's record. */
 const META_WORDS = 8;
@@ -76,6 +77,9 @@ export class Arena {
   private readonly pool: Chunk[] = [];
   /** By chunk number: views that `share` gave out. Their memory is never written again. */
   private readonly shared = new Map<number, Uint8Array>();
+  /** Full slabs that the loader left in its read buffers, and how many there were at first. */
+  private readonly borrowed = new Set<number>();
+  private borrowedAtLoad = 0;
   bytesUsed = 0;
   /** Where the last `allocate` put the blob. */
   chunk = 0;
@@ -225,7 +229,11 @@ export class Arena {
   private dropChunk(chunk: number): void {
     const bytes = this.chunks[chunk] as Uint8Array;
     if (this.meta[chunk * META_WORDS + IS_PARTIAL] !== 0) this.unlinkPartial(chunk);
-    if (this.classOf(chunk) !== LARGE && this.pool.length < POOL_MAX) {
+    if (
+      this.classOf(chunk) !== LARGE &&
+      !this.borrowed.delete(chunk) &&
+      this.pool.length < POOL_MAX
+    ) {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
     this.shared.delete(chunk);
@@ -323,6 +331,28 @@ export class Arena {
     this.unusedChunks.pop();
     this.install(chunk, wanted, { bytes, view: viewOf(bytes) });
     this.meta[chunk * META_WORDS + TOP] = top;
+  }
+
+  /** As `adopt`, for a slab with no room to grow whose `bytes` are part of a larger buffer. */
+  borrow(chunk: number, wanted: number, bytes: Uint8Array): void {
+    this.adopt(chunk, wanted, bytes.length, bytes);
+    this.borrowed.add(chunk);
+    this.borrowedAtLoad++;
+  }
+
+  /**
+   * One borrowed chunk keeps its whole buffer alive. So once enough of them have been dropped, this
+   * copies a remaining one to memory of its own. Not inside a command.
+   */
+  detachIfWasteful(chunk: number): void {
+    if (this.borrowed.size >= this.borrowedAtLoad * BORROWED_SHARE_MIN) return;
+    if (!this.borrowed.delete(chunk)) return;
+    const old = this.chunks[chunk] as Uint8Array;
+    const { bytes, view } = newChunk(CHUNK_BYTES);
+    bytes.set(old);
+    this.chunks[chunk] = bytes;
+    this.views[chunk] = view;
+    this.bytesUsed += bytes.length - old.length;
   }
 
   /** For the loader: makes free what the bit map, one bit a slot, does not name as used. */

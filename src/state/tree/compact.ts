@@ -35,6 +35,7 @@ export function compact(parts: Parts): void {
   arena.seal();
   moveOut(parts, isSparse, rows.first, rows.end, Number.POSITIVE_INFINITY);
   arena.unsealAll();
+  for (let chunk = 1; chunk < arena.chunks.length; chunk++) arena.detachIfWasteful(chunk);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { LARGE } from './arena.ts';
 import { findSparse, moveOut } from './compact.ts';
 import {
   BUFFERED_BYTES_MAX,
@@ -62,7 +63,7 @@ export class TreeImage {
   private bytes: Uint8Array = new Uint8Array(0);
   /** Bytes of the slice in `bytes` that are written. */
   private at = 0;
-  /** The rows that come next have room in a slice of their own, not behind what is in this one. */
+  /** The next item fits into a slice of its own, but not into the rest of this one. */
   private isFull = false;
   private phase: number = Item.header;
   private headsDone = 0;
@@ -108,7 +109,7 @@ export class TreeImage {
     return this.bytes.length - this.at;
   }
 
-  /** Whether rows of so many bytes wait for the next slice, where the loader finds them in one. */
+  /** Whether an item of this size waits for the next slice, where the loader finds it unsplit. */
   private waits(bytes: number): boolean {
     this.isFull = bytes > this.room && bytes <= this.bytes.length;
     return this.isFull;
@@ -214,6 +215,7 @@ export class TreeImage {
       return;
     }
     const top = arena.topOf(this.chunk);
+    if (arena.classOf(this.chunk) !== LARGE && this.waits(ITEM_BYTES + top)) return;
     const count = Math.min(top - this.chunkDone, (this.room - ITEM_BYTES) & ~7);
     const bytes = arena.chunks[this.chunk] as Uint8Array;
     this.item(Item.blobs, this.chunk, arena.classOf(this.chunk), top, count);
@@ -224,6 +226,7 @@ export class TreeImage {
     this.chunkDone = 0;
     this.chunk++;
     arena.unseal(this.chunk);
+    arena.detachIfWasteful(this.chunk - 1);
   }
 }
 

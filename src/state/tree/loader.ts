@@ -55,6 +55,10 @@ const NO_WORDS = new Int32Array(0);
 const LIST_WORDS = 3;
 /** Keeps what a look-up reads of a row within one cache line (`layout.ts`). */
 const ROW_ALIGNMENT = 16;
+/** A smaller tree copies its slabs, which is quick and wastes no part of a read buffer. */
+const BORROWING_CHUNKS_MIN = 1024;
+/** Copied chunks may waste space in kept slices: this much, plus 1/16 of what is borrowed. */
+const WASTE_BYTES_MAX = 16_777_216;
 const SIDE_ITEM_WORDS: number = 1 + SIDE_WORDS;
 
 /**
@@ -85,6 +89,8 @@ export class TreeLoader {
   private chunk = 0;
   private chunkDone = 0;
   private chunkTop = 0;
+  /** Bytes that may still be copied out of kept slices; at 0 or below, borrowing has ended. */
+  private wasteLeft = 0;
 
   constructor(options: TreeOptions) {
     this.options = options;
@@ -92,7 +98,7 @@ export class TreeLoader {
 
   /** False once no further slice will be kept, so that the caller may reuse their memory. */
   get keepsSlices(): boolean {
-    return this.options.keepsSlices === true && this.phase < Item.blobs;
+    return this.options.keepsSlices === true && (this.phase < Item.blobs || this.wasteLeft > 0);
   }
 
   accept(slice: Uint8Array): void {
@@ -110,15 +116,13 @@ export class TreeLoader {
   }
 
   /**
-   * The next `bytes`, which are rows, where they lie in the slice, if they are there and may stay:
+   * The next `bytes` where they lie in the slice, if they are there and may stay:
    * to copy them, into memory that is touched for the first time, takes longer than to read them.
-   * Not so blobs: what holds rows is never given back, and one blob would hold all that was read
-   * with it.
    */
-  private kept(bytes: number): Uint8Array | null {
+  private kept(bytes: number, alignment: number): Uint8Array | null {
     const { slice, at } = this;
-    const isAligned = (slice.byteOffset + at) % ROW_ALIGNMENT === 0;
-    if (!this.options.keepsSlices || !isAligned || at + bytes > slice.length) return null;
+    const isAligned = (slice.byteOffset + at) % alignment === 0;
+    if (!this.keepsSlices || !isAligned || at + bytes > slice.length) return null;
     this.at += bytes;
     return slice.subarray(at, at + bytes);
   }
@@ -178,7 +182,7 @@ export class TreeLoader {
     check(inChunk + count <= ROWS_PER_CHUNK, 'rows span two chunks');
     check(first + count <= (this.header[H_ROWS_END] as number), 'more rows than announced');
     const chunk = first >>> ROWS_PER_CHUNK_LOG2;
-    const kept = count === ROWS_PER_CHUNK ? this.kept(bytes) : null;
+    const kept = count === ROWS_PER_CHUNK ? this.kept(bytes, ROW_ALIGNMENT) : null;
     if (kept !== null) {
       rows.adopt(kept);
       this.expect(true, kept, bytes, 0);
@@ -199,6 +203,15 @@ export class TreeLoader {
       this.chunk = chunk;
       this.chunkTop = top;
       this.chunkDone = 0;
+      const isFullSlab = sizeClass !== LARGE && top + slotBytes(sizeClass) > CHUNK_BYTES;
+      const kept = isFullSlab && bytes === top ? this.kept(bytes, 1) : null;
+      if (kept !== null) {
+        arena.borrow(chunk, sizeClass, kept);
+        this.wasteLeft += bytes >>> 4;
+        this.expect(true, kept, bytes, 0);
+        return;
+      }
+      this.wasteLeft -= top;
       const length = sizeClass === LARGE ? top : CHUNK_BYTES;
       arena.adopt(chunk, sizeClass, top, new Uint8Array(length));
     }
@@ -243,6 +256,7 @@ export class TreeLoader {
     check(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'invalid row numbers');
     const chunksEnd = header[H_CHUNKS_END] as number;
     check(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'invalid chunk numbers');
+    if (chunksEnd >= BORROWING_CHUNKS_MIN) this.wasteLeft = WASTE_BYTES_MAX;
     const rows = new Rows(first);
     const arena = new Arena();
     const names = new Names(rows, arena);

@@ -68,7 +68,7 @@ export interface TreeOptions {
    * been checked already.
    */
   readonly verifyContent?: boolean;
-  /** Nobody uses the memory of an image's slices again: the tree may leave rows there. */
+  /** Nobody uses the memory of an image's slices again: the tree may leave chunks there. */
   readonly keepsSlices?: boolean;
   /** The lowest row and chunk numbers, so that tests can reach large ones. */
   readonly firstRow?: Row;
