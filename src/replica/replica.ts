@@ -186,6 +186,11 @@ export class Replica {
     return !this.applier.isBusy && this.writes.isIdle;
   }
 
+  /** Commands of this server's clients have not been applied yet. */
+  get hasOwnCommands(): boolean {
+    return !this.outbox.isEmpty;
+  }
+
   /** An id for a session that the log never hears of. */
   newSessionId(): SessionId {
     return this.sessions.newId();

@@ -99,7 +99,9 @@ export class Snapshotter {
 
   /** Call it after each slot, between two commands: only there an image is exact at its slot. */
   applied(slot: number, hash: Uint8Array): void {
-    if (this.running !== null || this.isCancelled || !this.isDue(slot)) return;
+    // During shutdown `finish` decides about all but a repair.
+    if (this.shutdownMs !== null && this.repaired === this.repairs) return;
+    if (this.running !== null || !this.isDue(slot)) return;
     const { isWanted } = this;
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {

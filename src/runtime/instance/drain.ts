@@ -5,6 +5,9 @@ import type { Io } from '../io.ts';
 /** How long a server that is told to stop waits for writes under way. */
 const DRAIN_MS_MAX = 10_000;
 const DRAIN_MS_MAX_WITHOUT_LEADER = 500;
+const CHECK_MS = 250;
+/** Long enough for an election. A quorum that shuts down at the same time never holds one. */
+const LEADER_LOST_MS_MAX = 2000;
 
 /** The waits of a graceful shutdown. Each has a timeout, because the disk may hang. */
 export class Drain {
@@ -18,17 +21,36 @@ export class Drain {
     this.io = io;
   }
 
-  async requests(): Promise<void> {
+  /** Waits for the accepted requests. False if the replica is stuck in the middle of a write. */
+  async requests(): Promise<boolean> {
+    const { replica } = this;
     const { clock, logger } = this.io;
-    const { hasLeader } = this.replica;
-    const waitedMs = hasLeader ? DRAIN_MS_MAX : DRAIN_MS_MAX_WITHOUT_LEADER;
-    const isDrained = await isDoneWithin(clock, waitedMs, (done) => {
+    const startedMs = clock.monotonicMs();
+    const limitMs = replica.hasLeader ? DRAIN_MS_MAX : DRAIN_MS_MAX_WITHOUT_LEADER;
+    const { slot } = replica.state;
+    let leaderSeenMs = startedMs;
+    let isBusy = false;
+    let isLeaderLost = false;
+    let stopChecks = (): void => {};
+    const isInTime = await isDoneWithin(clock, limitMs, (done) => {
       this.cancel = done;
-      this.replica.whenIdle(done);
+      stopChecks = clock.every(CHECK_MS, () => {
+        if (replica.hasLeader) leaderSeenMs = clock.monotonicMs();
+        isLeaderLost = clock.monotonicMs() - leaderSeenMs >= LEADER_LOST_MS_MAX;
+        // Writes through other servers may keep this one from ever becoming idle.
+        isBusy = !replica.hasOwnCommands && replica.state.slot > slot;
+        if (isBusy || isLeaderLost) done();
+      });
+      replica.whenIdle(done);
     });
-    if (isDrained) return;
-    if (hasLeader) logger.warn({ waitedMs }, 'disk stalled: shutting down with writes in flight');
-    else logger.warn({ waitedMs }, 'no leader: shutting down with writes in flight');
+    stopChecks();
+    if (!isInTime || isLeaderLost) {
+      const waitedMs = Math.round(clock.monotonicMs() - startedMs);
+      if (replica.hasLeader)
+        logger.warn({ waitedMs }, 'disk stalled: shutting down with writes in flight');
+      else logger.warn({ waitedMs }, 'no leader: shutting down with writes in flight');
+    }
+    return isBusy || replica.isQuiet;
   }
 
   /** False if the disk does not answer. */

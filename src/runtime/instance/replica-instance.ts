@@ -163,19 +163,18 @@ export class ReplicaInstance {
     const { clock } = io;
     this.clientPort.quiesce();
     this.stopTimers();
-    await this.drain.requests();
-    const isIdle = this.replica.isQuiet;
+    const isDrained = await this.drain.requests();
     await this.peering.transferLeadership(this.replica);
     // One turn more, so that the last replies leave before their connections are closed.
     await new Promise<void>((resolve) => clock.afterTurn(() => clock.afterTurn(resolve)));
     this.peering.stop();
     const left = this.gossip?.leave();
-    // In the middle of a slot an image would be exact at none.
-    if (isIdle) await this.snapshotter.finish(() => this.snapshotPoint());
+    // Entries that peers sent before the links were cut may still be on their way to the disk.
+    const isWritten = isDrained && (await this.drain.diskWrites());
+    if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
     this.clientPort.close();
     await left;
-    // The others went on meanwhile: what they sent before the links were cut is being written.
-    if (isIdle && (await this.drain.diskWrites())) await storage.close();
+    if (isWritten && (await this.drain.diskWrites())) await storage.close();
   }
 
   /** Null in the middle of a slot. */
