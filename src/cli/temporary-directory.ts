@@ -9,8 +9,9 @@ export async function withTemporaryDirectory<T>(
 ): Promise<T> {
   const directory = mkdtempSync(prefix);
   const remove = (): void => {
-    for (const signal of SIGNALS) process.off(signal, onSignal);
     rmSync(directory, { recursive: true, force: true });
+    // Last, because timeout(1) sends its signal twice.
+    for (const signal of SIGNALS) process.off(signal, onSignal);
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     remove();
