@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { partOf, viewOf } from '../../base/bytes.ts';
+import { LargeBlobs } from './large-blobs.ts';
 
 /** A slab chunk; offsets in it take 18 bits. */
 export const CHUNK_BYTES = 262_144;
@@ -75,6 +76,7 @@ export class Arena {
   private readonly partial: Int32Array = new Int32Array(SLAB_CLASSES + 1);
   private readonly unusedChunks: number[] = [];
   private readonly pool: Chunk[] = [];
+  private readonly large = new LargeBlobs();
   /** By chunk number: views that `share` gave out. Their memory is never written again. */
   private readonly shared = new Map<number, Uint8Array>();
   /** Full slabs that the loader left in its read buffers, and how many there were at first. */
@@ -160,7 +162,8 @@ export class Arena {
   private allocateLarge(bytes: number): void {
     const size = largeBytes(bytes);
     assert(size <= LARGE_MAX_BYTES, 'blob too large');
-    const chunk = this.addChunk(LARGE, newChunk(size));
+    const blob = this.large.take(size);
+    const chunk = this.addChunk(LARGE, { bytes: blob, view: viewOf(blob) });
     this.meta[chunk * META_WORDS + USED] = 1;
     this.meta[chunk * META_WORDS + TOP] = size;
     this.chunk = chunk;
@@ -220,7 +223,7 @@ export class Arena {
   private install(chunk: number, wanted: number, { bytes, view }: Chunk): void {
     this.chunks[chunk] = bytes;
     this.views[chunk] = view;
-    this.bytesUsed += bytes.length;
+    this.bytesUsed += this.large.capacityOf(bytes);
     const at = chunk * META_WORDS;
     this.meta.fill(0, at, at + META_WORDS);
     this.meta[at + CLASS] = wanted;
@@ -236,10 +239,10 @@ export class Arena {
     ) {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
-    this.shared.delete(chunk);
+    if (!this.shared.delete(chunk)) this.large.release(bytes);
     this.chunks[chunk] = NO_BYTES;
     this.views[chunk] = NO_VIEW;
-    this.bytesUsed -= bytes.length;
+    this.bytesUsed -= this.large.capacityOf(bytes);
     this.unusedChunks.push(chunk);
   }
 
