@@ -40,6 +40,13 @@ export function copyWords(
   }
   let i = from;
   let o = at;
+  // V8 does not unroll loops, and checks both views again in every iteration.
+  for (; i + 16 <= to; i += 16, o += 16) {
+    target.setInt32(o, source.getInt32(i, true), true);
+    target.setInt32(o + 4, source.getInt32(i + 4, true), true);
+    target.setInt32(o + 8, source.getInt32(i + 8, true), true);
+    target.setInt32(o + 12, source.getInt32(i + 12, true), true);
+  }
   for (; i + 4 <= to; i += 4, o += 4) target.setInt32(o, source.getInt32(i, true), true);
   for (; i < to; i++, o++) target.setUint8(o, source.getUint8(i));
 }

@@ -6,7 +6,7 @@ import { lastSlash } from '../protocol/paths.ts';
 import { CommandFlag } from './command.ts';
 import type { Context } from './context.ts';
 import { execute } from './operations.ts';
-import { countMulti } from './write-request.ts';
+import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
 
 /**
  * All or nothing under one zxid (protocol document 6.3). A failed multi is answered with ok and
@@ -80,9 +80,12 @@ function resultType(opcode: number): number {
 
 /** MultiHeader { type; done=0; err }, ahead of each result. */
 export function writeMultiHeader(writer: Writer, type: number, error: number): void {
-  writer.i32(type);
-  writer.bool(false);
-  writer.i32(error);
+  writer.reserve(MULTI_HEADER_BYTES);
+  const { view, at } = writer;
+  view.setInt32(at, type);
+  view.setUint8(at + 4, 0);
+  view.setInt32(at + 5, error);
+  writer.at = at + MULTI_HEADER_BYTES;
 }
 
 export function writeErrorResult(writer: Writer, code: number): void {

@@ -71,9 +71,7 @@ function setData(c: Context): number {
   if (version !== ANY_VERSION && version !== current) return Err.badVersion;
 
   tree.setData(row, bytes, request.dataFrom, dataLength);
-  tree.setVersion(row, (current + 1) | 0);
-  tree.setMzxid(row, c.zxid);
-  tree.setMtime(row, c.timeMs);
+  tree.setModified(row, (current + 1) | 0, c.zxid, c.timeMs);
   const acl = c.aclOf(row);
   const parent = tree.parent(row);
   const parentAcl = parent === 0 ? acl : c.aclOf(parent);

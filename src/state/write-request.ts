@@ -1,6 +1,9 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { CreateMode, Op } from '../protocol/constants.ts';
 
+/** `type:i32 done:bool err:i32` */
+export const MULTI_HEADER_BYTES = 9;
+
 /**
  * A client's write, decoded in place: offsets into the command instead of objects. One is reused
  * for all commands, so nothing is allocated per field.
@@ -54,10 +57,10 @@ export class WriteRequest {
 
   /** Reads a MultiHeader and, unless it ends the multi, the request behind it. */
   decodeOfMulti(reader: Reader): boolean {
-    const type = reader.i32();
-    const done = reader.bool();
-    reader.i32();
-    if (done) return false;
+    const { view, at } = reader;
+    reader.skip(MULTI_HEADER_BYTES);
+    if (view.getUint8(at + 4) !== 0) return false;
+    const type = view.getInt32(at);
     if (type === Op.setACL) throw new DecodeError('setACL inside a multi');
     this.decode(type, reader);
     if (!isCreate(type)) return true;

@@ -48,7 +48,13 @@ export class RowSaves {
     let to = this.at(save);
     page[to++] = row;
     page[to++] = link;
-    for (let i = 0; i < ROW_WORDS; i++) page[to++] = ints[at + i] as number;
+    // A row has a multiple of four words.
+    for (let i = at; i < at + ROW_WORDS; i += 4, to += 4) {
+      page[to] = ints[i] as number;
+      page[to + 1] = ints[i + 1] as number;
+      page[to + 2] = ints[i + 2] as number;
+      page[to + 3] = ints[i + 3] as number;
+    }
     return save;
   }
 

@@ -375,6 +375,12 @@ export class Tree extends Znodes implements Parts {
     rows.setInt(row, BLOB, (word & ~OFFSET_MASK) | offset | fresh);
   }
 
+  setModified(row: Row, version: number, zxid: number, timeMs: number): void {
+    this.setVersion(row, version);
+    this.rows.setFloat(row, MZXID, zxid);
+    this.rows.setFloat(row, MTIME, timeMs);
+  }
+
   setMzxid(row: Row, zxid: number): void {
     this.setFloat(row, MZXID, zxid);
   }
