@@ -58,8 +58,9 @@ export interface ServerKeys {
    */
   readonly 'fsync.warningthresholdms'?: number;
   /**
-   * Maximum log growth between snapshots. Quoll takes a snapshot after 64 MiB of log or a third of
-   * the tree size, whichever is larger, to keep restarts short and snapshot overhead low. A smaller
+   * Maximum log growth between snapshots. Quoll takes a snapshot after 64 MiB of log or a twelfth
+   * of the tree size, whichever is larger, to keep restarts short and snapshot overhead low. The
+   * interval is up to four times as long if znodes and writes average 8 KiB or more. A smaller
    * value makes snapshots more frequent. Default: 4194304.
    */
   readonly snapSizeLimitInKb?: number;

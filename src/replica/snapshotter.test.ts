@@ -56,6 +56,35 @@ describe('snapshots', () => {
     expect(store.slots).toEqual([2, 3]);
   });
 
+  it.each([
+    { znodes: 1_000, writeBytes: 100_000, mebibytes: 256 },
+    { znodes: 1_000, writeBytes: 200, mebibytes: 64 },
+    { znodes: 500_000, writeBytes: 100_000, mebibytes: 64 },
+  ])(
+    'of 100 MB in $znodes znodes follow $mebibytes MiB of $writeBytes-byte writes',
+    async (one) => {
+      const storage = new Store();
+      const beginImage = () => new State({ seed: [1, 2] }).beginImage();
+      const state = { zxid: 0, bytesUsed: 100e6, tree: { count: one.znodes }, beginImage };
+      const snapshotter = new Snapshotter({
+        state: state as unknown as State,
+        storage,
+        logger: silentLogger,
+        clock: new SimClock(),
+        logBytesMax: 2 ** 32,
+        snapshotSlot: 0,
+        onFatal: () => {},
+      });
+      for (let slot = 1; slot <= 300; slot++) {
+        storage.bytesSinceSnapshot = slot * 2 ** 20;
+        state.zxid = Math.round(storage.bytesSinceSnapshot / one.writeBytes);
+        snapshotter.applied(slot, HASH);
+      }
+      await snapshotter.settled();
+      expect(storage.slots).toEqual([one.mebibytes]);
+    },
+  );
+
   it('are written at the next slot when one is missing, and then no more than usual', async () => {
     const { store, snapshotter } = setUp();
     snapshotter.applied(1, HASH);

@@ -39,6 +39,9 @@ const LOG_BYTES_MIN = 67_108_864;
 const REST_MS = 30_000;
 /** A byte of log takes about as long to replay as this many bytes of state take to load. */
 const REPLAY_COST = 12;
+/** Per byte, values of this size replay several times faster than small ones. */
+const LARGE_VALUE_BYTES = 8_192;
+const LARGE_VALUE_SPEEDUP = 4;
 /** A smaller state always gets its last snapshot: any working disk writes it quickly. */
 const LARGE_STATE_BYTES = 33_554_432;
 /** The rest of a state's memory, such as the path index, is not written. */
@@ -69,6 +72,7 @@ export class Snapshotter {
   private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
   private snapshotSlot: number;
+  private snapshotZxid: number;
   /** Snapshots that could not be written, and how long the others took. */
   failed = 0;
   readonly tookMs: Summary = new Summary();
@@ -93,6 +97,7 @@ export class Snapshotter {
     this.clock = options.clock;
     this.logBytesMax = options.logBytesMax;
     this.snapshotSlot = options.snapshotSlot;
+    this.snapshotZxid = options.state.zxid;
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
   }
@@ -172,7 +177,20 @@ export class Snapshotter {
    * without a last snapshot. The fixed minimum keeps a small tree from being written constantly.
    */
   private logBytesLimit(stateBytes: number): number {
-    return Math.min(this.logBytesMax, Math.max(LOG_BYTES_MIN, stateBytes / REPLAY_COST));
+    const usual = Math.max(LOG_BYTES_MIN, stateBytes / REPLAY_COST);
+    const longer = this.hasLargeValues(stateBytes)
+      ? LARGE_VALUE_SPEEDUP * Math.min(usual, stateBytes)
+      : 0;
+    return Math.min(this.logBytesMax, Math.max(usual, longer));
+  }
+
+  /** The log alone does not tell, since a long command may be a multi of many small writes. */
+  private hasLargeValues(stateBytes: number): boolean {
+    const { zxid, tree } = this.state;
+    return (
+      stateBytes >= LARGE_VALUE_BYTES * tree.count &&
+      this.storage.bytesSinceSnapshot >= LARGE_VALUE_BYTES * (zxid - this.snapshotZxid)
+    );
   }
 
   private sourceOf(image: StateImage): SnapshotSource {
@@ -197,6 +215,7 @@ export class Snapshotter {
   private async write(slot: number, hash: Uint8Array, isWanted = false): Promise<void> {
     const startedMs = this.clock.monotonicMs();
     const { repairs } = this;
+    this.snapshotZxid = this.state.zxid;
     const image = this.state.beginImage();
     try {
       await this.storage.writeSnapshot({ slot, hash, zxid: this.state.zxid }, this.sourceOf(image));
