@@ -38,7 +38,7 @@ it('the leader hashes one batch per turn, up to 4 MiB ahead of a busy disk', () 
   const hashed = () => proposals.mock.calls.reduce((sum, [, body]) => sum + body.length, 0);
   server.log.automatic = false;
   for (const peer of peers) peer.send(WRITE);
-  for (let turn = 0; turn < 30; turn++) {
+  for (let turn = 0; turn < 60; turn++) {
     const before = hashed();
     server.clock.runTurn();
     expect(hashed() - before).toBeLessThan(FULL_BATCH_BYTES + WRITE.length);
@@ -46,7 +46,7 @@ it('the leader hashes one batch per turn, up to 4 MiB ahead of a busy disk', () 
   expect(Math.round(hashed() / 1_048_576)).toBe(4);
   const appends = vi.spyOn(server.log, 'append');
   server.log.finish();
-  expect(appends.mock.calls.map(([entries]) => entries.length)).toEqual([13]);
+  expect(appends.mock.calls.map(([entries]) => entries.length)).toEqual([41]);
 });
 
 it("a write waits for at most 4 MiB of another connection's writes", () => {

@@ -7,7 +7,7 @@ import { Writer } from '../../base/writer.ts';
  * The size at which chunks and batches are closed. The leader hashes one batch per turn, so this
  * bounds the turn, and lets the disk and the followers work on one batch while it hashes the next.
  */
-export const FULL_BATCH_BYTES = 262_144;
+export const FULL_BATCH_BYTES = 65_536;
 /** Room for a command's length and header, and for a short body. */
 const HEADROOM_BYTES = 256;
 
