@@ -69,6 +69,11 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
       loader.accept(slice);
       if (!loader.keepsSlices) snapshot.reuseMemory();
     }
+    // Signals and health checks are handled between the steps.
+    while (loader.verifyMore()) {
+      await new Promise<void>((resolve) => clock.afterTurn(resolve));
+      options.stopped?.throwIfAborted();
+    }
     const state = loader.finish();
     state.applied(snapshot.slot);
     return { state, ...anchor };

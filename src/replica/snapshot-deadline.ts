@@ -1,7 +1,7 @@
 import type { Clock } from '../io/clock.ts';
 
 /** Of the 5 s that a shutdown may take. Deleting gigabytes of files and exiting need the rest. */
-export const SHUTDOWN_SNAPSHOT_MS = 3000;
+const SHUTDOWN_SNAPSHOT_MS = 3000;
 /** The write rate is measured for this long before it predicts anything. */
 const SAMPLE_MS = 500;
 

@@ -55,6 +55,11 @@ export class StateLoader {
     return this.tree.keepsSlices;
   }
 
+  /** See `TreeLoader.verifyMore`. */
+  verifyMore(): boolean {
+    return this.tree.verifyMore();
+  }
+
   private acceptHead(reader: Reader): void {
     if (reader.i32() !== MAGIC) throw new DecodeError('state snapshot has a bad magic number');
     const format = reader.i32();

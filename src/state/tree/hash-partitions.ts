@@ -5,7 +5,7 @@ import type { Row } from './layout.ts';
  * partitions stays within the CPU's cache and TLB; inserting into thousands of segments does not.
  */
 export class HashPartitions {
-  private readonly bits: number;
+  readonly bits: number;
   private readonly pageWords: number;
   /** Per partition: its full pages, the page being filled, and the words used in that one. */
   private readonly full: Int32Array[][];

@@ -91,6 +91,8 @@ export class TreeLoader {
   private chunkTop = 0;
   /** Bytes that may still be copied out of kept slices; at 0 or below, borrowing has ended. */
   private wasteLeft = 0;
+  private steps: Generator<void, void> | null = null;
+  private tree: Tree | null = null;
 
   constructor(options: TreeOptions) {
     this.options = options;
@@ -129,14 +131,26 @@ export class TreeLoader {
 
   /** The tree, once all of it has been checked; throws a DecodeError if it is not one. */
   finish(): Tree {
+    while (this.verifyMore());
+    if (this.tree === null) throw new DecodeError('tree snapshot has failed verification');
+    return this.tree;
+  }
+
+  /** Does a part of `finish`, which takes seconds for millions of znodes. False at the end. */
+  verifyMore(): boolean {
+    this.steps ??= this.verifyAll();
+    return this.steps.next().done !== true;
+  }
+
+  private *verifyAll(): Generator<void, void> {
     check(this.phase === Item.end, 'data is truncated');
     const { rows, arena, names, lists, digest } = this.get();
     const index = new PathIndex(rows, arena);
     const parts: Parts = { rows, arena, names, index, lists, digest };
     const { seed, verifyContent = true } = this.options;
-    const totals = verify(parts, this.header, this.listed, { seed, verifyContent });
+    const totals = yield* verify(parts, this.header, this.listed, { seed, verifyContent });
     compact(parts);
-    return new Tree(this.options, { ...parts, ...totals });
+    this.tree = new Tree(this.options, { ...parts, ...totals });
   }
 
   private advance(): void {

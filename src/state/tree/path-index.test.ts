@@ -28,10 +28,11 @@ test('a bulk build finds every entry when segments overflow, and reports a dupli
   );
   const hashOf = (row: number) => tree.rows.int(row, PATH_HASH);
   for (const expected of [1, 5000, 300_000]) {
-    const build = (index: PathIndex, added: number[]) =>
-      index.build(expected, (entries) => {
-        for (const row of added) entries.add(hashOf(row), row);
-      });
+    const build = (index: PathIndex, added: number[]) => {
+      const entries = index.prepare(expected);
+      for (const row of added) entries.add(hashOf(row), row);
+      return index.build(entries);
+    };
     const index = new PathIndex(tree.rows, tree.arena);
     expect(build(index, rows)).toBe(true);
     const found = names.map((name, i) =>

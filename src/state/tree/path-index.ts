@@ -111,15 +111,15 @@ export class PathIndex {
     }
   }
 
-  /**
-   * Fills an empty index with the roughly `expected` entries that `gather` adds. False if two of
-   * them have the same parent and name.
-   */
-  build(expected: number, gather: (entries: HashPartitions) => void): boolean {
+  /** Sizes an empty index for about `expected` entries. Add them to the result, then `build`. */
+  prepare(expected: number): HashPartitions {
     while (expected > ENTRIES_EXPECTED_MAX * 2 ** this.depth) this.depth++;
-    const bits = Math.max(1, this.depth - PARTITION_SEGMENTS_LOG2);
-    const entries = new HashPartitions(bits, SEGMENT_WORDS);
-    gather(entries);
+    return new HashPartitions(Math.max(1, this.depth - PARTITION_SEGMENTS_LOG2), SEGMENT_WORDS);
+  }
+
+  /** False if two entries have the same parent and name. */
+  build(entries: HashPartitions): boolean {
+    const { bits } = entries;
     this.segments = 1 << this.depth;
     this.directory = [];
     const overflow: [number, Row][] = [];

@@ -48,6 +48,7 @@ const SLASH = 0x2f;
  * and that code does not treat module constants as constant.
  */
 const RUN_ROWS = 128;
+const STEP_ROWS = 65_536;
 
 export interface VerifyOptions {
   readonly seed: readonly [number, number];
@@ -56,26 +57,21 @@ export interface VerifyOptions {
 
 /**
  * Checks all that the tree relies on, and builds what an image leaves out: the free rows, the free
- * slots, the path hashes under this process's own key, the index.
+ * slots, the path hashes under this process's own key, the index. Yields every `STEP_ROWS` znodes.
  */
-export function verify(
+export function* verify(
   parts: Parts,
   header: Int32Array,
   listed: number,
   options: VerifyOptions,
-): Totals {
+): Generator<void, Totals> {
   const root = header[H_ROOT] as number;
   const count = header[H_COUNT] as number;
   check(parts.rows.isLive(root) && parts.rows.int(root, PARENT) === 0, 'no root');
-  let dataBytes = 0;
   // An announced count alone must not reserve memory.
-  const isUnique = parts.index.build(
-    Math.min(count, parts.rows.end - parts.rows.first),
-    (entries) => {
-      dataBytes = new Walk(parts, entries, options).all(root, count);
-    },
-  );
-  check(isUnique, 'duplicate znode name');
+  const entries = parts.index.prepare(Math.min(count, parts.rows.end - parts.rows.first));
+  const dataBytes = yield* new Walk(parts, entries, options).all(root, count);
+  check(parts.index.build(entries), 'duplicate znode name');
   check(freeRows(parts.rows, count) === count, 'znodes outside the tree');
   const expected =
     (header[H_DATA_BYTES_HIGH] as number) * TWO_32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
@@ -144,12 +140,12 @@ class Walk {
   }
 
   /** Returns the bytes of all paths and data. */
-  all(root: Row, count: number): number {
+  *all(root: Row, count: number): Generator<void, number> {
     this.enterRoot(root);
     const { parents } = this;
     while (parents.length > 0) {
       const pathLength = parents.pop() as number;
-      this.enterChildren(parents.pop() as Row, pathLength, count);
+      yield* this.enterChildren(parents.pop() as Row, pathLength, count);
     }
     check(this.met === count, 'fewer znodes than announced');
     this.sumSizes();
@@ -195,7 +191,7 @@ class Walk {
     if (families.get(row, DESCENDANT_COUNT) !== 0) reject('wrong number of descendants');
   }
 
-  private enterChildren(parent: Row, pathLength: number, count: number): void {
+  private *enterChildren(parent: Row, pathLength: number, count: number): Generator<void, void> {
     const { rows, names, digest } = this.parts;
     const { families } = rows;
     const isSystem = isSystemParent(names, parent);
@@ -209,6 +205,7 @@ class Walk {
       this.met += length;
       check(this.met <= count, 'more znodes than announced');
       this.hashRun(length, rows.int(parent, PATH_HASH));
+      if (this.met % STEP_ROWS < length) yield;
       if (!this.verifyContent) continue;
       for (let i = 0; i < length; i++) this.verifyZnode(this.run[i] as Row, prefix);
     }
