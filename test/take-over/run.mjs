@@ -139,7 +139,7 @@ async function scenario(name) {
   await site.stop();
   await checkFence(site);
   console.log(
-    `ok ${name}: ${acknowledged.length} writes, ${messages} messages, pause ${pauseMs} ms`,
+    `ok ${name}: ${acknowledged.length} writes, ${messages} messages, pause ${pauseMs} ms, ${site.fetches} snapshots fetched`,
   );
   rmSync(directory, { recursive: true });
 }
