@@ -48,6 +48,8 @@ test.runIf(process.platform !== 'win32')(
     await file.read(copy, 0);
     expect(copy.equals(long)).toBe(true);
     expect(posts.mock.calls.flatMap(([, transferred]) => transferred ?? [])).toEqual([]);
+    const count = await new Promise<number>((done) => file.write([long], 104, (_, n) => done(n)));
+    expect((104 + count) % 4096, 'a short write ends at a sector boundary').toBe(0);
     await file.close();
     await disk.rename(path, `${path}.1`);
     expect(await disk.list(`${directory}/d`)).toEqual(['log.1']);

@@ -10,6 +10,11 @@ const GROW_AFTER_MS = 20;
  * are never transferred: after the first transfer, V8 slows down every typed array in the thread.
  */
 const SHARED_BYTES = 2_097_152;
+/**
+ * A short write ends at a multiple of this in the file. After a crash, log recovery would take a
+ * partly written sector for corruption instead of a torn write.
+ */
+const ALIGNMENT_BYTES = 4_096;
 
 /** Inline, because loading an ES module from a file would itself wait for libuv's pool. */
 const PROGRAM = `
@@ -56,9 +61,10 @@ export function useFileThreads(): void {
       pool.run({ name, args: args.slice(0, -1), done: args.at(-1) as Done }),
   ]);
   const writev = (fd: number, parts: Uint8Array[], position: number, done: Done): void => {
+    const limit = SHARED_BYTES - (position % ALIGNMENT_BYTES);
     let length = 0;
     const source = parts.map((part) => {
-      const fitting = part.subarray(0, SHARED_BYTES - length);
+      const fitting = part.subarray(0, limit - length);
       length += fitting.length;
       return fitting;
     });
