@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { DESCRIPTORS_RESERVED } from '../../base/limits.ts';
 import { SimClock } from '../memory/clock.ts';
 import { AcceptBatch } from './accept-batch.ts';
 
@@ -17,4 +18,17 @@ test.each([
     return started.length;
   });
   expect([counts, started]).toEqual([expected, [1, 2, 3, 4]]);
+});
+
+test('waiting connections leave most reserved file descriptors to the log', () => {
+  const clock = new SimClock();
+  let started = 0;
+  const batch = new AcceptBatch<number>(clock, () => started++);
+  for (let accepted = 1; accepted <= 300; accepted++) {
+    batch.add(accepted);
+    clock.runTurn();
+    expect(accepted - started).toBeLessThanOrEqual(DESCRIPTORS_RESERVED / 8);
+  }
+  clock.settle();
+  expect(started).toBe(300);
 });

@@ -1,6 +1,9 @@
+import { DESCRIPTORS_RESERVED } from '../../base/limits.ts';
 import type { Clock } from '../clock.ts';
 
 const WAIT_MS_MAX = 10;
+/** No connection limit counts these yet, so they may hold descriptors that the log needs. */
+const WAITING_MAX: number = DESCRIPTORS_RESERVED / 8;
 
 /**
  * Groups connections that are accepted in consecutive event loop turns. libuv accepts one per turn,
@@ -17,7 +20,9 @@ export class AcceptBatch<T> {
   }
 
   add(connection: T): void {
-    if (this.waiting.push(connection) === 1) this.wait(0, this.clock.monotonicMs() + WAIT_MS_MAX);
+    const count = this.waiting.push(connection);
+    if (count >= WAITING_MAX) this.startAll();
+    else if (count === 1) this.wait(0, this.clock.monotonicMs() + WAIT_MS_MAX);
   }
 
   startAll(): void {
