@@ -62,3 +62,19 @@ it("a write waits for at most 4 MiB of another connection's writes", () => {
   server.clock.settle();
   expect(server.state.zxid).toBe(zxid + 60);
 });
+
+it.each([
+  [20, 4],
+  [500, 11],
+])('after a turn of %i ms, the leader proposes %i queued writes', (turnMs, count) => {
+  const server = serverAfter(create('/a'));
+  const peers = times(30, () => server.client());
+  server.log.automatic = false;
+  for (const peer of peers) peer.send(WRITE);
+  server.clock.runTurn();
+  const { lastSlot } = server.replica.paxos;
+  const laterMs = server.clock.monotonicMs() + turnMs;
+  vi.spyOn(server.clock, 'monotonicMs').mockReturnValue(laterMs);
+  server.clock.runTurn();
+  expect(server.replica.paxos.lastSlot - lastSlot).toBe(count);
+});

@@ -4,8 +4,8 @@ import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import { Writer } from '../../base/writer.ts';
 
 /**
- * The size at which chunks and batches are closed. The leader hashes one batch per turn, so this
- * bounds the turn, and lets the disk and the followers work on one batch while it hashes the next.
+ * The size at which chunks and batches are closed. The leader usually hashes one batch per turn, so
+ * turns stay short, and the disk and the followers work on one batch while it hashes the next.
  */
 export const FULL_BATCH_BYTES = 65_536;
 /** Room for a command's length and header, and for a short body. */

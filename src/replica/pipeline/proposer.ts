@@ -1,3 +1,4 @@
+import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import { EntryKind } from '../../paxos/entry.ts';
@@ -17,6 +18,8 @@ import type { ProposalQueue } from './proposal-queue.ts';
 const SLOTS_UNDECIDED_MAX = 2;
 /** Full batches are proposed ahead of a busy disk up to this size, and share its next write. */
 const UNWRITTEN_BYTES_MAX = 4_194_304;
+/** With one batch per turn, readers that make the turns long would starve large writes. */
+const BACKLOG_BYTES_PER_MS = 16_384;
 /**
  * Each reconfiguration is followed by an election. For this long after it, a reconfig waits for
  * followers to sync instead of failing. Writes queued after the reconfig wait too.
@@ -44,6 +47,8 @@ export class Proposer {
   private readonly options: ProposerOptions;
   /** Oldest first. */
   private proposed: Proposed[] = [];
+  /** When the last call of `propose` left full batches for the next turn. */
+  private backlogSinceMs: number | null = null;
 
   constructor(options: ProposerOptions) {
     this.options = options;
@@ -54,7 +59,9 @@ export class Proposer {
    * collects commands until it is full.
    */
   propose(diskIsIdle: boolean, unwrittenBytes = 0): boolean {
-    const { paxos, proposals, clock, stats } = this.options;
+    const { paxos, clock } = this.options;
+    const waitedMs = this.backlogSinceMs === null ? 0 : clock.monotonicMs() - this.backlogSinceMs;
+    this.backlogSinceMs = null;
     if (paxos.wantsOpening) {
       paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.isAlone));
       return true;
@@ -62,12 +69,27 @@ export class Proposer {
     if (!paxos.isOpen || unwrittenBytes >= UNWRITTEN_BYTES_MAX) return false;
     const isAhead = !diskIsIdle || paxos.lastSlot - paxos.decidedSlot >= SLOTS_UNDECIDED_MAX;
     if (isAhead && !this.hasFullBatch) return false;
+    let bytes = this.proposeBatch();
+    if (bytes === 0) return this.proposeReconfig();
+    const room = UNWRITTEN_BYTES_MAX - unwrittenBytes;
+    let budget = Math.min(waitedMs * BACKLOG_BYTES_PER_MS, BATCH_BYTES_MAX, room) - bytes;
+    while (bytes > 0 && budget > 0 && this.hasFullBatch) {
+      bytes = this.proposeBatch();
+      budget -= bytes;
+    }
+    if (this.hasFullBatch) this.backlogSinceMs = clock.monotonicMs();
+    return true;
+  }
+
+  /** Returns the size of the batch, or 0 if there is none. */
+  private proposeBatch(): number {
+    const { paxos, proposals, stats } = this.options;
     const batch = proposals.take();
-    if (batch === null) return this.proposeReconfig();
+    if (batch === null) return 0;
     stats.batchBytes.record(batch.at);
     const slot = paxos.propose(EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
-    return true;
+    return batch.at;
   }
 
   get hasFullBatch(): boolean {
