@@ -42,7 +42,7 @@ export class LogPublisher {
       return this.isHolding && this.wake();
     }
     if (slot <= this.slot) return this.compare(entry);
-    // At a leader the body's buffer serves again once the slot is applied.
+    // Copies the body, because its buffer is reused once the slot is applied.
     const carried = toCarried(entry, this.hash);
     this.batch.push(carried);
     this.slot = slot;
