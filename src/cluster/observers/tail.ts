@@ -22,7 +22,7 @@ export class Tail {
     return this.entries[this.entries.length - 1] ?? this.base;
   }
 
-  /** Copies the bodies: at a leader their buffers serve again once they have been applied. */
+  /** Copies the bodies, because their buffers are reused once they have been applied. */
   add(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.entries.push({ ...entry, body: entry.body.slice() });
