@@ -21,10 +21,13 @@ import { TreeBuilder } from './tree-builder.ts';
  * owner    := high:i32 low:i32 list:i32 isOpen:bool timeoutMs:i32
  * end      := -1:i32 lastZxid:f64 firstZxid:f64 genesis:buffer fingerprint:buffer
  * ```
- * Loading repeats `TreeBuilder.apply` and `convert`, so their results are part of this format.
+ * Loading repeats `TreeBuilder.apply`, `convert` and genesis, and compares the state digest, so
+ * their results are part of this format.
  */
 export const TRAILER_MARKER: Uint8Array = Uint8Array.from('QTRAILER', (one) => one.charCodeAt(0));
 const VERSION = 1;
+const START_BYTES = 16;
+const OWNER_BYTES = 17;
 
 /** What turns ZooKeeper's last state into Quoll's first. */
 export interface Completion {
@@ -89,13 +92,8 @@ export function completeFrom(
   apply: (transaction: Transaction) => void,
   secrets: Secrets,
 ): Completed {
-  const transaction = new Transaction();
-  const body = new Reader();
-  for (let from = reader.span(); reader.length >= 0; from = reader.span()) {
-    body.reset(reader.bytes, reader.view, from, reader.at);
-    transaction.decode(body);
-    apply(transaction);
-  }
+  applyBuffered(reader, apply);
+  if (reader.i32() >= 0) throw new DecodeError('truncated transaction');
   const expected = reader.bytes.subarray(reader.at - 4, reader.end);
   const completion = { lastZxid: reader.f64(), firstZxid: reader.f64(), genesis: reader.buffer() };
   const completed = complete(builder, completion, secrets);
@@ -103,27 +101,77 @@ export function completeFrom(
   return completed;
 }
 
-/** The state of a snapshot, given what precedes its marker and what follows it. */
-export function applyTrailer(
+/** Stops before the end, or before a transaction that is incomplete. */
+function applyBuffered(reader: Reader, apply: (transaction: Transaction) => void): void {
+  const transaction = new Transaction();
+  const body = new Reader();
+  while (reader.remaining >= 4) {
+    const length = reader.view.getInt32(reader.at);
+    if (length < 0 || length > reader.remaining - 4) return;
+    const from = reader.span();
+    body.reset(reader.bytes, reader.view, from, reader.at);
+    transaction.decode(body);
+    apply(transaction);
+  }
+}
+
+/** Applies a trailer slice by slice, because it may hold millions of transactions. */
+export class TrailerLoader {
+  private readonly base: State;
+  private readonly options: StateOptions;
+  private readonly secrets: Secrets;
+  private readonly unread = new Writer();
+  private builder: TreeBuilder | null = null;
+
+  /** `base` is the state that precedes the marker. */
+  constructor(base: State, options: StateOptions, secrets: Secrets) {
+    this.base = base;
+    this.options = options;
+    this.secrets = secrets;
+  }
+
+  accept(slice: Uint8Array): void {
+    const { unread } = this;
+    unread.raw(slice);
+    const reader = new Reader(unread.written());
+    this.builder ??= decodeTrailerStart(reader, this.base, this.options);
+    const { builder } = this;
+    if (builder === null) return;
+    applyBuffered(reader, (one) => builder.apply(one));
+    unread.bytes.copyWithin(0, reader.at, reader.end);
+    unread.at = reader.remaining;
+  }
+
+  finish(): State {
+    const { builder, unread, secrets } = this;
+    if (builder === null) throw new DecodeError('snapshot trailer is truncated');
+    const reader = new Reader(unread.written());
+    return completeFrom(reader, builder, (one) => builder.apply(one), secrets).state;
+  }
+}
+
+/** Null if more bytes are needed. */
+function decodeTrailerStart(
+  reader: Reader,
   { tree, acls, sessions }: State,
-  trailer: Uint8Array,
   options: StateOptions,
-  secrets: Secrets,
-): State {
-  const reader = new Reader(trailer);
+): TreeBuilder | null {
+  if (reader.remaining < START_BYTES) return null;
   const version = reader.i32();
   if (version !== VERSION) throw new DecodeError(`unsupported snapshot trailer format ${version}`);
   const lists = { containers: reader.i32(), ttls: reader.i32() };
+  const owners = reader.i32();
+  if (reader.remaining < owners * OWNER_BYTES) return null;
   const context = new Context(tree, lists, acls, sessions, new Ensemble(options.levelSupported));
   const builder = new TreeBuilder(options, context);
   builder.isSorted = true;
-  for (let count = reader.i32(); count > 0; count--) {
+  for (let count = owners; count > 0; count--) {
     const owner = { high: reader.i32(), low: reader.i32(), list: reader.i32() };
     const isOpen = reader.bool();
     const timeoutMs = reader.i32();
     builder.owners.set(owner.high, owner.low, { ...owner, timeoutMs: isOpen ? timeoutMs : null });
   }
-  return completeFrom(reader, builder, (one) => builder.apply(one), secrets).state;
+  return builder;
 }
 
 /** The state digest, and the znodes below /zookeeper, which it omits. */

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { DecodeError } from '../../base/reader.ts';
 import type { StagedState } from '../../datadir/seed.ts';
 import { SnapshotLoader } from '../../datadir/snapshot-loader.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../datadir/zookeeper/reader.test-helper.ts';
 import type { Replay } from '../../datadir/zookeeper/replay.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { isTrailerMarker } from '../../datadir/zookeeper/trailer.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
@@ -54,14 +56,24 @@ async function preload(files: Files) {
   };
 }
 
-async function load(snapshot: Uint8Array): Promise<State> {
+async function slicesOf(snapshot: Uint8Array): Promise<Uint8Array[]> {
   const disk = new SimDisk();
   await writeFiles(disk, '/d', { snapshot });
   const file = await disk.open('/d/snapshot', 'read');
   const { bytes, footer } = await readSnapshotInfo(file, checksums, null);
+  const slices = [];
+  for await (const slice of readSlices(file, checksums, bytes, footer, true)) slices.push(slice);
+  return slices;
+}
+
+function loaderOf(slices: Uint8Array[]): SnapshotLoader {
   const loader = new SnapshotLoader({ seed: [5, 6] }, secrets);
-  for await (const slice of readSlices(file, checksums, bytes, footer)) loader.accept(slice);
-  return loader.finish();
+  for (const slice of slices) loader.accept(slice);
+  return loader;
+}
+
+async function load(snapshot: Uint8Array): Promise<State> {
+  return loaderOf(await slicesOf(snapshot)).finish();
 }
 
 function withOrder(state: State) {
@@ -120,5 +132,31 @@ describe('a staged snapshot', () => {
     expect(await adopt(theirs.files())).toBe('state fingerprint mismatch');
     for (let length = 0; length < handoff.length; length += 19)
       expect(await adopt(ours.files(), handoff.subarray(0, length))).toBeTypeOf('string');
+  });
+});
+
+describe('a trailer', async () => {
+  const slices = await slicesOf(gunzipSync(readFileSync(STORED)));
+  const base = slices.slice(0, slices.findIndex(isTrailerMarker) + 1);
+  const trailer = Buffer.concat(slices.slice(base.length));
+
+  it.each([1, 7, 100])('loads from slices of %i bytes', (size) => {
+    const loader = loaderOf(base);
+    for (let at = 0; at < trailer.length; at += size)
+      loader.accept(trailer.subarray(at, at + size));
+    expect(withOrder(loader.finish())).toEqual(withOrder(loaderOf(slices).finish()));
+  });
+
+  it('is decoded as its slices arrive', () => {
+    const loader = loaderOf(slices.slice(0, -1));
+    expect(() => loader.accept(Uint8Array.of(0, 0, 0, 1, 0))).toThrow(DecodeError);
+  });
+
+  it('is refused if it is newer, truncated or followed by more bytes', () => {
+    const finish = (bytes: Uint8Array) => () => loaderOf([...base, bytes]).finish();
+    expect(finish(trailer.with(3, 2))).toThrow('unsupported snapshot trailer format 2');
+    expect(finish(Uint8Array.of(...trailer, 0))).toThrow(DecodeError);
+    for (let length = 0; length < trailer.length; length += 23)
+      expect(finish(trailer.subarray(0, length))).toThrow(DecodeError);
   });
 });
