@@ -33,7 +33,11 @@ function setUp({ stateMb = 2000, msPerMb = 4, logMb = 100, verifyMs = 0 } = {}) 
     },
   };
   const snapshotter = new Snapshotter({
-    state: { bytesUsed: stateMb * MB, beginImage } as unknown as State,
+    state: {
+      bytesUsed: stateMb * MB,
+      tree: { count: stateMb * 5_000 },
+      beginImage,
+    } as unknown as State,
     storage,
     clock,
     logger: silentLogger,
