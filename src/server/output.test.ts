@@ -41,6 +41,16 @@ describe('what clients do not read', () => {
 
 type Client = ReturnType<typeof outputOf>;
 
+it('does not count a client as slow while its output waits for the send budget', () => {
+  const { output, peer } = outputOf(new OutputPool(MIB));
+  output.share(new Uint8Array(3 * MIB));
+  output.flush(1);
+  expect(output.isTooMuch).toBe(false);
+  peer.reading = false;
+  output.flush(1);
+  expect(output.isTooMuch).toBe(true);
+});
+
 describe('shared bodies', () => {
   it('count once, however many clients have yet to read them', () => {
     const pool = new OutputPool(4 * MIB);

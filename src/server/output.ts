@@ -49,7 +49,8 @@ export class Output {
     const { bytes } = this;
     if (bytes <= OUTPUT_HIGH_WATER_BYTES) return false;
     if (bytes > OUTPUT_MAX_BYTES) return true;
-    const isUnread = this.unreadBytes > OUTPUT_HIGH_WATER_BYTES;
+    // Output that only waits for its turn in the send queue is not the client's fault.
+    const isUnread = this.unreadBytes > OUTPUT_HIGH_WATER_BYTES && !this.canSend;
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;
   }
 
