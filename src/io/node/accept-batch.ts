@@ -1,6 +1,8 @@
 import { DESCRIPTORS_RESERVED } from '../../base/limits.ts';
 import type { Clock } from '../clock.ts';
 
+type TurnClock = Pick<Clock, 'afterTurn' | 'monotonicMs'>;
+
 const WAIT_MS_MAX = 10;
 /** No connection limit counts these yet, so they may hold descriptors that the log needs. */
 const WAITING_MAX: number = DESCRIPTORS_RESERVED / 8;
@@ -10,11 +12,11 @@ const WAITING_MAX: number = DESCRIPTORS_RESERVED / 8;
  * so each session of a restarting fleet would otherwise take a log write of its own.
  */
 export class AcceptBatch<T> {
-  private readonly clock: Clock;
+  private readonly clock: TurnClock;
   private readonly start: (connection: T) => void;
   private readonly waiting: T[] = [];
 
-  constructor(clock: Clock, start: (connection: T) => void) {
+  constructor(clock: TurnClock, start: (connection: T) => void) {
     this.clock = clock;
     this.start = start;
   }

@@ -2,8 +2,8 @@ import { connect, createServer, type Socket } from 'node:net';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import { readInto, sharedReading, writerPastStream } from './accepted-socket.ts';
-import { NodeClock } from './clock.ts';
 import { lookup } from './lookups.ts';
+import { realTime } from './real-time.ts';
 import { SocketStream } from './socket-stream.ts';
 
 /** TCP by `node:net`. */
@@ -66,7 +66,9 @@ export async function listenTcp(
   adopt: (accepted: Socket) => Socket,
 ): Promise<Listener> {
   const sockets = new Set<Socket>();
-  const batch = new AcceptBatch<Socket>(new NodeClock(), (accepted) => {
+  // Test servers must accept connections under fake timers too.
+  const clock = { afterTurn: realTime.setImmediate, monotonicMs: realTime.monotonicMs };
+  const batch = new AcceptBatch<Socket>(clock, (accepted) => {
     const socket = adopt(accepted).on('error', ignoreError);
     if (socket.destroyed) return;
     if (!keepsAlive) socket.unref();
