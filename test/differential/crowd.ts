@@ -193,10 +193,9 @@ function gaps(children: readonly string[], doomed: readonly Op[]): string[] {
 function namesOf(side: Side, items: readonly Item[]): (zxid: number) => number | string {
   const names = new Map<number, string>();
   for (const item of items) {
-    if (item.kind !== 'reply' || !WRITES.has(item.expected.type)) continue;
+    if (item.kind !== 'reply') continue;
     const { zxid, err } = decodeRecord(new Reader(item.payload), 'ReplyHeader');
-    const took = err !== MARSHALLING_ERROR || item.expected.type === Opcode.multi;
-    if (took) names.set(zxid, `write ${item.expected.id}`);
+    if (takesZxid(item.expected.type, err)) names.set(zxid, `write ${item.expected.id}`);
   }
   return (zxid) => names.get(zxid) ?? (zxid <= 0 ? zxid : zxid < side.base ? 'old' : 'other');
 }
@@ -209,16 +208,19 @@ function ownStream(member: Member, items: readonly Item[], normalizer: Normalize
     if (item.kind === 'reply' && member.shared.has(item.expected.id)) continue;
     const normal = normalizer.item(item);
     if (normal.what === EVENT && !isOwn(member, normal)) continue;
-    if (item.kind !== 'reply' || takesZxid(item, normal)) stream.push(normal);
+    if (item.kind !== 'reply' || takesZxid(item.expected.type, normal.err)) stream.push(normal);
     else if (item.expected.type === Opcode.auth) overtaking.push(normal);
     else stream.push({ ...normal, zxid: 'any' });
   }
   return [...stream, ...overtaking];
 }
 
-function takesZxid(item: Item & { kind: 'reply' }, normal: Normal): boolean {
-  const { type } = item.expected;
-  return WRITES.has(type) && (normal.err !== MARSHALLING_ERROR || type === Opcode.multi);
+/**
+ * After a marshalling error, the reply may carry the zxid of any connection's last write: a multi
+ * with a null ACL takes none, although other malformed multis do. Lock-step mode compares these.
+ */
+function takesZxid(type: number, err: unknown): boolean {
+  return WRITES.has(type) && err !== MARSHALLING_ERROR;
 }
 
 /** Events of setWatches may name any path; they come at their own request's place. */
