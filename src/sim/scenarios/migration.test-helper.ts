@@ -244,12 +244,16 @@ export class Migration {
     );
   }
 
-  /** Starts all servers and cuts the power of one at a disk operation. False if it served first. */
-  async crashAt(server: SimServer, operation: number): Promise<boolean> {
+  /** Starts all servers and cuts the power of one at a disk operation. False if done first. */
+  async crashAt(
+    server: SimServer,
+    operation: number,
+    isDone: () => boolean = () => server.isServing,
+  ): Promise<boolean> {
     const { disk } = server;
     disk.crashAt = disk.operations + operation;
     this.start();
-    await this.until(() => disk.crashed || server.isServing);
+    await this.until(() => disk.crashed || isDone());
     const hasCrashed = disk.crashed;
     server.powerOff();
     this.start();
@@ -262,7 +266,7 @@ function isFenced({ disk }: SimServer): boolean {
 }
 
 /** Numbers of disk operations: all in `test:crash:long`, else a sample. The caller ends the loop. */
-export function* crashPoints(): Generator<number> {
-  const step = Number(process.env.QUOLL_CRASH_STRIDE ?? 11);
+export function* crashPoints(stride = 11): Generator<number> {
+  const step = Number(process.env.QUOLL_CRASH_STRIDE ?? stride);
   for (let operation = 1; ; operation += step) yield operation;
 }

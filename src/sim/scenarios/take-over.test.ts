@@ -222,6 +222,22 @@ describe('a preloaded take-over', () => {
     }
   });
 
+  it('survives a power failure at any disk operation before the cutover', async () => {
+    for (const operation of crashPoints(1)) {
+      const migration = new Migration({ seed: operation, voters: 1, lines });
+      const [server] = migration.servers;
+      await migration.install(early);
+      const isReady = () => migration.count('preloaded: run') > 0;
+      const hasCrashed = await migration.crashAt(server, operation, isReady);
+      await migration.preload();
+      expect(await fenceOf(migration, server)).toBeNull();
+      await migration.install(newest);
+      await migration.cutOver();
+      await expectTakenOver(migration);
+      if (!hasCrashed) break;
+    }
+  });
+
   it('leaves scarce disk space to ZooKeeper', async () => {
     const migration = await new Migration({ lines }).install(newest, lagging, lagging);
     const { disk } = migration.servers[0];

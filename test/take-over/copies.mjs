@@ -1,0 +1,51 @@
+// A dynamic observer and a backup right after a preloaded take-over, while the servers' only
+// snapshot is the one with a trailer.
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync } from 'node:fs';
+import { connect } from '../../dist/client.js';
+import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
+import { keepWriting, quoll, TakeOver } from '../lib/take-over.mjs';
+
+const directory = `${projectRoot}/.tmp/take-over/copies`;
+
+async function listOnNewServer(name, args) {
+  const port = await freePort();
+  const config = writeConfig(`${directory}/${name}`, port);
+  const server = await startServer('quoll', config, port, { args });
+  const reader = await connect(`127.0.0.1:${port}`);
+  await reader.sync('/');
+  const names = await reader.getChildren('/writes');
+  await reader.close();
+  await server.stop();
+  return names;
+}
+
+setTimeout(() => assert.fail(`timed out; the logs are in ${directory}`), 180_000).unref();
+rmSync(directory, { recursive: true, force: true });
+const site = await TakeOver.create(directory, { jvm: ['-Xmx256m', '-XX:TieredStopAtLevel=1'] });
+const client = await connect(site.servers(), {
+  sessionTimeoutMs: 40_000,
+  requestTimeoutMs: 60_000,
+});
+await client.create('/writes');
+await site.preload();
+const writer = keepWriting(client, '/writes');
+await writer.progress();
+await site.cutOver();
+await writer.progress();
+const acknowledged = await writer.stop();
+const expected = await client.getChildren('/writes');
+assert(acknowledged.every((name) => expected.includes(name)));
+
+const [{ config, home }] = site.machines;
+const [, quorumAddress] = /^server\.1=([^:]+:\d+)/m.exec(readFileSync(config, 'utf8'));
+assert.deepEqual(await listOnNewServer('observer', ['--join', quorumAddress]), expected);
+
+await quoll(['backup', `${directory}/backup`, '--data-dir', `${home}/data`]);
+await quoll(['restore', `${directory}/backup`, '--into', `${directory}/restored/data`]);
+assert.deepEqual(await listOnNewServer('restored', []), expected);
+
+await client.close();
+await site.stop();
+console.log(`ok copies: an observer and a restored backup have all ${expected.length} znodes`);
+rmSync(directory, { recursive: true });
