@@ -40,6 +40,11 @@ describe('a simulation', () => {
     expect(calls).toBeGreaterThan(2_000);
   });
 
+  it('waits for the feature level of a new ensemble whose servers restart at once', async () => {
+    const said = { servers: 3, faults: ['kill'], faultEveryMs: 30, safetyMs: 150, deploys: false };
+    for (let seed = 1; seed <= 5; seed++) expect((await run(seed, said)).reasons).toEqual([]);
+  });
+
   it('finds a server that cannot make progress once all faults have ended', async () => {
     // Nobody recovers, opens a session and writes in a tenth of a millisecond.
     const result = await run(1, { livenessMs: 0.1 });

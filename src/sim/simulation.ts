@@ -11,13 +11,14 @@ import { World } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { Err } from '../protocol/constants.ts';
-import { BehaviourLevelError } from '../state/ensemble.ts';
+import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { Actor } from './actor.ts';
 import { check } from './check.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { Cluster, type Failure } from './cluster.ts';
+import { commandsOf } from './commands.ts';
 import { SUPER_AUTH } from './config.ts';
 import { Deployer } from './deployer.ts';
 import { History } from './history.ts';
@@ -127,11 +128,18 @@ export class Simulation {
         'reconciler: the membership does not match the files and disks',
       ]);
     }
-    // Members hold the feature level for a while after a restart.
-    const holdMs = this.options.faults.includes('upgrade') ? RECONNECT_MS_MAX : 0;
+    // A restarted member holds the feature level back, also in a new ensemble, which starts at 1.
+    const holdMs = this.hasRaisedLevel() ? 0 : RECONNECT_MS_MAX;
     await world.run((SETTLING_MS + holdMs) * 1_000, this.hasFindings);
     this.isSettled = !this.hasFindings();
     return this.judge();
+  }
+
+  private hasRaisedLevel(): boolean {
+    const { entries } = this.cluster.decided;
+    return entries.some((entry) =>
+      commandsOf(entry).some(({ level }) => level === LEVEL_SUPPORTED),
+    );
   }
 
   /** Good conditions for everybody; processes that do not run are started. */
