@@ -89,7 +89,19 @@ it('a server that begins to serve reads only keeps nobody waiting for a session'
   clock.advance(1_900);
   expect([role.isReadOnly, role.leaderlessMs]).toEqual([false, 1_900]);
   clock.advance(1_000);
-  expect([role.isReadOnly, dropped.slice(13)]).toEqual([true, ['leaderless']]);
+  expect([role.isReadOnly, dropped.at(-1)]).toEqual([true, 'leaderless']);
+});
+
+it('clients that connected under a leader that came and went between two checks fail over', () => {
+  const replica = { isLeading: false, heldUpMs: 0, hasLeader: false };
+  const { role, clock, dropped } = roleOf(replica, null);
+  clock.advance(5_000);
+  replica.hasLeader = true;
+  expect(role.leaderlessMs).toBe(0);
+  replica.hasLeader = false;
+  dropped.length = 0;
+  clock.advance(100);
+  expect(dropped).toEqual(['leaderless']);
 });
 
 it('a leader with a full disk tries to transfer leadership once per tick', () => {

@@ -112,9 +112,10 @@ export class EnsembleAvailability implements Availability {
     const { logger, replica } = this.options;
     this.leaderlessChecks = replica.hasLeader ? 0 : this.leaderlessChecks + 1;
     const { leaderlessMs } = this;
-    if (leaderlessMs === 0 || leaderlessMs > LEADERLESS_MS_MAX) return;
+    if (leaderlessMs === 0) return;
+    // Also past the limit: a leader that came and went between two checks lets clients in.
     drop('leaderless');
-    if (leaderlessMs < LEADERLESS_MS_MAX) return;
+    if (leaderlessMs !== LEADERLESS_MS_MAX) return;
     logger.info({ leaderlessMs }, 'no leader: disconnecting clients so that they fail over');
   }
 
