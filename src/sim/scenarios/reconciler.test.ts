@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { RECONNECT_MS_MAX } from '../../cluster/observers/level-limit.ts';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { Scene } from './scene.test-helper.ts';
@@ -225,6 +226,23 @@ it.each([
   expect(count(scene, 'holds back the feature level')).toBeGreaterThan(0);
   scene.start(4, join);
   await scene.until(() => scene.featureLevel(4) === LEVEL_SUPPORTED);
+});
+
+it('a new ensemble raises the feature level without waiting for observers', async () => {
+  const scene = await ensemble(THREE);
+  await scene.world.run(RECONNECT_MS_MAX * 500);
+  expect(THREE.map((id) => scene.featureLevel(id))).toEqual(THREE.map(() => LEVEL_SUPPORTED));
+});
+
+it('a restart loop during an upgrade delays a replacement only until the loop ends', async () => {
+  const scene = await ensemble(FIVE, [], 1);
+  scene.level = LEVEL_SUPPORTED;
+  await roll(scene, FIVE, files(FIVE));
+  scene.wipe(1);
+  await roll(scene, [1, 5, 5, 5, 5, 5, 5], files(FIVE));
+  expect([scene.featureLevel(2), scene.isServing(2)]).toEqual([1, true]);
+  await scene.follow(...FIVE);
+  expect(count(scene, ADMITTING)).toBe(1);
 });
 
 describe('reconfig', () => {
