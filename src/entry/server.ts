@@ -9,6 +9,7 @@ import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
+import { probeWriters } from '../io/node/file-writers.ts';
 import { NodeGssapi } from '../io/node/gssapi.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
 import { NodeNetwork } from '../io/node/network.ts';
@@ -82,6 +83,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     gssapi,
     checksums: new NodeChecksums(),
     gunzip: nodeGunzip,
+    probeWriters,
     rewriteFile,
     process: PROCESS,
     memory: processMemory(),

@@ -9,6 +9,7 @@ import type { Ciphers } from '../io/ciphers.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Datagrams } from '../io/datagrams.ts';
 import type { Disk } from '../io/disk.ts';
+import type { ProbeWriters } from '../io/file-writers.ts';
 import type { Gssapi } from '../io/gssapi.ts';
 import type { Gunzip } from '../io/gunzip.ts';
 import type { Logger } from '../io/logger.ts';
@@ -46,6 +47,8 @@ export interface Io {
   readonly guardListeners?: (network: Network) => Network;
   /** Absent: ZooKeeper's gzip snapshots cannot be read. */
   readonly gunzip?: Gunzip;
+  /** Absent: a take-over does not check whether ZooKeeper's log is open. */
+  readonly probeWriters?: ProbeWriters;
   /** Absent: no HTTP port opens. */
   readonly http?: HttpControl;
   readonly checksums: Checksums;

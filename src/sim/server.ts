@@ -5,6 +5,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Ciphers } from '../io/ciphers.ts';
+import type { ProbeWriters } from '../io/file-writers.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { SimDatagrams } from '../io/memory/datagrams.ts';
 import { SimDisk } from '../io/memory/disk.ts';
@@ -34,6 +35,7 @@ export interface Surroundings {
 export interface ServerSetup {
   readonly messageSizes: MessageSizes;
   readonly http?: HttpControl;
+  readonly probeWriters?: ProbeWriters;
   readonly onStatus?: (status: ServerStatus) => void;
   readonly prepare?: (blank: State) => void;
   /** Absent: gossip can't be sealed. */

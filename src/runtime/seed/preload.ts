@@ -22,8 +22,8 @@ interface PreloadOptions {
   readonly stage: Stage;
   /** Loads the data; throws if it cannot be taken over. */
   readonly check: () => Promise<unknown>;
-  /** False while ZooKeeper listens. */
-  readonly bindPorts: () => Promise<boolean>;
+  /** Binds the client ports; false while ZooKeeper listens or has its log open. */
+  readonly claimPorts: () => Promise<boolean>;
 }
 
 /**
@@ -48,7 +48,7 @@ export async function preload(options: PreloadOptions): Promise<void> {
 }
 
 async function followUntilCutover(
-  { io, reader, stage, bindPorts }: PreloadOptions,
+  { io, reader, stage, claimPorts }: PreloadOptions,
   own: string,
 ): Promise<void> {
   const { disk, clock, logger, stopped } = io;
@@ -75,7 +75,7 @@ async function followUntilCutover(
       isArmed = true;
       logger.info({}, 'cutover requested: waiting for ZooKeeper to stop');
     }
-    if (isArmed && (await bindPorts())) return;
+    if (isArmed && (await claimPorts())) return;
     await new Promise<void>((resolve) =>
       clock.after(status === READY ? POLL_MS : RETRY_MS, resolve),
     );

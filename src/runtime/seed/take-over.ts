@@ -24,6 +24,7 @@ import type { ClientListener } from '../client-listener.ts';
 import type { Io } from '../io.ts';
 import { type Offer, storedOffer } from './bootstrap.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
+import { OpenLog } from './open-log.ts';
 import { inspect, openReader, twoHistoriesError } from './preflight.ts';
 import { preload } from './preload.ts';
 import { removeStaleStage, Stage } from './stage.ts';
@@ -106,10 +107,15 @@ async function takeOver(
     }
     return status.zxid;
   };
-  const bindPorts = (): Promise<boolean> => bindClientPorts(ports.listener);
-  if (stage !== null) await preload({ dataDir, io, reader, stage, check, bindPorts });
-  else if (await bindPorts()) await removeStaleStage(disk, dataDir);
-  else throw stillRunning(dataDir, 'the client port is in use');
+  const openLog = new OpenLog(config, io);
+  // The log first, so that no port answers while the wait for ZooKeeper goes on.
+  const claimPorts = async (): Promise<boolean> =>
+    !(await openLog.holdsCutover()) && (await bindClientPorts(ports.listener));
+  if (stage !== null) await preload({ dataDir, io, reader, stage, check, claimPorts });
+  else if (await bindClientPorts(ports.listener)) {
+    await refuseOpenLog(dataDir, openLog);
+    await removeStaleStage(disk, dataDir);
+  } else throw stillRunning(dataDir, 'the client port is in use');
   await ports.openHttp();
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   if (own !== undefined && !isVoter(own)) {
@@ -119,7 +125,7 @@ async function takeOver(
   }
   // Before the fence, so that ZooKeeper can simply be restarted if its files are unusable.
   const zxidAtStop = stage === null ? await check() : await reader.follow();
-  const status = await fenceAndRead(config, io, reader, zxidAtStop);
+  const status = await fenceAndRead(config, io, reader, openLog, zxidAtStop);
   const { zxid, currentEpoch: epoch, acceptedEpoch } = status;
   const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid };
   const verify = await watchLog(config, io, { zxid, ...reader.logEnd });
@@ -171,11 +177,14 @@ async function fenceAndRead(
   { dataDir, dataLogDir }: ServerConfig,
   { disk }: Io,
   reader: ZooKeeperReader,
+  openLog: OpenLog,
   zxidAtStop: number,
 ): Promise<ZooKeeperStatus> {
   const isNew = (await readFence(disk, dataLogDir)) === null;
   await writeFence(disk, dataLogDir, 'pending');
   try {
+    // ZooKeeper may have been restarted during the load.
+    await refuseOpenLog(dataDir, openLog);
     const status = await reader.readToEnd();
     // A free port proves nothing if ZooKeeper runs in another network namespace.
     if (status.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
@@ -192,6 +201,11 @@ async function bindClientPorts(listener: ClientListener): Promise<boolean> {
   if (errors.some((error) => 'code' in error && error.code === 'EADDRINUSE')) return false;
   await listener.ensureOpen();
   return true;
+}
+
+async function refuseOpenLog(dataDir: string, openLog: OpenLog): Promise<void> {
+  const path = await openLog.findLasting();
+  if (path !== null) throw stillRunning(dataDir, `another process has ${path} open for writing`);
 }
 
 function stillRunning(dataDir: string, evidence: string): StorageError {

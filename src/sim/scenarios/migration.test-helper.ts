@@ -6,6 +6,7 @@ import type { OfflineIo } from '../../datadir/offline.ts';
 import { sessionPassword } from '../../datadir/zookeeper/conversion.ts';
 import type { Files } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { type SessionId, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import type { WriterStatus } from '../../io/file-writers.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { type Host, NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
@@ -39,6 +40,8 @@ export class Migration {
   readonly servers: [SimServer, ...SimServer[]];
   readonly errors: Map<number, string> = new Map();
   readonly statuses: Map<number, ServerStatus> = new Map();
+  /** What each server finds out about the writers of a file. */
+  writersOf: (path: string) => WriterStatus = () => 'closed';
   private readonly network: NetworkWorld;
   private readonly log: string[] = [];
   private readonly digests = new Map<number, string>();
@@ -72,6 +75,7 @@ export class Migration {
               reload: async () => {},
               close: async () => {},
             },
+            probeWriters: async (path) => this.writersOf(path),
             onStatus: (status) => this.statuses.set(id, status),
           },
           hooks: {

@@ -272,6 +272,51 @@ describe('a running ZooKeeper', () => {
   });
 
   it.each([
+    ['a voter, from the start', 1, false],
+    ['an observer', 4, false],
+    ['a voter, since it was fenced', 1, true],
+  ])('is not taken over while it has its newest log open: %s', async (_, id, isLate) => {
+    const files = { ...lagging, 'log.200000001': history.log(2 * EPOCH) };
+    const migration = await new Migration({ observers: 1 }).install(files, null, null, files);
+    const server = migration.servers[id - 1] as SimServer;
+    const isFenced = () => server.disk.paths().includes(fencePath('/data'));
+    migration.writersOf = (path) =>
+      path.endsWith('log.200000001') && isFenced() === isLate ? 'open' : 'closed';
+    server.start();
+    expect(await migration.errorOf(id)).toMatch(/seems to be running.*log.200000001 open/);
+    expect(isFenced()).toBe(false);
+  });
+
+  it('may close its log shortly after its port', async () => {
+    const migration = await new Migration({ voters: 1 }).install(newest);
+    let probes = 0;
+    migration.writersOf = () => (++probes < 10 ? 'open' : 'closed');
+    migration.start();
+    await expectTakenOver(migration);
+  });
+
+  it('is assumed to have stopped if the writers of its log are unknown', async () => {
+    const migration = await new Migration({ voters: 1 }).install(newest);
+    migration.writersOf = () => ({ unknown: 'no leases' });
+    migration.start();
+    await expectTakenOver(migration);
+    expect(migration.count("cannot check whether ZooKeeper's log is open")).toBe(1);
+  });
+
+  it('delays a cutover while it has its log open', async () => {
+    const migration = new Migration({ voters: 1, lines: ['quoll.takeOver=preload'] });
+    await migration.install(lagging);
+    migration.writersOf = () => 'open';
+    await migration.cutOver();
+    await migration.world.run(10_000_000);
+    expect(migration.count('waiting for another process')).toBe(1);
+    expect(await fenceOf(migration, migration.servers[0])).toBeNull();
+    await migration.install(newest);
+    migration.writersOf = () => 'closed';
+    await expectTakenOver(migration);
+  });
+
+  it.each([
     ['the same log', newest],
     ['a new log', { 'log.200000001': history.log(2 * EPOCH) }],
   ])('loses no write that it adds to %s while Quoll waits for its peers', async (_, files) => {
