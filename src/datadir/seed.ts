@@ -48,7 +48,16 @@ export async function seedDirectory<T extends SeedContent>(
 ): Promise<T> {
   const { disk, secrets } = io;
   const { dataDir, dataLogDir } = target;
-  await refuseForeignFiles(disk, dataDir, dataLogDir);
+  await refuseForeignFiles(disk, dataDir, dataLogDir).catch((error: unknown) => {
+    if (command === 'import' || !(error instanceof StorageError) || error.kind !== 'foreign')
+      throw error;
+    // The general advice is a take-over, which may have happened: its fence is in the dataLogDir.
+    throw unusable(
+      dataDir,
+      "target directory contains ZooKeeper's files",
+      `Specify another directory or, if Quoll has taken them over, move ${dataDir}/version-2 away`,
+    );
+  });
   if (await holdsData(io, target)) {
     throw unusable(
       dataDir,

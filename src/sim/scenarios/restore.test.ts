@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { restore } from '../../datadir/restore.ts';
-import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 
@@ -86,6 +86,30 @@ describe('a restored backup', { timeout: 300_000 }, () => {
       expect(await migration.resume(1, { high: 0x0100_0000, low: 1 }, epoch * EPOCH)).toBe(
         'expired',
       );
+  });
+
+  it('replaces the data of a take-over that left its fence in dataLogDir', async () => {
+    const lines = ['quoll.takeOver=true', 'dataLogDir=/log'];
+    const migration = new Migration({ voters: 1, lines });
+    const [server] = migration.servers;
+    const history = new History();
+    history.create('/app');
+    await migration.install({ 'snapshot.100000001': history.snapshot() });
+    await writeFiles(server.disk, '/log/version-2', { 'log.100000001': history.log() });
+    await writeFiles(server.disk, '/backups', { file: first });
+    migration.start();
+    expect(await migration.children('/app')).toEqual([[]]);
+    server.kill();
+    const remove = (part: string) => {
+      for (const path of server.disk.paths()) if (path.includes(part)) server.disk.loseEntry(path);
+    };
+    remove('/quoll/');
+    await expect(restoreOn(migration, server)).rejects.toThrow('move /data/version-2 away');
+    remove('/data/version-2/');
+    await restoreOn(migration, server);
+    const next = new Migration({ voters: 1, lines });
+    next.servers[0].disk = server.disk;
+    await expectServed(next);
   });
 
   it('is not mixed with another backup', async () => {
