@@ -41,6 +41,11 @@ export interface DiskFile {
     position: number,
     done: (error: Error | null, written: number) => void,
   ): void;
+  /**
+   * Extends the file to `bytes` with disk space that reads as zeros, without writing them. As
+   * durable as a write. False if the platform or the disk cannot: the caller writes the zeros.
+   */
+  preallocate(bytes: number): Promise<boolean>;
   /** Memory to read into. What stands in it is anything: to clear it would take its time. */
   allocate(bytes: number): Uint8Array;
   /** Fills `target`; returns how many bytes, which are fewer only at the end of the file. */

@@ -11,6 +11,7 @@ const BASE_US: Readonly<Record<Operation, number>> = {
   remove: 20,
   syncDirectory: 150,
   write: 100,
+  preallocate: 50,
   read: 30,
   sync: 150,
   size: 5,

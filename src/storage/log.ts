@@ -20,8 +20,10 @@ import type { Anchor, LogEntry } from './types.ts';
 export type AppendDone = (error: Error | null) => void;
 export type LogOptions = Omit<
   SupplyOptions,
-  'isBlank' | 'bytesAppended' | 'onReady' | 'onSkipped' | 'onFailure'
+  'isBlank' | 'bytesAppended' | 'writeBytes' | 'onReady' | 'onSkipped' | 'onFailure'
 >;
+
+const AVERAGED_WRITES = 16;
 
 /** What recovery found. */
 export interface LogContent {
@@ -50,6 +52,8 @@ export class Log {
   private last: Anchor;
   /** Bytes of records appended since the log was opened. */
   bytesAppended = 0;
+  /** A moving average of the size of a write. */
+  private writeBytes = 0;
 
   /** The append under way: its entries, what is decided, how many are durable, whom to tell. */
   private entries: readonly LogEntry[] = [];
@@ -86,6 +90,7 @@ export class Log {
       ...options,
       isBlank: content.tail.slot === 0,
       bytesAppended: () => this.bytesAppended,
+      writeBytes: () => this.writeBytes,
       onReady: () => this.resume(),
       onSkipped: (segment: Segment) => this.segments.push(segment),
       onFailure: (error: Error) => this.onSupplyFailure(error),
@@ -156,6 +161,7 @@ export class Log {
       }
       this.enter(next);
     }
+    this.writeBytes += (this.bytesLeft - this.writeBytes) / AVERAGED_WRITES;
     this.writeBuffers();
   }
 

@@ -113,9 +113,9 @@ export function checkSegmentHeader(
 }
 
 /**
- * Creates a segment full of zeros. Real zeros, not a hole and not fallocate: a write then changes
- * data only, no block map and no size, so that the device has less to do per synced append; and a
- * sector that was never written reads as zero.
+ * Creates a segment full of zeros. By default they are written, not allocated: an append then
+ * changes data only, no block map and no size, so that the device has less to do per fsync. Either
+ * way a sector that no append has reached reads as zero.
  */
 export async function createSegment(
   disk: Disk,

@@ -27,6 +27,8 @@ export interface SupplyOptions {
   readonly isBlank: boolean;
   /** Bytes that the log has appended so far. */
   readonly bytesAppended: () => number;
+  /** The typical size of the log's recent writes. */
+  readonly writeBytes: () => number;
   readonly onReady: () => void;
   /** A segment is left empty for ever. */
   readonly onSkipped: (segment: Segment) => void;
@@ -45,6 +47,11 @@ const SYNC_EVERY_BYTES = 1_048_576;
  * takes a turn of the event loop, so with pieces of a fixed size a busy log runs out of segments.
  */
 const LEAD = 4;
+/**
+ * Writing the zeros doubles what the device writes. Only allocating them makes an append to a new
+ * block commit file system metadata as well, which costs less from about this size of append.
+ */
+const LARGE_WRITE_BYTES = 65_536;
 const RETRY_MS = 1_000;
 /**
  * Nothing is prepared for so long after the first start, unless the log gets there before: else the
@@ -217,6 +224,7 @@ export class SegmentSupply {
   }
 
   private async fill(file: DiskFile, bytes: number): Promise<void> {
+    if (this.options.writeBytes() >= LARGE_WRITE_BYTES && (await file.preallocate(bytes))) return;
     let appended = 0;
     for (let at = SEGMENT_HEADER_BYTES; at < bytes; ) {
       if (this.closed) throw new Error('the log was closed');

@@ -34,6 +34,7 @@ export class ProgramDisk implements Disk {
     return {
       path,
       write: (buffers, position, done) => this.write(file.value, buffers, position, done),
+      preallocate: (bytes) => this.hear(file.value.preallocate(bytes)),
       allocate: (bytes) => file.value.allocate(bytes),
       read: (target, position) => this.hear(file.value.read(target, position)),
       sync: () => this.hear(file.value.sync()),

@@ -18,6 +18,7 @@ export type Operation =
   | 'remove'
   | 'syncDirectory'
   | 'write'
+  | 'preallocate'
   | 'read'
   | 'sync'
   | 'size'
@@ -399,6 +400,16 @@ class SimFile implements DiskFile {
       at += count;
     }
     return taken;
+  }
+
+  preallocate(bytes: number): Promise<boolean> {
+    const extend = (): boolean => {
+      const growth = bytes - this.inode.size;
+      if (this.disk.usedBytes() + growth > this.disk.capacityBytes) return false;
+      if (growth > 0) this.inode.write(new Uint8Array(growth), this.inode.size);
+      return true;
+    };
+    return this.disk.perform('preallocate', this.path, extend).catch(() => false);
   }
 
   allocate(bytes: number): Uint8Array {

@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync } from 'node:fs';
+import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeDisk } from './disk.ts';
@@ -42,6 +42,20 @@ test.each([
   expect(sync).toHaveBeenCalledTimes(calls);
   expect(readFileSync(`${directory}/log`, 'utf8')).toBe('a');
 });
+
+test.runIf(process.platform === 'linux')(
+  'preallocation takes space that reads as zeros',
+  async () => {
+    const path = `${directory}/log`;
+    const file = await disk.open(path, 'create');
+    await new Promise((done) => file.write([Buffer.from('a')], 0, done));
+    expect(await file.preallocate(1_048_576)).toBe(true);
+    expect(await file.preallocate(-1)).toBe(false);
+    await file.close();
+    expect(readFileSync(path).equals(Buffer.concat([Buffer.from('a')], 1_048_576))).toBe(true);
+    expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(1_048_576);
+  },
+);
 
 test('a full quota is a full disk', async () => {
   vi.spyOn(process, 'platform', 'get').mockReturnValue('linux');

@@ -11,6 +11,7 @@ import {
   isDiskError,
   type OpenMode,
 } from '../disk.ts';
+import { fallocate } from './fallocate.ts';
 import { fs } from './file-calls.ts';
 import { lockDirectory } from './lock.ts';
 import { type LockLease, leaseCovering } from './lock-lease.ts';
@@ -181,6 +182,11 @@ class NodeFile implements DiskFile {
         done(failure === null ? null : diskError(failure, this.path, 'sync'), written);
       });
     });
+  }
+
+  async preallocate(bytes: number): Promise<boolean> {
+    await this.lease?.confirm();
+    return fallocate(this.fd, bytes);
   }
 
   allocate(bytes: number): Uint8Array {

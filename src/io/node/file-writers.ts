@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 import { errorOf } from '../../base/error-of.ts';
 import type { WriterStatus } from '../file-writers.ts';
+import { loadLibc } from './libc.ts';
 
 const F_SETSIG = 10;
 const F_SETLEASE = 1024;
@@ -61,10 +62,7 @@ function tryLease(fcntl: Fcntl, fd: number): WriterStatus {
 }
 
 async function loadFcntl(): Promise<Fcntl> {
-  const { default: koffi } = await import('koffi').catch(() => {
-    throw new Error('the optional package koffi cannot be loaded');
-  });
-  // The symbols of this process, because glibc and musl have different file names.
-  const fcntl = koffi.load(null).func('int fcntl(int, int, ...)');
-  return (fd, command, argument) => (fcntl(fd, command, 'int', argument) < 0 ? koffi.errno() : 0);
+  const { func, errno } = await loadLibc();
+  const fcntl = func('int fcntl(int, int, ...)');
+  return (fd, command, argument) => (fcntl(fd, command, 'int', argument) < 0 ? errno() : 0);
 }
