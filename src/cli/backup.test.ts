@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -12,6 +13,7 @@ import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { Client } from '../client/client.ts';
 import { restore } from '../datadir/restore.ts';
+import { History } from '../datadir/zookeeper/testing/history.ts';
 import { connect } from '../entry/client.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { readFile } from '../io/node/machine.ts';
@@ -88,6 +90,18 @@ it.skipIf(process.platform === 'win32')('is restored from a named pipe', async (
   const restored = runWithStdio(['restore', pipe, '--dry-run']);
   await writeFile(pipe, readFileSync(file));
   expect(await restored).toMatchObject({ code: 0, err: '' });
+});
+
+it('prints no time for a restored state that has none', async () => {
+  const [source, imported] = [`${run.directory}/zookeeper`, `${run.directory}/imported`];
+  const history = new History();
+  history.create('/app');
+  mkdirSync(`${source}/version-2`, { recursive: true });
+  writeFileSync(`${source}/version-2/log.100000001`, history.log());
+  writeFileSync(`${source}/version-2/snapshot.100000001`, history.snapshot());
+  expect(await runWithStdio(['import', source, '--into', imported])).toMatchObject({ code: 0 });
+  const { out } = await runWithStdio(['restore', imported, '--dry-run']);
+  expect(out).toMatch(/^Position +zxid 0x[0-9a-f]+$/m);
 });
 
 it('uses the first server in QUOLL_SERVER, unless a flag names one', async () => {

@@ -49,9 +49,11 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
       if (into === undefined || into === '')
         throw new InvocationError('specify --into <dir> or --dry-run');
       const { zxid, timeMs, state, expiredSessions } = await runRestore(source, into, options);
+      // The first state of a history has no time.
+      const time = timeMs === 0 ? '' : `, ${new Date(timeMs).toISOString()}`;
       terminal.out(
         columns([
-          ['Position', `zxid ${zxidText(zxid)}, ${new Date(timeMs).toISOString()}`],
+          ['Position', `zxid ${zxidText(zxid)}${time}`],
           ['Znodes', String(state.tree.count)],
           ['Sessions', `${expiredSessions} expired`],
         ]),
