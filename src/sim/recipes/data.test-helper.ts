@@ -112,13 +112,14 @@ export function cluster(): Exercise {
   };
   const end = async (lives: readonly ReplicaInstance[]): Promise<void> => {
     const members = await Promise.all(lives.map(join));
-    const leader = members.find(({ election }) => election.isLeader)?.id;
+    // A member can have joined before it learns that it leads.
+    const leader = (): string | undefined => members.find(({ election }) => election.isLeader)?.id;
     const all = textOf(new Map(lives.map((life, i) => [members[i]?.id ?? '', life.name])));
     const others = (): string[] =>
       lives
         .map((life) => ({ life, known: clusters.get(life) as Cluster }))
         .map(({ life, known }) => `${life.name} knows ${textOf(known)} led by ${known.leader}`)
-        .filter((found) => !found.endsWith(` ${all} led by ${leader}`));
+        .filter((found) => !found.endsWith(` ${all} led by ${leader() ?? 'a member'}`));
     breaches.push(...(await settled(lives[0] as ReplicaInstance, others)));
   };
   return { breaches, begin, end };
