@@ -72,6 +72,20 @@ describe('a full disk', () => {
     await storage.close();
   });
 
+  test('gives the reserve to an append even if the log fills it in the first second', async () => {
+    const disk = new SimDisk();
+    const { storage } = await recover(disk, { reserveBytes: 16_384 });
+    disk.capacityBytes = disk.usedBytes() + 100_000;
+    while (storage.log.hasRoom) {
+      await append(storage, [body(2500)]);
+      await settle();
+    }
+    expect(disk.paths()).toContain('/data/quoll/reserve');
+    await append(storage, [body(2500)]);
+    expect(disk.paths()).not.toContain('/data/quoll/reserve');
+    await storage.close();
+  });
+
   test('is known at once after every later start', async () => {
     const { disk, opened } = await fullDisk();
     await append(opened.storage, [body(2500)]);

@@ -58,6 +58,11 @@ const RETRY_MS = 1_000;
  * first clients wait for the disk behind megabytes of zeros. Later starts have it, or a full disk.
  */
 const REST_MS = 1_000;
+/**
+ * A busy log can fill a small volume in that time. So the reserve is made as soon as the log has
+ * appended this share of its size.
+ */
+const REST_SHARE_OF_RESERVE = 1 / 4;
 
 /**
  * Segments that stand empty behind the one that is written. Two, for a segment is entered only when
@@ -191,8 +196,9 @@ export class SegmentSupply {
   }
 
   private async makeNext(): Promise<void> {
-    if (this.stopResting === null) {
-      await this.options.reserve.hold();
+    const { reserve, bytesAppended } = this.options;
+    if (this.stopResting === null || bytesAppended() >= reserve.bytes * REST_SHARE_OF_RESERVE) {
+      await reserve.hold();
       this.owesReserve = false;
     }
     if (this.ready.length >= READY_COUNT) return;
