@@ -1,4 +1,5 @@
 // A server that the files name as an observer: it serves clients, and votes nowhere.
+import { dialOne } from '../lib/dial.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 export async function run(context) {
@@ -27,22 +28,32 @@ export async function run(context) {
 
 /** With a majority of voters gone, an observer more is no help: nothing may be acknowledged. */
 async function withoutMajority(scenario, random, observer) {
-  const { ensemble, report, crowd } = scenario;
+  const { ensemble, report } = scenario;
   const voters = ensemble.ids.filter((id) => id !== observer);
   const gone = voters.toSorted(() => random.next() - 0.5).slice(0, (voters.length >> 1) + 1);
-  let rate = -1;
+  const left = ensemble.ids.filter((id) => !gone.includes(id));
+  const connections = await Promise.all(left.map((id) => dialOne(ensemble, id)));
+  let isAcknowledged = [];
   await scenario.fault(`SIGKILL of ${gone.join(' and ')}: no majority of voters`, {
     strike: async () => {
       await Promise.all(gone.map((id) => ensemble.kill(id)));
-      // What was decided before may still be answered.
-      await crowd.rate(200);
-      rate = await crowd.rate(1000);
+      // New writes, because those decided before the kill may be answered much later.
+      isAcknowledged = await Promise.all(connections.map(acknowledgesWrite));
     },
     mend: () => ensemble.startAll(gone),
     untouched: [],
     isAnsweredDuring: false,
   });
-  report.check('nothing is acknowledged meanwhile', [
-    rate === 0 ? null : `${rate} writes a second`,
-  ]);
+  report.check(
+    'nothing is acknowledged meanwhile',
+    left.map((id, i) => (isAcknowledged[i] ? `server ${id} acknowledged a write` : null)),
+  );
+}
+
+/** Ends when the server answers, or disconnects its clients for lack of a leader. */
+async function acknowledgesWrite(connection) {
+  const write = { kind: 'set', path: '/', data: 'x', version: -1 };
+  const reply = await connection.write(write).catch(() => null);
+  connection.drop();
+  return reply?.err === 0;
 }
