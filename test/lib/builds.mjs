@@ -13,7 +13,9 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../..');
-export const releasedCommit = 'cd1e077';
+/** Oldest first. */
+export const releasedCommits = ['cd1e077', 'e47a573'];
+export const releasedCommit = releasedCommits.at(-1);
 
 /** A new, empty directory under .tmp/. The caller removes it. */
 export function scratchDirectory(name) {

@@ -92,13 +92,16 @@ async function commandLine(
   configPath,
   { binary = 'dist/quoll.cjs', jvmFlags, extraJars = [], args = [] },
 ) {
-  if (kind === 'quoll' || kind === 'released') {
-    const program = kind === 'quoll' ? resolve(projectRoot, binary) : buildRelease().binary;
+  const release = /^released(?:-(.+))?$/.exec(kind);
+  if (kind === 'quoll' || release !== null) {
+    const program = release ? buildRelease(release[1]).binary : resolve(projectRoot, binary);
     return [process.execPath, program, 'serve', configPath, ...args];
   }
   const zookeeper = /^zookeeper(?:-(.+))?$/.exec(kind);
   if (zookeeper === null) {
-    throw new Error(`unknown server "${kind}"; use quoll, released or zookeeper[-VERSION]`);
+    throw new Error(
+      `unknown server "${kind}"; use quoll, released[-COMMIT] or zookeeper[-VERSION]`,
+    );
   }
   return [
     'java',
@@ -185,7 +188,7 @@ class Server {
 
 /**
  * Starts a server and waits until it serves, unless `wait` is false. It is killed when this process
- * exits. `kind` is quoll, released, zookeeper or zookeeper-VERSION.
+ * exits. `kind` is quoll, released, released-COMMIT, zookeeper or zookeeper-VERSION.
  * `wrapper` is put before the command line (strace and its options).
  */
 export async function startServer(kind, configPath, port, options = {}) {

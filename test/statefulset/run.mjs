@@ -106,9 +106,9 @@ const stories = {
   },
 
   async upgrade(scenario) {
-    buildRelease();
-    // The released commit can only be installed in parallel.
-    await scenario.apply({ replicas: 3, image: 'released' }, 'parallel');
+    buildRelease('cd1e077');
+    // This release can only be installed in parallel.
+    await scenario.apply({ replicas: 3, image: 'released-cd1e077' }, 'parallel');
     await scenario.apply({ image: 'quoll' });
     await scenario.loseVolume();
     await scenario.apply({ replicas: 5 });
