@@ -7,6 +7,7 @@ import { Progress } from '../paxos/progress.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag, CommandHeader, CommandKind } from '../state/command.ts';
+import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { Identities } from '../state/identities.ts';
 import { Verdict } from '../state/outcome.ts';
 import {
@@ -29,6 +30,7 @@ interface Asked {
   readonly leaving?: string;
   readonly identities?: Identities;
   readonly sequence?: number;
+  readonly version?: number;
 }
 
 /** A leader, server 1, of three voters and an observer. */
@@ -69,13 +71,13 @@ class Bench {
   }
 
   /** What the leader makes of it, and what it then comes to on every replica. */
-  propose({ joining, leaving, identities = SUPER, sequence }: Asked): Proposal {
+  propose({ joining, leaving, identities = SUPER, sequence, version = -1 }: Asked): Proposal {
     const request = new Writer();
     encodeRecord(request, 'ReconfigRequest', {
       joiningServers: joining ?? null,
       leavingServers: leaving ?? null,
       newMembers: null,
-      curConfigId: -1,
+      curConfigId: version,
     });
     const { high, low, generation } = this.client;
     const command = encodeCommand({
@@ -212,5 +214,25 @@ describe('a reconfig becomes', () => {
     expect(bench.apply(proposal)[0]).toBe(Err.ok);
     const member = bench.h.state.membership?.members.find(({ id }) => id === 3);
     expect(member?.identity).toEqual(identityOf(33));
+  });
+});
+
+describe.each([1, LEVEL_SUPPORTED])('an unauthorized reconfig at feature level %i', (level) => {
+  it.each([
+    ['a wrong version', { joining: 'malformed', version: 7 }, Err.badVersion],
+    ['a malformed server', { joining: 'malformed' }, Err.badArguments],
+    ['too few voters', { leaving: '1,2' }, Err.badArguments],
+    ['no live quorum', { leaving: '3' }, Err.newConfigNoQuorum],
+    ['valid arguments', { leaving: '2' }, Err.noAuth],
+    ['a replacement', { joining: 'replace.2' }, Err.noAuth],
+  ])('with %s fails with the first error in the order of ZooKeeper', (_, request, error) => {
+    const bench = new Bench();
+    bench.h.command({ kind: CommandKind.openEpoch, body: openEpochBody(false, level) });
+    bench.isGone(2);
+    const before = bench.h.state.membership;
+    const proposal = bench.propose({ ...request, identities: Identities.none });
+    expect(proposal.kind).toBe(EntryKind.batch);
+    expect(bench.apply(proposal)).toEqual([error, Verdict.applied]);
+    expect(bench.h.state.membership).toBe(before);
   });
 });

@@ -16,7 +16,12 @@ import {
   membershipToQuorumSpec,
   UNBOUND,
 } from '../state/membership.ts';
-import type { ReconfigPlan } from '../state/reconfig.ts';
+import {
+  decodeReconfig,
+  evaluateReconfig,
+  type ReconfigPlan,
+  replacedServer,
+} from '../state/reconfig.ts';
 import type { State } from '../state/state.ts';
 
 /** What of the consensus this needs. */
@@ -49,7 +54,10 @@ export function proposalFor(
   reader.skip(LENGTH_BYTES);
   if (!willRun(command, state)) return { kind: EntryKind.batch, body: command };
   const plan = state.planReconfig(reader);
-  if (typeof plan === 'number') return { kind: EntryKind.batch, body: command };
+  if (typeof plan === 'number') {
+    const error = plan === Err.noAuth ? errorBeforeNoAuth(command, state, paxos, serverId) : null;
+    return { kind: EntryKind.batch, body: error === null ? command : rejection(command, error) };
+  }
   const identities = new Map<number, Uint8Array>();
   const bindsLater = state.level >= Level.reconciler && !plan.isReplacement;
   for (const id of plan.joiners) {
@@ -60,11 +68,33 @@ export function proposalFor(
     isSynced && match > 0 && identities.get(id) !== UNBOUND;
   const isCovered =
     identities.size === plan.joiners.length && hasQuorum(plan, paxos, serverId, follows);
-  if (!isCovered) return { kind: EntryKind.batch, body: rejection(command) };
+  if (!isCovered) return { kind: EntryKind.batch, body: rejection(command, Err.newConfigNoQuorum) };
   const writer = new Writer(1_024);
   beginStopSign(writer, nextConfiguration(paxos.configuration, plan));
   appendWithIdentities(writer, command, identities);
   return { kind: EntryKind.configuration, body: writer.written() };
+}
+
+/**
+ * ZooKeeper's `PrepRequestProcessor` checks the ACL last, and clients' tests rely on that. Apply
+ * checks it first at feature level 2, so the leader logs the earlier error as a rejection, which
+ * every level applies alike. The request fails either way.
+ */
+function errorBeforeNoAuth(
+  command: Uint8Array,
+  state: State,
+  paxos: Reconfigured,
+  serverId: number,
+): number | null {
+  const header = new CommandHeader();
+  const reader = new Reader(command.subarray(LENGTH_BYTES));
+  header.decode(reader);
+  const request = decodeReconfig(reader);
+  if (replacedServer(request, state.level) !== null) return null;
+  const plan = evaluateReconfig(state.membership, request, header.flags, state.level);
+  if (typeof plan === 'number') return plan;
+  // Live followers count before they have synced: an unauthorized request never waits for them.
+  return hasQuorum(plan, paxos, serverId, () => true) ? null : Err.newConfigNoQuorum;
 }
 
 /** True if the reconfig may succeed once live followers have synced or the level is raised. */
@@ -176,7 +206,7 @@ function bodyOffset(command: Uint8Array): number {
 }
 
 /** The same write of the same session, refused: it keeps its place among its session's writes. */
-function rejection(command: Uint8Array): Uint8Array {
+function rejection(command: Uint8Array, error: number): Uint8Array {
   const reader = new Reader(command);
   reader.skip(LENGTH_BYTES);
   const header = new CommandHeader();
@@ -185,7 +215,7 @@ function rejection(command: Uint8Array): Uint8Array {
   const writer = new Writer(COMMAND_HEADER_BYTES + 16);
   writer.i32(0);
   header.encode(writer, Identities.none.encoded);
-  writer.i32(Err.newConfigNoQuorum);
+  writer.i32(error);
   writer.patchI32(0, writer.at - LENGTH_BYTES);
   return writer.written();
 }

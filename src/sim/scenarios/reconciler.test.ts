@@ -257,10 +257,11 @@ describe('reconfig', () => {
     await elects(scene, [3, 4, 5], files(FIVE, ...more));
   });
 
-  it('checks authorization before arguments', async () => {
+  it('checks arguments before authorization, as ZooKeeper does', async () => {
     const scene = await ensemble(THREE, RECONFIG);
     await scene.electedMeanwhile();
-    expect(await scene.reconfig(1, 'malformed', null, null)).toBe(Err.noAuth);
+    expect(await scene.reconfig(1, 'malformed', null, null)).toBe(Err.badArguments);
+    expect(await scene.reconfig(1, line(4), null, null)).toBe(Err.noAuth);
     expect(await scene.reconfig(1, 'malformed', null)).toBe(Err.badArguments);
   });
 });
