@@ -45,6 +45,17 @@ describe('the package', () => {
     expect(Object.keys(browser).filter((name) => !(name in node))).toEqual([]);
   });
 
+  it('has the same version in the lock file, chart, image and changelog', () => {
+    const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
+    const { version } = JSON.parse(read('package.json'));
+    expect(JSON.parse(read('package-lock.json')).version).toBe(version);
+    expect(read('deploy/helm/quoll/Chart.yaml')).toContain(
+      `version: ${version}\nappVersion: ${version}\n`,
+    );
+    expect(read('deploy/docker/Dockerfile')).toContain(`image.version="${version}"`);
+    expect(/^## (.*)/m.exec(read('CHANGELOG.md'))?.[1]).toBe(version);
+  });
+
   it('says where each of its entries is', () => {
     const { exports } = JSON.parse(readFileSync(`${ROOT}package.json`, 'utf8'));
     const entries = ['.', './server', './protocol', './testing', './package.json'];
