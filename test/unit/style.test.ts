@@ -25,7 +25,8 @@ const IMPORTS: Record<string, readonly string[]> = {
   server: ['base', 'protocol', 'state', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
-  admin: [...ENGINE, 'server', 'cluster', 'datadir'],
+  subtree: ['base', 'protocol'],
+  admin: [...ENGINE, 'server', 'cluster', 'datadir', 'subtree'],
   runtime: SERVER,
   console: ['admin'],
   client: ['base', 'protocol', 'io'],
@@ -33,13 +34,20 @@ const IMPORTS: Record<string, readonly string[]> = {
   sim: SERVER,
   testing: ['base', 'client', 'protocol', 'config', 'io', 'replica', 'runtime'],
   entry: [...SERVER, 'client', 'recipes', 'testing'],
-  cli: [...SERVER, 'client', 'entry'],
+  cli: [...SERVER, 'client', 'recipes', 'subtree', 'entry'],
 };
 
 const PURE = [...CORES, 'client/core', 'cluster/reconciler/plan.ts'];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
-const NODE_ALLOWED = ['io/node/', 'cli/', 'admin/http/', 'security/tls/', 'security/peers/'];
+const NODE_ALLOWED = [
+  'io/node/',
+  'cli/',
+  'admin/http/',
+  'subtree/',
+  'security/tls/',
+  'security/peers/',
+];
 
 interface Source {
   readonly name: string;

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { AclEntry } from '../../client/reply.ts';
+import { parseAcl } from '../../subtree/acl.ts';
 import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
-import { parseAcl } from '../znodes/acl.ts';
 import { get, list, showStat, watch } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
 import { dataUsage, find, tree } from '../znodes/subtree.ts';

@@ -1,8 +1,8 @@
 import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import { Err } from '../../protocol/constants.ts';
+import { parseAcl, permsText } from '../../subtree/acl.ts';
 import { CommandError } from '../exit-code.ts';
-import { parseAcl, permsText } from '../znodes/acl.ts';
 import { hexDump, statText } from '../znodes/format.ts';
 import { childPath, statOf, traverse } from '../znodes/traverse.ts';
 import { removeSubtree } from '../znodes/write.ts';

@@ -1,0 +1,65 @@
+import { Perm } from '../protocol/constants.ts';
+
+export interface AclEntry {
+  readonly scheme: string;
+  readonly id: string;
+  /** The bits of `Perm`. */
+  readonly perms: number;
+}
+
+export type Acl = readonly AclEntry[];
+
+export const OPEN_ACL: Acl = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
+
+const LETTERS = new Map<string, number>([
+  ['c', Perm.create],
+  ['d', Perm.delete],
+  ['r', Perm.read],
+  ['w', Perm.write],
+  ['a', Perm.admin],
+]);
+
+export function permsText(perms: number): string {
+  return [...LETTERS].map(([letter, bit]) => (perms & bit ? letter : '')).join('');
+}
+
+export function entryText({ scheme, id, perms }: AclEntry): string {
+  return `${scheme}:${id}:${permsText(perms)}`;
+}
+
+/** The order of entries and repeated entries have no effect on access. */
+export function isSameAcl(a: Acl, b: Acl): boolean {
+  const key = (acl: Acl): string => JSON.stringify([...new Set(acl.map(entryText))].sort());
+  return a === b || key(a) === key(b);
+}
+
+/** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */
+export function parseAcl(text: string, report: (problem: string) => void): AclEntry[] {
+  return splitEntries(text).flatMap((entry) => parseEntry(entry, report));
+}
+
+export function parseEntry(entry: string, report: (problem: string) => void): AclEntry[] {
+  const [, scheme, id = '', letters = ''] = /^([^:]*):(.*):([^:]*)$/.exec(entry) ?? [];
+  if (scheme === undefined) {
+    report(`${entry} does not have the form scheme:id:perm`);
+    return [];
+  }
+  let perms = 0;
+  for (const letter of letters) {
+    if (!LETTERS.has(letter)) report(`Unknown perm type: ${letter}`);
+    perms |= LETTERS.get(letter) ?? 0;
+  }
+  return [{ scheme, id, perms }];
+}
+
+/** An x509 id is a distinguished name, so its commas belong to it up to the permissions. */
+function splitEntries(text: string): string[] {
+  const entries: string[] = [];
+  for (const part of text.split(',')) {
+    const last = entries.at(-1) ?? '';
+    const isOpen = last.startsWith('x509:') && !/:[a-z]*$/.test(last);
+    const startsEntry = /^\w+:.*:/.test(part);
+    entries.push(isOpen && !startsEntry ? `${entries.pop()},${part}` : part);
+  }
+  return entries;
+}

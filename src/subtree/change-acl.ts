@@ -1,0 +1,90 @@
+import { Err } from '../protocol/constants.ts';
+import { type Acl, type AclEntry, isSameAcl } from './acl.ts';
+import { isRedacted } from './digest.ts';
+import { requestError, SubtreeError, unless } from './errors.ts';
+import { compareNatural } from './order.ts';
+import { checkPath } from './paths.ts';
+import { type ListOptions, listSubtree } from './read.ts';
+import { Steps } from './steps.ts';
+import type { Tree } from './tree.ts';
+import { asConflict } from './write.ts';
+
+export interface AclEdit {
+  /**
+   * - `set` replaces the ACL
+   * - `add` grants these permissions, and keeps the others
+   * - `remove` revokes these permissions, and drops an entry that has none left
+   */
+  readonly mode: 'set' | 'add' | 'remove';
+  /** Pass users' entries through `hashPasswords` first. */
+  readonly acl: Acl;
+}
+
+export interface AclOptions extends ListOptions {
+  /** The default is true. */
+  readonly recursive?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface AclChange {
+  readonly path: string;
+  readonly before: Acl;
+  readonly after: Acl;
+}
+
+export interface AclReport {
+  readonly changed: readonly AclChange[];
+  readonly unchanged: number;
+}
+
+/** Reads every ACL before it changes one, because the new ACL may deny reading. */
+export async function changeAcls(
+  tree: Tree,
+  root: string,
+  edit: AclEdit,
+  options: AclOptions = {},
+): Promise<AclReport> {
+  checkPath(root);
+  const listed =
+    options.recursive === false ? [{ path: root }] : await listSubtree(tree, root, options);
+  const changes: (AclChange & { aversion: number })[] = [];
+  let unchanged = 0;
+  await new Steps(options, 'compare', listed.length).each(listed, async ({ path }) => {
+    const found = await (path === root ? tree.getAcl(path) : unless(tree.getAcl(path), 'noNode'));
+    if (found === null) return;
+    if (found.acl.some(isRedacted) && edit.mode !== 'set') {
+      throw requestError(Err.noAuth, 'set the ACL of', path);
+    }
+    const after = edited(found.acl, edit);
+    if (after.length === 0) {
+      throw new SubtreeError(
+        'invalidACL',
+        `the ACL of ${path} would be empty; nothing was changed`,
+      );
+    }
+    if (isSameAcl(after, found.acl)) unchanged++;
+    else changes.push({ path, before: found.acl, after, aversion: found.stat.aversion });
+  });
+  changes.sort((a, b) => compareNatural(a.path, b.path));
+  // Children go first, so that the rest of an interrupted change can still be listed.
+  const childrenFirst = options.dryRun ? [] : [...changes].reverse();
+  await new Steps(options, 'acl', changes.length).each(childrenFirst, ({ path, after, aversion }) =>
+    unless(tree.setAcl(path, after, aversion), 'noNode').catch((error: unknown) => {
+      throw asConflict(error);
+    }),
+  );
+  return { changed: changes.map(({ aversion: _, ...change }) => change), unchanged };
+}
+
+function edited(current: Acl, { mode, acl }: AclEdit): Acl {
+  if (mode === 'set') return acl;
+  const isSameId = (a: AclEntry, b: AclEntry): boolean => a.scheme === b.scheme && a.id === b.id;
+  const kept = current.flatMap((entry) => {
+    const given = acl.filter((one) => isSameId(one, entry));
+    const bits = given.reduce((all, { perms }) => all | perms, 0);
+    const perms = mode === 'add' ? entry.perms | bits : entry.perms & ~bits;
+    return perms === 0 && given.length > 0 ? [] : [{ ...entry, perms }];
+  });
+  if (mode === 'remove') return kept;
+  return [...kept, ...acl.filter((one) => !kept.some((entry) => isSameId(one, entry)))];
+}

@@ -1,0 +1,46 @@
+import { SubtreeError, unless } from './errors.ts';
+import { byLevel, checkWritable } from './paths.ts';
+import { type ListOptions, listSubtree } from './read.ts';
+import { Steps } from './steps.ts';
+import type { Tree } from './tree.ts';
+
+export interface DeleteOptions extends ListOptions {
+  /** Only counts. */
+  readonly dryRun?: boolean | undefined;
+  /** The count that the user confirmed. A larger subtree fails with `conflict`, and stays whole. */
+  readonly confirmedZnodes?: number | undefined;
+}
+
+export interface DeleteReport {
+  /** Including the root. */
+  readonly znodes: number;
+  readonly ephemerals: number;
+  readonly bytes: number;
+}
+
+/** Deletes the znodes that it has counted. One that is created meanwhile fails it with `notEmpty`. */
+export async function deleteSubtree(
+  tree: Tree,
+  root: string,
+  options: DeleteOptions = {},
+): Promise<DeleteReport> {
+  if (root === '/') throw new SubtreeError('badArguments', 'the root cannot be deleted');
+  checkWritable(tree, root);
+  const listed = await listSubtree(tree, root, options);
+  const { confirmedZnodes = listed.length } = options;
+  if (listed.length > confirmedZnodes) {
+    const message = `${root} now has ${listed.length} znodes instead of ${confirmedZnodes}; nothing was deleted`;
+    throw new SubtreeError('conflict', message);
+  }
+  const steps = new Steps(options, 'delete', listed.length);
+  for (const level of options.dryRun ? [] : byLevel(listed).reverse()) {
+    await steps.each(level, ({ path }) =>
+      unless(tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
+    );
+  }
+  return {
+    znodes: listed.length,
+    ephemerals: listed.filter(({ stat }) => stat.ephemeralOwner !== 0n).length,
+    bytes: listed.reduce((sum, { stat }) => sum + stat.dataLength, 0),
+  };
+}

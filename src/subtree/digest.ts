@@ -1,0 +1,40 @@
+import { createHash } from 'node:crypto';
+import type { Acl, AclEntry } from './acl.ts';
+import { SubtreeError } from './errors.ts';
+
+/** The sizes of MD5, SHA-1, SHA-2 and SHA-3 hashes. */
+const HASH_BYTES = [16, 20, 28, 32, 48, 64];
+
+/** Whether this is a digest entry that no login can match, because its id is not `user:hash`. */
+export function lacksHash({ scheme, id }: AclEntry): boolean {
+  if (scheme !== 'digest') return false;
+  const text = id.slice(id.indexOf(':') + 1);
+  const bytes = Buffer.from(text, 'base64');
+  return !(HASH_BYTES.includes(bytes.length) && bytes.toString('base64') === text);
+}
+
+/** Servers replace the hash with `x` for a reader without the admin permission. */
+export function isRedacted({ scheme, id }: AclEntry): boolean {
+  return scheme === 'digest' && /^[^:]*:x$/.test(id);
+}
+
+/**
+ * Replaces each digest id `user:password` with `user:hash`, and keeps ids that are hashed already.
+ * `algorithm` is the servers' `DigestAuthenticationProvider.digestAlg`.
+ */
+export function hashPasswords(acl: Acl, algorithm = 'SHA1'): AclEntry[] {
+  const name = algorithm.replace(/^sha-/i, 'sha').replace('/', '-');
+  const hashLength = createHash(name).digest('base64').length;
+  return acl.map((entry) => {
+    if (entry.scheme !== 'digest') return entry;
+    const [, user, secret = ''] = /^([^:]*):(.+)$/s.exec(entry.id) ?? [];
+    if (user === undefined || isRedacted(entry)) {
+      const problem = user === undefined ? 'has no password' : 'has a hidden hash';
+      const message = `the digest id ${entry.id} ${problem}; give user:password or user:hash`;
+      throw new SubtreeError('invalidACL', message);
+    }
+    // A generated password is often base64 too, so only this algorithm's length counts as a hash.
+    if (secret.length === hashLength && !lacksHash(entry)) return entry;
+    return { ...entry, id: `${user}:${createHash(name).update(entry.id).digest('base64')}` };
+  });
+}

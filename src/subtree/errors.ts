@@ -1,0 +1,57 @@
+import { Err } from '../protocol/constants.ts';
+
+/**
+ * The name of a ZooKeeper error, or:
+ * - `badFile`: a dump is malformed
+ * - `tooLarge`: a limit of the options or of a request is exceeded
+ * - `conflict`: the destination has other content, or another client changed a znode
+ * - `hasEphemerals`: a move would have to leave znodes behind
+ */
+export type SubtreeErrorCode =
+  | keyof typeof Err
+  | 'badFile'
+  | 'tooLarge'
+  | 'conflict'
+  | 'hasEphemerals';
+
+export class SubtreeError extends Error {
+  override readonly name = 'SubtreeError';
+  readonly code: SubtreeErrorCode;
+
+  constructor(code: SubtreeErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+const EXPLANATIONS: Partial<Record<SubtreeErrorCode, string>> = {
+  noNode: 'the znode or its parent does not exist',
+  noAuth: 'the ACL denies it',
+  nodeExists: 'the znode already exists',
+  badVersion: 'the znode has another version',
+  notEmpty: 'the znode has children',
+  noChildrenForEphemerals: 'its parent is ephemeral',
+  invalidACL: 'the server rejects the ACL',
+  quotaExceeded: 'a quota would be exceeded',
+  connectionLoss: 'the connection was lost, and the server may have applied the request',
+  operationTimeout: 'the request timed out, and the server may have applied it',
+};
+
+/** The error for a request that the server answered with `err`. */
+export function requestError(err: number, operation: string, path: string): SubtreeError {
+  const names = Object.keys(Err) as (keyof typeof Err)[];
+  const code = names.find((name) => Err[name] === err) ?? 'apiError';
+  return new SubtreeError(code, `cannot ${operation} ${path}: ${EXPLANATIONS[code] ?? code}`);
+}
+
+export function hasCode(error: unknown, ...codes: SubtreeErrorCode[]): error is SubtreeError {
+  return error instanceof SubtreeError && codes.includes(error.code);
+}
+
+/** Resolves to null if the request fails with one of the codes. */
+export function unless<T>(request: Promise<T>, ...codes: SubtreeErrorCode[]): Promise<T | null> {
+  return request.catch((error: unknown) => {
+    if (hasCode(error, ...codes)) return null;
+    throw error;
+  });
+}

@@ -1,0 +1,108 @@
+import { afterAll, describe, expect, it } from 'vitest';
+import { connect } from '../entry/client.ts';
+import { startServer } from '../entry/testing.ts';
+import { moveSubtree } from './move.ts';
+import { build, contents, intercepted, treeOf } from './subtree.test-helper.ts';
+
+const server = await startServer();
+const zk = await connect(server.connectString);
+const writer = await connect(server.connectString);
+const DATA = { '': 'root', '/a': '1', '/a/x': '2', '/b': '3' };
+let count = 0;
+
+afterAll(async () => {
+  await Promise.all([zk.close(), writer.close()]);
+  await server.close();
+});
+
+async function prepare() {
+  const [from, to] = [`/from${++count}`, `/to${count}`];
+  await build(zk, from, DATA);
+  return { from, to };
+}
+
+const RACES = {
+  'sets a znode': (root) => writer.setData(`${root}/b`, 'new'),
+  'adds a child': (root) => writer.create(`${root}/b/child`, 'new'),
+  'replaces a znode with one of the same version': async (root) => {
+    await writer.deleteRecursive(`${root}/b`);
+    await writer.create(`${root}/b`, 'new');
+  },
+} satisfies Record<string, (root: string) => unknown>;
+
+describe.each([
+  ['in one multi', true],
+  ['between sessions', false],
+])('a move %s', (_, isAtomic) => {
+  const move = (from: string, to: string, before = (_changes): unknown => 0, options = {}) => {
+    const tree = intercepted(treeOf(zk), before);
+    const other = isAtomic ? tree : { ...tree };
+    return moveSubtree({ tree, path: from }, { tree: other, path: to }, options);
+  };
+
+  it('leaves the data at the destination only', async () => {
+    const { from, to } = await prepare();
+    expect(await move(from, to)).toMatchObject({ deleted: 4, kept: [] });
+    expect([await contents(zk, from), await contents(zk, to)]).toEqual([{}, DATA]);
+    const created = [await zk.exists(to), await zk.exists(`${to}/a/x`)];
+    expect(created[0]?.czxid).toBe(created[1]?.czxid);
+  });
+
+  it.each(Object.entries(RACES))('keeps the write of a client that %s', async (_name, race) => {
+    for (const moment of ['first write', 'deletion']) {
+      const { from, to } = await prepare();
+      let raced: unknown;
+      const moved = move(from, to, (changes) => {
+        const isDeletion = changes.some(({ path }) => path === `${from}/b`);
+        if (moment === 'first write' || isDeletion) raced ??= race(from);
+        return raced;
+      });
+      if (isAtomic) await expect(moved).rejects.toThrow('nothing was moved');
+      else expect((await moved).kept).toEqual([`${from}/b`]);
+      const left = await contents(zk, from);
+      expect(Object.values(left)).toContain('new');
+      expect(Object.keys(left).join()).not.toContain('.quoll');
+      expect(await contents(zk, to)).toEqual(isAtomic ? {} : DATA);
+    }
+  });
+
+  it('loses nothing when it stops before any write, and can be continued', async () => {
+    for (let writes = 0, isDone = false; !isDone; writes++) {
+      const { from, to } = await prepare();
+      let left = writes;
+      const stop = () => left-- <= 0 && Promise.reject(new Error('killed'));
+      isDone = await move(from, to, stop).then(Boolean, () => false);
+      expect({ ...(await contents(zk, from)), ...(await contents(zk, to)) }).toMatchObject(DATA);
+      if (!isDone) await move(from, to, undefined, { existing: 'merge' });
+      expect([await contents(zk, from), await contents(zk, to)]).toEqual([{}, DATA]);
+    }
+  });
+
+  it('refuses ephemerals, or leaves them with their ancestors', async () => {
+    const { from, to } = await prepare();
+    await writer.create(`${from}/a/live`, 'e', { ephemeral: true });
+    await expect(move(from, to)).rejects.toMatchObject({ code: 'hasEphemerals' });
+    await move(from, to, undefined, { ephemerals: 'leave' });
+    expect(await contents(zk, from)).toEqual({ '': 'root', '/a': '1', '/a/live': 'e' });
+    expect(await contents(zk, to)).toEqual(DATA);
+  });
+
+  it.each([
+    ['', ''],
+    ['', '/a'],
+    ['/a', ''],
+  ])('refuses to move "%s" onto "%s" of the same subtree', async (source, destination) => {
+    const { from } = await prepare();
+    await zk.create(`${from}/a/a`, 'deep');
+    const moved = move(from + source, from + destination, undefined, { existing: 'overwrite' });
+    await expect(moved).rejects.toThrow('overlap');
+    expect(await contents(zk, from)).toEqual({ ...DATA, '/a/a': 'deep' });
+  });
+
+  it('tells apart znodes that one multi created', async () => {
+    const [from, to] = [`/twin${++count}`, `/other${count}`];
+    await zk.multi().create(from).create(to).create(`${from}/a`, '1').commit();
+    await move(from, to, undefined, { existing: 'merge' });
+    expect(await contents(zk, to)).toEqual({ '': '', '/a': '1' });
+  });
+});

@@ -1,0 +1,139 @@
+import { hasCode, SubtreeError, unless } from './errors.ts';
+import { Guards, isGuard } from './guards.ts';
+import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
+import { byLevel, checkWritable, parentOf, somePaths } from './paths.ts';
+import { dataChanges, needsSetAcl, type Plan, planWrite } from './plan.ts';
+import { type LiveZnode, type ReadOptions, readSubtree } from './read.ts';
+import { type StepOptions, Steps } from './steps.ts';
+import type { Change, Tree } from './tree.ts';
+import {
+  applyPlan,
+  asConflict,
+  fitsOneRequest,
+  type Place,
+  raiseCounters,
+  reportOf,
+  type WriteReport,
+} from './write.ts';
+
+export interface MoveOptions extends ReadOptions {
+  /** As for a copy. There is no `skip`, which would delete znodes that have no copy. */
+  readonly existing?: 'refuse' | 'merge' | 'overwrite' | undefined;
+  /** The default is `refuse`. `leave` keeps them in the source, with their ancestors. */
+  readonly ephemerals?: 'refuse' | 'leave' | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface MoveReport extends WriteReport {
+  readonly deleted: number;
+  /** Source znodes that stay because another client changed them or added a child meanwhile. */
+  readonly kept: readonly string[];
+}
+
+/**
+ * Copies a subtree, and deletes each source znode only if it still equals its copy. Pass the same
+ * `Tree` object twice for a move within an ensemble: it is then one multi if it fits a request.
+ */
+export async function moveSubtree(
+  from: Place,
+  to: Place,
+  options: MoveOptions = {},
+): Promise<MoveReport> {
+  checkSeparatePaths(from, to);
+  checkWritable(from.tree, from.path);
+  const read = await readSubtree(from.tree, from.path, options);
+  const znodes = read.znodes.filter((znode) => !isGuard(znode));
+  const doomed = deletable(znodes, options);
+  const planOptions = { ...options, ephemerals: 'skip' } as const;
+  const plan = await planWrite({ root: from.path, znodes }, to.tree, to.path, planOptions);
+  const whole = { deleted: doomed.length, kept: [] };
+  if (options.dryRun) return { ...reportOf(plan), ...whole };
+  if (from.tree !== to.tree) {
+    const existing = plan.targets.flatMap(({ current }) => current ?? []);
+    await checkSeparateZnodes({ tree: from.tree, znodes }, { tree: to.tree, znodes: existing });
+  }
+  // A killed move leaves its guards until its session expires. Without them it deletes nothing.
+  await new Steps({}, 'delete', null).each(read.znodes.filter(isGuard), ({ path }) =>
+    unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
+  );
+  if (from.tree === to.tree && (await moveAtomically(from.tree, plan, doomed, options))) {
+    return { ...(await raiseCounters(to.tree, plan, options)), ...whole };
+  }
+  const report = await applyPlan(to.tree, plan, options);
+  return { ...report, ...(await deleteUnchanged(from.tree, doomed, options)) };
+}
+
+/** All but the root of the tree, the ephemeral znodes and their ancestors. */
+function deletable(znodes: readonly LiveZnode[], options: MoveOptions): LiveZnode[] {
+  const ephemerals = znodes.filter(({ isEphemeral }) => isEphemeral).map(({ path }) => path);
+  if (ephemerals.length > 0 && options.ephemerals !== 'leave') {
+    const message = `ephemeral znodes belong to their sessions and cannot be moved: ${somePaths(ephemerals)}`;
+    throw new SubtreeError('hasEphemerals', message);
+  }
+  const staying = new Set(['/']);
+  for (const path of ephemerals) addWithAncestors(staying, path);
+  return znodes.filter(({ path }) => !staying.has(path));
+}
+
+function addWithAncestors(paths: Set<string>, path: string): void {
+  for (let at = path; !paths.has(at); at = parentOf(at)) paths.add(at);
+}
+
+/** Returns false, with nothing changed, if the move needs more than one request. */
+async function moveAtomically(
+  tree: Tree,
+  plan: Plan,
+  doomed: readonly LiveZnode[],
+  options: StepOptions,
+): Promise<boolean> {
+  const guards = new Guards(tree);
+  const writes = plan.targets.flatMap(dataChanges);
+  const childrenFirst = [...doomed].reverse();
+  const changes = (): Change[] => [...writes, ...childrenFirst.flatMap((z) => guards.deletions(z))];
+  if (plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes())) return false;
+  try {
+    await new Steps(options, 'compare', doomed.length).each(doomed, async (znode) => {
+      if ((await guards.check(znode)) === 'same') return;
+      throw new SubtreeError('conflict', `another client changed ${znode.path} meanwhile`);
+    });
+    if (!fitsOneRequest(tree, changes())) return false;
+    return (await unless(guards.commit(changes(), doomed), 'noAuth')) !== null;
+  } catch (error) {
+    const failure = asConflict(error);
+    if (!hasCode(failure, 'conflict')) throw failure;
+    throw new SubtreeError('conflict', `${failure.message}; nothing was moved`);
+  } finally {
+    await guards.remove();
+  }
+}
+
+async function deleteUnchanged(
+  tree: Tree,
+  doomed: readonly LiveZnode[],
+  options: StepOptions,
+): Promise<Pick<MoveReport, 'deleted' | 'kept'>> {
+  const guards = new Guards(tree);
+  const kept: string[] = [];
+  const staying = new Set<string>();
+  let deleted = 0;
+  const remove = async (znode: LiveZnode): Promise<void> => {
+    const state = await guards.check(znode);
+    if (state === 'gone') return;
+    if (state === 'same') {
+      const deletion = guards.commit(guards.deletions(znode), [znode]);
+      if ((await unless(deletion, 'badVersion', 'notEmpty', 'noNode')) !== null) {
+        deleted++;
+        return;
+      }
+    }
+    kept.push(znode.path);
+    addWithAncestors(staying, znode.path);
+  };
+  const steps = new Steps(options, 'delete', doomed.length);
+  for (const level of byLevel(doomed).reverse()) {
+    await steps.each(level, async (znode) => {
+      if (!staying.has(znode.path)) await remove(znode).finally(() => guards.remove([znode.path]));
+    });
+  }
+  return { deleted, kept };
+}

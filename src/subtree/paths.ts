@@ -1,0 +1,61 @@
+import { isValidPath } from '../protocol/paths.ts';
+import { SubtreeError } from './errors.ts';
+import type { Tree } from './tree.ts';
+
+export function childPath(parent: string, name: string): string {
+  return parent === '/' ? `/${name}` : `${parent}/${name}`;
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/')) || '/';
+}
+
+export function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** Whether `path` is `root` or one of its descendants. */
+export function isWithin(path: string, root: string): boolean {
+  return root === '/' || path === root || path.startsWith(`${root}/`);
+}
+
+/** The path that `path`, which is within `from`, has when `from` becomes `to`. */
+export function rebase(path: string, from: string, to: string): string {
+  return path === from ? to : childPath(to, path.slice(from === '/' ? 1 : from.length + 1));
+}
+
+export function isPath(path: string): boolean {
+  const bytes = Buffer.from(path);
+  return isValidPath(bytes, 0, bytes.length);
+}
+
+export function checkPath(path: string): void {
+  if (!isPath(path)) throw new SubtreeError('badArguments', `"${path}" is not a valid znode path`);
+}
+
+/** Whether the znode belongs to the servers' own subtree, with the quotas and the configuration. */
+export function isReserved({ chroot }: Tree, path: string): boolean {
+  return isWithin(chroot + path, '/zookeeper');
+}
+
+export function checkWritable(tree: Tree, path: string): void {
+  if (!isReserved(tree, path)) return;
+  throw new SubtreeError('badArguments', `${path} is reserved for the servers`);
+}
+
+/** Groups items by the depth of their path, the shallowest first. */
+export function byLevel<T extends { readonly path: string }>(items: readonly T[]): T[][] {
+  const levels: T[][] = [];
+  for (const item of items) {
+    const depth = item.path === '/' ? 0 : item.path.split('/').length;
+    levels[depth] ??= [];
+    levels[depth].push(item);
+  }
+  return Object.values(levels);
+}
+
+/** Names a few of the paths in a message. */
+export function somePaths(paths: readonly string[]): string {
+  const shown = paths.slice(0, 3).join(', ');
+  return paths.length > 3 ? `${shown} and ${paths.length - 3} more` : shown;
+}
