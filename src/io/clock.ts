@@ -11,3 +11,10 @@ export interface Clock {
   /** Runs `task` once, after `delayMs`; returns the way to call it off. */
   after(delayMs: number, task: () => void): () => void;
 }
+
+/** Resolves after `delayMs` on this clock. */
+export function sleep(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    clock.after(delayMs, resolve);
+  });
+}

@@ -2,6 +2,7 @@ import type { ProcessStatus } from '../admin/process-status.ts';
 import { errorOf } from '../base/error-of.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
+import { sleep } from '../io/clock.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import type { State } from '../state/state.ts';
@@ -200,7 +201,7 @@ export class ServerProcess implements RunningServer {
       this.io.audit?.abandonWrites();
       await this.storage?.close();
       while (!this.isStopped && !(await this.tryReopen())) {
-        await new Promise<void>((resolve) => this.io.clock.after(DISK_FULL_RETRY_MS, resolve));
+        await sleep(this.io.clock, DISK_FULL_RETRY_MS);
       }
     } catch (error) {
       if (error !== this.closing.signal.reason) this.settle(errorOf(error));

@@ -1,3 +1,4 @@
+import { sleep } from '../../io/clock.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
@@ -34,7 +35,7 @@ export async function openBackupSnapshot(
       await handle?.close();
     }
     options.writeSnapshot();
-    await new Promise<void>((resolve) => io.clock.after(POLL_MS, resolve));
+    await sleep(io.clock, POLL_MS);
     await snapshotter.settled();
   }
   throw new Error('no snapshot could be written for the backup');

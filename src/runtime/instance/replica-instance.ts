@@ -1,4 +1,5 @@
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import { sleep } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
 import { Reaper } from '../../replica/reaper.ts';
@@ -141,7 +142,7 @@ export class ReplicaInstance {
   async serving(): Promise<void> {
     const { clock } = this.options.io;
     while (!this.ended && !this.replica.hasLeader) {
-      await new Promise<void>((resolve) => clock.after(SERVING_POLL_MS, resolve));
+      await sleep(clock, SERVING_POLL_MS);
     }
   }
 

@@ -3,6 +3,7 @@ import { sameId } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { LONE_CONFIGURATION, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import { sleep } from '../../io/clock.ts';
 import { hasOtherVoters } from '../../paxos/configuration.ts';
 import { EntryKind } from '../../paxos/entry.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
@@ -91,7 +92,7 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
         'standalone or rescued data: waiting for peers with empty data directories',
       );
     }
-    await new Promise<void>((resolve) => io.clock.after(RETRY_MS, resolve));
+    await sleep(io.clock, RETRY_MS);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
+import { sleep } from '../../io/clock.ts';
 import type { ListenOptions } from '../../io/network.ts';
 import type { ServerAddress } from '../../protocol/server-line.ts';
 import type { Io } from '../io.ts';
@@ -42,7 +43,7 @@ export async function openQuorumPort(
       const message = "waiting for this server's host name to resolve to a local address";
       io.logger.warn({ reason: failure.message }, message);
     }
-    await new Promise<void>((resolve) => io.clock.after(RETRY_MS, resolve));
+    await sleep(io.clock, RETRY_MS);
     io.stopped?.throwIfAborted();
   }
 }

@@ -1,5 +1,6 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { listFiles, zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { sleep } from '../../io/clock.ts';
 import type { Io } from '../io.ts';
 
 const POLL_MS = 20;
@@ -37,7 +38,7 @@ export class OpenLog {
       const isLast = clock.monotonicMs() >= deadlineMs;
       const path = await this.find();
       if (path === null || isLast) return path;
-      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+      await sleep(clock, POLL_MS);
       stopped?.throwIfAborted();
     }
   }

@@ -1,5 +1,6 @@
 import { unusable } from '../../datadir/unusable.ts';
 import type { ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
+import { sleep } from '../../io/clock.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
@@ -76,9 +77,7 @@ async function followUntilCutover(
       logger.info({}, 'cutover requested: waiting for ZooKeeper to stop');
     }
     if (isArmed && (await claimPorts())) return;
-    await new Promise<void>((resolve) =>
-      clock.after(status === READY ? POLL_MS : RETRY_MS, resolve),
-    );
+    await sleep(clock, status === READY ? POLL_MS : RETRY_MS);
     stopped?.throwIfAborted();
   }
 }

@@ -14,6 +14,7 @@ import {
   encodeTransaction,
   TRAILER_MARKER,
 } from '../../datadir/zookeeper/trailer.ts';
+import { sleep } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { StagedSnapshot } from '../../storage/staged-snapshot.ts';
@@ -177,7 +178,7 @@ export class Stage {
 
   private async sort({ builder }: Replay): Promise<void> {
     for (const _ of sortChildren(builder.tree)) {
-      await new Promise<void>((resolve) => this.io.clock.after(0, resolve));
+      await sleep(this.io.clock, 0);
       this.io.stopped?.throwIfAborted();
     }
     builder.sortLists();
