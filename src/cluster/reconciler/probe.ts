@@ -2,12 +2,10 @@ import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { dial } from '../transport/dial.ts';
+import { Asker } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose, takeId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
-
-const PROBE_TIMEOUT_MS = 2_000;
 
 export interface Prober {
   readonly peerIo: PeerIo;
@@ -45,58 +43,27 @@ export function serveProbes(
 /** Asks which replicas run under a server id at the given addresses. */
 export class Probes {
   private readonly self: Prober;
-  private readonly clock: Clock;
+  private readonly asker: Asker;
   private readonly clusterId: Uint8Array | null;
-  private readonly inFlight = new Set<() => void>();
 
   /** Only a leader passes its `clusterId`. */
   constructor(self: Prober, clock: Clock, clusterId: Uint8Array | null = null) {
     this.clusterId = clusterId;
     this.self = self;
-    this.clock = clock;
+    this.asker = new Asker(self.peerIo, clock);
   }
 
-  async ask(serverId: number, addresses: readonly Peer[]): Promise<ProbeReply[]> {
-    const replies = await Promise.all(addresses.map((address) => this.askAt(serverId, address)));
-    return replies.filter((reply) => reply !== null);
+  async ask(toServerId: number, addresses: readonly Peer[]): Promise<ProbeReply[]> {
+    const { serverId, identity } = this.self;
+    const { clusterId } = this;
+    const hello = { purpose: Purpose.probe, clusterId, serverId, identity, toServerId, line: '' };
+    const question = { hello, replyType: FrameType.probeReply, decode: decodeReply };
+    const answers = await Promise.all(addresses.map((one) => this.asker.ask(one, question)));
+    return answers.flatMap((answer) => (answer.kind === 'reply' ? [answer.reply] : []));
   }
 
   stop(): void {
-    for (const finish of this.inFlight) finish();
-  }
-
-  private askAt(toServerId: number, address: Peer): Promise<ProbeReply | null> {
-    const { peerIo, serverId, identity } = this.self;
-    const hello = {
-      purpose: Purpose.probe,
-      clusterId: this.clusterId,
-      serverId,
-      identity,
-      toServerId,
-      line: '',
-    };
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        if (!this.inFlight.delete(finish)) return;
-        cancelTimeout();
-        close();
-        resolve(null);
-      };
-      const onFrame = (type: number, payload: Reader): void => {
-        if (type === FrameType.probeReply) resolve(decodeReply(payload));
-      };
-      const cancelTimeout = this.clock.after(PROBE_TIMEOUT_MS, finish);
-      const close = dial(
-        peerIo,
-        this.clock,
-        address,
-        hello,
-        () => ({ onFrame, onClose: finish }),
-        finish,
-        false,
-      );
-      this.inFlight.add(finish);
-    });
+    this.asker.stop();
   }
 }
 

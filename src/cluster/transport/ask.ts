@@ -1,0 +1,66 @@
+import type { Reader } from '../../base/reader.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Peer } from '../../io/network.ts';
+import { dial } from './dial.ts';
+import { FrameType } from './frames.ts';
+import type { Hello } from './hello.ts';
+import type { PeerIo } from './listener.ts';
+
+const TIMEOUT_MS = 2_000;
+
+/** A request that consists of a hello and is answered with one frame. */
+export interface Question<T> {
+  readonly hello: Hello;
+  readonly replyType: number;
+  /** A `DecodeError` makes the peer count as silent. */
+  readonly decode: (payload: Reader) => T;
+  readonly timeoutMs?: number;
+  /** Allows a reply of more than 64 KiB. */
+  readonly isLong?: boolean;
+}
+
+export type Answer<T> =
+  | { readonly kind: 'reply'; readonly reply: T }
+  | { readonly kind: 'refused'; readonly reason: string }
+  /** No connection, or no valid reply in time. */
+  | { readonly kind: 'silent' };
+
+/** Asks servers one question per connection. */
+export class Asker {
+  private readonly io: PeerIo;
+  private readonly clock: Clock;
+  private readonly inFlight = new Set<() => void>();
+
+  constructor(io: PeerIo, clock: Clock) {
+    this.io = io;
+    this.clock = clock;
+  }
+
+  /** Never rejects. */
+  ask<T>(address: Peer, question: Question<T>): Promise<Answer<T>> {
+    const { hello, replyType, decode, timeoutMs = TIMEOUT_MS, isLong = false } = question;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        if (!this.inFlight.delete(finish)) return;
+        cancelTimeout();
+        close();
+        resolve({ kind: 'silent' });
+      };
+      const onFrame = (type: number, payload: Reader): void => {
+        if (type === replyType) resolve({ kind: 'reply', reply: decode(payload) });
+        if (type === FrameType.refused)
+          resolve({ kind: 'refused', reason: payload.ustring() ?? '' });
+        finish();
+      };
+      const cancelTimeout = this.clock.after(timeoutMs, finish);
+      const handler = { onFrame, onClose: finish };
+      const close = dial(this.io, this.clock, address, hello, () => handler, finish, isLong);
+      this.inFlight.add(finish);
+    });
+  }
+
+  /** Ends the questions in flight as silent. */
+  stop(): void {
+    for (const finish of this.inFlight) finish();
+  }
+}
