@@ -11,6 +11,12 @@ export const voters = ['member-1', 'member-2', 'member-3'];
 export const layouts = {
   standalone: ['standalone'],
   ensemble: [...voters, 'observer-4', 'dynamic-observer'],
+  grown: ['grown-1', 'grown-2', 'grown-3'],
+  'take-over': ['take-over-1', 'take-over-2', 'take-over-3'],
+  // The results of three commands, which no server has started on yet.
+  imported: ['imported'],
+  rescued: ['rescued'],
+  restored: ['restored'],
 };
 
 /** No session expires and no znode is reaped while trees are compared. */
@@ -23,12 +29,12 @@ export const stableSettings = {
 // A data directory stores the server lines, so peer ports are fixed. The host name resolves to a
 // different loopback address in each deployment, which lets test runs overlap on Linux.
 const peerHost = 'peers.quoll.test';
-const serverLines = {
+const voterLines = {
   'server.1': `${peerHost}:9611:9621`,
   'server.2': `${peerHost}:9612:9622`,
   'server.3': `${peerHost}:9613:9623`,
-  'server.4': `${peerHost}:9614:9624:observer`,
 };
+const observerLine = { 'server.4': `${peerHost}:9614:9624:observer` };
 const gossipKey = randomBytes(32).toString('base64');
 
 export const canOverlap = process.platform === 'linux';
@@ -78,31 +84,53 @@ export class Deployment {
   }
 
   /** Starts every server and returns the client ports, in the order of `names`. */
-  start({ settings = {}, wait = true } = {}) {
-    return Promise.all(this.names.map((name) => this.#startOne(name, settings, wait)));
+  async start({ settings = {}, wait = true } = {}) {
+    const servers = await this.launch('quoll', await this.configure(() => settings), { wait });
+    return servers.map(({ port }) => port);
   }
 
-  async #startOne(name, settings, wait) {
-    const port = await freePort();
-    const all = { ...stableSettings, ...this.#peerSettings(name), ...settings };
-    const config = writeConfig(join(this.#directory, name), port, all);
-    const id = /\d$/.exec(name)?.[0];
-    if (id !== undefined) writeFileSync(join(this.dataDirectory(name), 'myid'), `${id}\n`);
+  /** Writes each server's zoo.cfg, with a new client port. Returns `{ config, port }` for each. */
+  configure(settingsAt = () => ({})) {
+    const configureOne = async (name, index) => {
+      const port = await freePort();
+      const all = { ...stableSettings, ...this.#peerSettings(name), ...settingsAt(index) };
+      const config = writeConfig(join(this.#directory, name), port, all);
+      const id = /\d$/.exec(name)?.[0];
+      if (id !== undefined) writeFileSync(join(this.dataDirectory(name), 'myid'), `${id}\n`);
+      return { config, port };
+    };
+    return Promise.all(this.names.map(configureOne));
+  }
+
+  /** Starts a server of `kind` for each result of `configure`. `options` are `startServer`'s. */
+  launch(kind, machines, options) {
     const env = {
+      PATH: process.env.PATH,
       QUOLL_TEST_HOSTS: JSON.stringify({ [peerHost]: this.#address }),
       NODE_OPTIONS: `--import=${new URL('../lib/faults/resolve.mjs', import.meta.url)}`,
     };
-    this.#servers.push(
-      await startServer('quoll', config, port, { binary: this.binary, env, wait }),
-    );
-    return port;
+    const hosts = join(this.#directory, 'hosts');
+    writeFileSync(hosts, `${this.#address} ${peerHost}\n127.0.0.1 localhost\n`);
+    const jvmFlags = [
+      '-Dfile.encoding=UTF-8',
+      `-Djdk.net.hosts.file=${hosts}`,
+      '-Dznode.container.checkIntervalMs=86400000',
+    ];
+    const launchOne = async ({ config, port }) => {
+      const all = { binary: this.binary, env, jvmFlags, logPath: `${config}.${kind}`, ...options };
+      const server = await startServer(kind, config, port, all);
+      this.#servers.push(server);
+      return server;
+    };
+    return Promise.all(machines.map(launchOne));
   }
 
   #peerSettings(name) {
-    if (name === 'standalone') return {};
+    const voter = { initLimit: 10, syncLimit: 5, ...voterLines };
+    if (!layouts.ensemble.includes(name)) return /\d$/.test(name) ? voter : {};
     const key = { 'gossip.keyFile': join(this.#directory, `${name}.key`) };
     writeFileSync(key['gossip.keyFile'], `${gossipKey}\n`, { mode: 0o600 });
-    if (name !== 'dynamic-observer') return { initLimit: 10, syncLimit: 5, ...serverLines, ...key };
+    if (name !== 'dynamic-observer') return { ...voter, ...observerLine, ...key };
     return {
       'gossip.join': `${peerHost}:9611`,
       'gossip.address': this.#address,

@@ -1,17 +1,21 @@
 // Writes testdata/COMMIT with the build of that commit: data directories, the trees and sessions
-// in them, and the public surface.
+// in them, a backup, and the public surface. Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildRelease, releasedCommit } from '../lib/builds.mjs';
+import { fourLetterWord } from '../lib/servers.mjs';
+import { eventually } from '../lib/waiting.mjs';
 import { Deployment, layouts, testdata } from './deployment.mjs';
-import { surfaceOf } from './surface.mjs';
+import { serviceOf } from './service.mjs';
+import { quoll, surfaceOf } from './surface.mjs';
 import { populate, syncedTree } from './tree.mjs';
 
 const commit = process.argv[2] ?? releasedCommit;
 assert.match(commit, /^[0-9a-f]{7,40}$/, 'the argument must be a commit hash');
 const build = buildRelease(commit);
+const backup = join(testdata, commit, 'backup.qsnap');
 
 /** One entry per line, so that the files can be searched. */
 function writeTable(name, table) {
@@ -21,25 +25,128 @@ function writeTable(name, table) {
   writeFileSync(join(testdata, commit, `${name}.json`), `{\n${lines.join(',\n')}\n}\n`);
 }
 
-async function record(layout, deployment) {
+async function run(...args) {
+  const { code, stderr } = await quoll(build, ...args);
+  assert.equal(code, 0, stderr);
+}
+
+function withDeployment(names, body) {
+  const deployment = new Deployment(build.binary, names);
+  return body(deployment).finally(() => deployment.dispose());
+}
+
+function withRecorded(layout, body) {
+  return withDeployment(layouts[layout], (deployment) => {
+    deployment.restore(commit);
+    return body(deployment);
+  });
+}
+
+/** Waits until every server has every write, so that each directory holds the whole tree. */
+async function kill(deployment, ports, signal = 'SIGKILL') {
+  const tree = await syncedTree(ports[0]);
+  for (const port of ports) assert.deepEqual(await syncedTree(port), tree);
+  await deployment.stop(signal);
+}
+
+/** SIGTERM writes a snapshot. After SIGKILL the second subtree exists in the log only. */
+async function serveTwice(deployment) {
   const sessions = {};
-  // SIGTERM writes a snapshot. After SIGKILL the second subtree exists in the log only.
   for (const [root, signal] of Object.entries({ '/snapshot': 'SIGTERM', '/log': 'SIGKILL' })) {
     const ports = await deployment.start();
     sessions[root] = await populate(ports[0], root);
-    const tree = await syncedTree(ports[0]);
-    for (const port of ports) assert.deepEqual(await syncedTree(port), tree);
-    writeTable(`${layout}-tree`, tree);
-    await deployment.stop(signal);
+    await kill(deployment, ports, signal);
   }
-  writeTable(`${layout}-sessions`, sessions);
-  deployment.save(commit);
+  return sessions;
 }
+
+function logged(servers, text) {
+  const hasLogged = ({ logPath }) => readFileSync(logPath, 'utf8').includes(text);
+  return eventually(text, () => servers.every(hasLogged), 30_000).catch((cause) => {
+    throw new Error(readFileSync(servers[0].logPath, 'utf8'), { cause });
+  });
+}
+
+/** Each fills the directories of a layout, and returns the sessions that it leaves open. */
+const recipes = {
+  standalone: serveTwice,
+  ensemble: serveTwice,
+
+  async grown(deployment) {
+    const before = await withDeployment(layouts.standalone, async (alone) => {
+      const [port] = await alone.start();
+      const session = await populate(port, '/standalone');
+      await alone.stop('SIGTERM');
+      mkdirSync(deployment.dataDirectory('grown-1'), { recursive: true });
+      renameSync(alone.dataDirectory('standalone'), deployment.dataDirectory('grown-1'));
+      return session;
+    });
+    const ports = await deployment.start();
+    const voters = async (port) => (await fourLetterWord(port, 'conf')).match(/:participant/g);
+    for (const port of ports) {
+      await eventually('three voters', async () => (await voters(port))?.length === 3, 60_000);
+    }
+    const sessions = { '/standalone': before, '/log': await populate(ports[0], '/log') };
+    await kill(deployment, ports);
+    return sessions;
+  },
+
+  /** The only snapshot is the preloaded one, with the second subtree in its trailer. */
+  async 'take-over'(deployment) {
+    const machines = await deployment.configure();
+    const ports = machines.map(({ port }) => port);
+    const zooKeepers = await deployment.launch('zookeeper', machines);
+    const sessions = { '/snapshot': await populate(ports[0], '/snapshot') };
+    const servers = await deployment.launch('quoll', machines, {
+      args: ['--preload'],
+      wait: false,
+    });
+    await logged(servers, 'preloaded');
+    sessions['/trailer'] = await populate(ports[0], '/trailer');
+    for (const { config } of machines) await run('cutover', config);
+    await Promise.all(zooKeepers.map((server) => server.stop()));
+    await logged(servers, ' serves ');
+    sessions['/log'] = await populate(ports[0], '/log');
+    await kill(deployment, ports);
+    return sessions;
+  },
+
+  imported: (deployment) =>
+    withDeployment(['zookeeper'], async (source) => {
+      const [{ port }] = await source.launch('zookeeper', await source.configure());
+      const sessions = { '/log': await populate(port, '/log') };
+      await source.stop('SIGTERM');
+      const into = deployment.dataDirectory('imported');
+      await run('import', source.dataDirectory('zookeeper'), '--into', into);
+      return sessions;
+    }),
+
+  rescued: (deployment) =>
+    withRecorded('ensemble', async (source) => {
+      const into = deployment.dataDirectory('rescued');
+      await run('rescue', source.dataDirectory('member-1'), '--into', into);
+      return {};
+    }),
+
+  restored: (deployment) =>
+    withRecorded('ensemble', async (source) => {
+      const [port] = await source.start();
+      const server = ['--server', `127.0.0.1:${port}`];
+      await run('backup', backup, '--data-dir', source.dataDirectory('member-1'), ...server);
+      await run('restore', backup, '--into', deployment.dataDirectory('restored'));
+      return {};
+    }),
+};
 
 rmSync(join(testdata, commit), { recursive: true, force: true });
 mkdirSync(join(testdata, commit), { recursive: true });
 writeTable('surface', await surfaceOf(build));
 for (const [layout, names] of Object.entries(layouts)) {
-  const deployment = new Deployment(build.binary, names);
-  await record(layout, deployment).finally(() => deployment.dispose());
+  await withDeployment(names, async (deployment) => {
+    writeTable(`${layout}-sessions`, await recipes[layout](deployment));
+    deployment.save(commit);
+    const [port] = await deployment.start();
+    writeTable(`${layout}-tree`, await syncedTree(port));
+  });
 }
+writeTable('service', await withRecorded('ensemble', (all) => serviceOf(build, all)));

@@ -5,11 +5,12 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
-import { buildWorkingTree } from '../lib/builds.mjs';
+import { buildWorkingTree, releasedCommits } from '../lib/builds.mjs';
 import { freePort, writeConfig } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode, Reader } from '../lib/wire.mjs';
 import { canOverlap, Deployment, layouts, testdata } from './deployment.mjs';
+import { serviceOf } from './service.mjs';
 import { breakingChanges, quoll, surfaceOf } from './surface.mjs';
 import { create, owner, readTree, resume, syncedTree } from './tree.mjs';
 
@@ -17,8 +18,10 @@ const NO_AUTH = -102;
 const QUOTA_EXCEEDED = -125;
 
 let build;
-beforeAll(() => {
+let surface;
+beforeAll(async () => {
   build = buildWorkingTree();
+  surface = await surfaceOf(build);
 });
 afterAll(() => rmSync(build.root, { recursive: true, force: true }));
 
@@ -37,7 +40,14 @@ async function expectUsable(port, root, session) {
   expect(Object.keys(await syncedTree(port, root))).not.toContain(`${root}/ephemeral`);
 }
 
-describe.each(readdirSync(testdata))('release %s', (commit) => {
+test('every release is pinned', () => {
+  expect(readdirSync(testdata).sort()).toEqual(releasedCommits.toSorted());
+});
+
+describe.each(releasedCommits)('release %s', (commit) => {
+  // The first release had no HTTP port, backup, import or take-over.
+  const isFirst = commit === releasedCommits[0];
+  const layoutNames = isFirst ? ['standalone', 'ensemble'] : Object.keys(layouts);
   const pinned = (name) => JSON.parse(readFileSync(join(testdata, commit, `${name}.json`), 'utf8'));
 
   function restored(names, onFinished = onTestFinished) {
@@ -47,12 +57,29 @@ describe.each(readdirSync(testdata))('release %s', (commit) => {
     return deployment;
   }
 
-  test('exports, members, commands, flags and keys are still accepted', async () => {
-    const surface = pinned('surface');
-    expect(breakingChanges(surface, await surfaceOf(build, surface))).toEqual([]);
+  test('exports, members, commands, flags, keys and chart values are still accepted', () => {
+    expect(breakingChanges(pinned('surface'), surface)).toEqual([]);
   });
 
-  test.each(Object.keys(layouts))('%s: every znode, stat and session is kept', async (layout) => {
+  if (!isFirst) {
+    test('routes, JSON fields, metrics and shell commands are still served', async () => {
+      const service = pinned('service');
+      const served = await serviceOf(build, restored(layouts.ensemble), Object.keys(service));
+      expect(breakingChanges(service, served)).toEqual([]);
+    });
+
+    test('a backup file restores every znode and stat', async () => {
+      const deployment = new Deployment(build.binary, layouts.restored);
+      onTestFinished(() => deployment.dispose());
+      const file = join(testdata, commit, 'backup.qsnap');
+      const into = deployment.dataDirectory('restored');
+      expect(await quoll(build, 'restore', file, '--into', into)).toMatchObject({ code: 0 });
+      const [port] = await deployment.start();
+      expect(await syncedTree(port)).toEqual(pinned('restored-tree'));
+    });
+  }
+
+  test.each(layoutNames)('%s: every znode, stat and session is kept', async (layout) => {
     const ports = await restored(layouts[layout]).start();
     for (const port of ports) expect(await syncedTree(port)).toEqual(pinned(`${layout}-tree`));
     for (const [root, session] of Object.entries(pinned(`${layout}-sessions`))) {
@@ -62,12 +89,15 @@ describe.each(readdirSync(testdata))('release %s', (commit) => {
 
   // In a running ensemble, catch-up from a peer would hide a directory that opened incomplete.
   const overlap = { concurrent: canOverlap };
-  test.for(layouts.ensemble)('%s recovers without peers', overlap, async (name, context) => {
+  const members = layoutNames
+    .filter((layout) => layouts[layout].length > 1)
+    .flatMap((layout) => layouts[layout].map((name) => [name, layout]));
+  test.for(members)('%s recovers without peers', overlap, async ([name, layout], context) => {
     const settings = { 'readonlymode.enabled': true };
     const [port] = await restored([name], context.onTestFinished).start({ settings, wait: false });
     const open = () => Connection.openReadOnly(port).catch(() => null);
     const client = await eventually('read-only mode', open, 40_000);
-    expect(await readTree(client)).toEqual(pinned('ensemble-tree'));
+    expect(await readTree(client)).toEqual(pinned(`${layout}-tree`));
   });
 
   test('expired TTL znodes and emptied containers are reaped', async () => {

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { parse } from 'yaml';
 import { declarationsOf } from './declarations.mjs';
 
 /** Runs a `quoll` command to its end. Returns `{ code, stdout, stderr }`. */
@@ -63,11 +64,11 @@ function commandRows(command, help) {
   return rows;
 }
 
-async function commandsOf(build, isWanted) {
+async function commandsOf(build) {
   const { stdout } = await quoll(build, '--help');
   const rows = commandRows('quoll', stdout);
-  for (const [, name] of stdout.matchAll(/^ {2}(?!quoll|help)([a-z][\w-]*)/gm)) {
-    if (isWanted(name)) rows.push(...commandRows(name, (await quoll(build, 'help', name)).stdout));
+  for (const [, name] of stdout.matchAll(/^ {2}(?!quoll|help)(\w[\w-]*)/gm)) {
+    rows.push(...commandRows(name, (await quoll(build, 'help', name)).stdout));
   }
   return rows;
 }
@@ -88,11 +89,25 @@ async function keysOf(build) {
     });
 }
 
-/** With `pinned`, skips the commands that it lacks: each command costs a process start. */
-export async function surfaceOf(build, pinned) {
-  const isWanted = (command) => pinned === undefined || `command ${command}` in pinned;
-  const parts = await Promise.all([commandsOf(build, isWanted), keysOf(build), exportsOf(build)]);
-  return Object.fromEntries(parts.flat());
+/** A row for each property of a JSON Schema, at any depth. */
+export function schemaRows(name, { type, enum: words, minimum, maximum, properties = {}, items }) {
+  const row = { types: type && [type].flat(), words, min: minimum, max: maximum };
+  const children = Object.entries({ ...properties, ...(items && { '[]': items }) });
+  return [[name, row], ...children.flatMap(([key, child]) => schemaRows(`${name}.${key}`, child))];
+}
+
+function chartOf({ root }) {
+  const read = (name) => parse(readFileSync(join(root, 'deploy/helm/quoll', name), 'utf8'));
+  const rules = read('monitoring/alerts.yaml').groups.flatMap((group) => group.rules);
+  return [
+    ...schemaRows('chart values', read('values.schema.json')),
+    ...rules.map(({ alert }) => [`alert ${alert}`, {}]),
+  ];
+}
+
+export async function surfaceOf(build) {
+  const parts = await Promise.all([commandsOf(build), keysOf(build), exportsOf(build)]);
+  return Object.fromEntries([...parts.flat(), ...chartOf(build)]);
 }
 
 function isCompatible(field, before, now) {

@@ -1,18 +1,18 @@
-// A rolling upgrade from the released commit to dist/ under writes. No acknowledged write, session
-// or watch event may be lost.
-//   node test/release/upgrade.mjs [--only leader-last,leader-first] [--seed N] [--binary FILE]
+// A rolling upgrade from each release to dist/ under writes. No acknowledged write, session or
+// watch event may be lost.
+//   node test/release/upgrade.mjs [--from COMMIT,COMMIT] [--only leader-last,leader-first]
+//        [--seed N] [--binary FILE]
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { Report } from '../disk/lib/report.mjs';
 import { Random } from '../durability/lib/random.mjs';
 import { withCrowd } from '../ensemble/lib/scenario.mjs';
-import { buildRelease, releasedCommit } from '../lib/builds.mjs';
+import { buildRelease, releasedCommits } from '../lib/builds.mjs';
 import { stableSettings } from './deployment.mjs';
 import { populate, resume, syncedTree } from './tree.mjs';
 
 const observers = [4, 5];
 const options = {
-  kind: 'released',
   size: 4,
   observers: [4],
   joined: 1,
@@ -44,21 +44,21 @@ const orders = {
   },
 
   /** An upgraded leader serves a released voter, which also catches up, and released observers. */
-  async 'leader-first'(scenario, leader, [second, last]) {
+  async 'leader-first'(scenario, leader, [second, last], released) {
     await upgrade(scenario, 'leader', leader);
     await upgrade(scenario, 'voter', second);
-    await restart(scenario, 'crash and restart released voter', last, 'released', 'SIGKILL');
+    await restart(scenario, 'crash and restart released voter', last, released, 'SIGKILL');
     await upgrade(scenario, 'voter', last);
     // The dynamic observer is last, so it alone holds back the feature level.
     for (const id of observers) await upgrade(scenario, 'observer', id);
   },
 };
 
-async function run(scenario, order) {
+async function run(scenario, order, released) {
   const { ensemble, report } = scenario;
   const session = await populate(ensemble.port(1), '/before');
   const before = await syncedTree(ensemble.port(1), '/before');
-  await order(scenario, await ensemble.leader(), await ensemble.followers());
+  await order(scenario, await ensemble.leader(), await ensemble.followers(), released);
   await restart(scenario, 'crash and restart leader', await ensemble.leader(), 'quoll', 'SIGKILL');
   const tree = await syncedTree(ensemble.port(1));
   for (const id of ensemble.ids) assert.deepEqual(await syncedTree(ensemble.port(id)), tree);
@@ -69,20 +69,26 @@ async function run(scenario, order) {
 
 const { values } = parseArgs({
   options: {
+    from: { type: 'string', default: releasedCommits.join(',') },
     only: { type: 'string', default: Object.keys(orders).join(',') },
     seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
   },
 });
 const report = new Report();
-report.progress(`upgrading from ${releasedCommit}, seed ${values.seed}`);
-buildRelease();
-report.endWithin(600);
-for (const name of values.only.split(',')) {
-  assert(name in orders, `unknown order "${name}"; use ${Object.keys(orders).join(' or ')}`);
-  const context = { report, binary: values.binary, random: new Random(Number(values.seed)) };
-  await report.part(name, () =>
-    withCrowd(context, name, options, (scenario) => run(scenario, orders[name])),
-  );
+const commits = values.from.split(',');
+report.progress(`seed ${values.seed}`);
+for (const commit of commits) buildRelease(commit);
+report.endWithin(600 * commits.length);
+for (const commit of commits) {
+  const kind = `released-${commit}`;
+  for (const name of values.only.split(',')) {
+    assert(name in orders, `unknown order "${name}"; use ${Object.keys(orders).join(' or ')}`);
+    const context = { report, binary: values.binary, random: new Random(Number(values.seed)) };
+    const upgradeAll = (scenario) => run(scenario, orders[name], kind);
+    await report.part(`${name} from ${commit}`, () =>
+      withCrowd(context, name, { ...options, kind }, upgradeAll),
+    );
+  }
 }
 process.exit(report.end());

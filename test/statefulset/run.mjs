@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { connect } from '../../dist/client.js';
 import { Report } from '../disk/lib/report.mjs';
-import { buildRelease, scratchDirectory } from '../lib/builds.mjs';
+import { buildRelease, releasedCommits, scratchDirectory } from '../lib/builds.mjs';
 import { eventually, pauseMs } from '../lib/waiting.mjs';
 import { patienceMs, StatefulSet } from './stateful-set.mjs';
 
@@ -33,8 +33,8 @@ class Scenario {
     this.policy = policy;
   }
 
-  async apply(change, policy = this.policy) {
-    const rollout = this.set.apply(change, policy);
+  async apply(change) {
+    const rollout = this.set.apply(change, this.policy);
     for (const pod of this.set.pods) {
       if (!this.#writers.has(pod)) this.#writers.set(pod, this.#write(pod));
     }
@@ -106,9 +106,10 @@ const stories = {
   },
 
   async upgrade(scenario) {
-    buildRelease('cd1e077');
-    // This release can only be installed in parallel.
-    await scenario.apply({ replicas: 3, image: 'released-cd1e077' }, 'parallel');
+    // The first release can only be installed in parallel, so that policy tests it.
+    const commit = releasedCommits.at(scenario.policy === 'parallel' ? 0 : -1);
+    buildRelease(commit);
+    await scenario.apply({ replicas: 3, image: `released-${commit}` });
     await scenario.apply({ image: 'quoll' });
     await scenario.loseVolume();
     await scenario.apply({ replicas: 5 });
