@@ -16,6 +16,7 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
 import type { Anchor, LogEntry } from '../storage/types.ts';
 import { seedOf } from './recover.ts';
+import { logDirOf } from './set-aside.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 
 export interface StoredLogIo {
@@ -51,7 +52,7 @@ export class StoredLog {
   }
 
   static async open(io: StoredLogIo, dataDir: string, dataLogDir?: string): Promise<StoredLog> {
-    const configured = pathsOf(dataDir, dataLogDir);
+    const configured = pathsOf(dataDir, await logDirOf(io.disk, { dataDir, dataLogDir }));
     const paths = (await isMovePending(io.disk, configured)) ? pathsOf(dataDir) : configured;
     const { newest } = await readSuperblocks(io.disk, io.checksums, paths.own);
     if (newest === null)

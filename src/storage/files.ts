@@ -3,6 +3,8 @@ import type { Disk, DiskFile } from '../io/disk.ts';
 /** Zeros to write from; never written to. */
 export const ZEROS: Uint8Array = new Uint8Array(262_144);
 
+const COPY_BYTES = 1_048_576;
+
 export interface Paths {
   readonly dataDir: string;
   readonly dataLogDir: string;
@@ -95,6 +97,19 @@ export async function createWhole(
   await file.close();
   await disk.rename(temporary, `${directory}/${name}`);
   await disk.syncDirectory(directory);
+}
+
+/** Copies a file into another directory, atomically and durably. */
+export function copyFile(disk: Disk, from: string, to: string, name: string): Promise<void> {
+  return createWhole(disk, to, name, (target) =>
+    withFile(disk, `${from}/${name}`, async (source) => {
+      const size = await source.size();
+      const block = new Uint8Array(Math.min(size, COPY_BYTES));
+      for (let at = 0; at < size; at += block.length) {
+        await writeAll(target, [block.subarray(0, await source.read(block, at))], at);
+      }
+    }),
+  );
 }
 
 export async function removeIfThere(disk: Disk, path: string): Promise<void> {

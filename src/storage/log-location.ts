@@ -2,6 +2,7 @@ import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import {
+  copyFile,
   createWhole,
   listIfThere,
   type Paths,
@@ -19,7 +20,6 @@ import { isSegmentName } from './segment.ts';
 const LOCATION = 'log-location';
 /** In dataLogDir, from before the first file is copied until the last original is removed. */
 const MOVING = 'moving';
-const COPY_BYTES = 1_048_576;
 
 /** True if a dataLogDir was added to the configuration, and the log is still in dataDir. */
 export async function isMovePending(disk: Disk, paths: Paths): Promise<boolean> {
@@ -117,16 +117,4 @@ async function removeLog(disk: Disk, directory: string): Promise<void> {
     await disk.remove(`${directory}/${name}`);
     await disk.syncDirectory(directory);
   }
-}
-
-function copyFile(disk: Disk, from: string, to: string, name: string): Promise<void> {
-  return createWhole(disk, to, name, (target) =>
-    withFile(disk, `${from}/${name}`, async (source) => {
-      const size = await source.size();
-      const block = new Uint8Array(Math.min(size, COPY_BYTES));
-      for (let at = 0; at < size; at += block.length) {
-        await writeAll(target, [block.subarray(0, await source.read(block, at))], at);
-      }
-    }),
-  );
 }
