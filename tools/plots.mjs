@@ -1,8 +1,8 @@
 // Draws the figures of docs/plots/*.json as SVG files beside them, for docs/benchmarks/scaling.md.
-//   npm run sim:gossip -- --json docs/plots/gossip.json
+//   node tools/sim-gossip.mjs --json docs/plots/gossip.json
 //   npm run --silent sim -- --reads 0,1,2,4,8,16 > docs/plots/reads.jsonl
 //   node bench/observers.mjs > docs/plots/reads-measured.jsonl
-//   npm run plots
+//   node tools/plots.mjs
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { linearTicks, lineChart, logTicks } from './plots/chart.mjs';

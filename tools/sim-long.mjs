@@ -17,7 +17,7 @@ for (let done = 0; done < runs; ) {
   worst = Math.max(worst, status ?? 1);
   done += count;
   const rest = `--from ${from + done} --runs ${runs - done}`;
-  console.log(`${done} of ${runs} seeds done; to go on: npm run sim:long -- ${rest}`);
+  console.log(`${done} of ${runs} seeds done; to go on: node tools/sim-long.mjs ${rest}`);
 }
 process.exitCode = worst;
 

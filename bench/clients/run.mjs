@@ -1,4 +1,4 @@
-// npm run bench:client [-- --rounds N --seconds S --only NAME,NAME --markdown]
+// node bench/clients/run.mjs [--rounds N --seconds S --only NAME,NAME --markdown]
 // Clients of one Quoll server, each in a process of its own, in turn. Processor time for each call
 // tells more than calls in a second where others use the machine, or where the server is the limit.
 import { execFileSync } from 'node:child_process';

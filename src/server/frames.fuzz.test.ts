@@ -9,7 +9,7 @@ import { AuditLog } from './audit/audit-log.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
-/** `npm run test:long` sets a million; the share here keeps `npm test` short. */
+/** `.ci/long` sets a million; the share here keeps `npm test` short. */
 const COUNT = fuzzCount(20_000);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const FRAMES_PER_CONNECTION = 20;

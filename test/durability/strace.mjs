@@ -1,6 +1,6 @@
 // Watches the server's system calls, and checks that every acknowledged write was on disk before
 // its reply left, whoever asked.
-//   node test/durability/strace.mjs [--peer quoll|zookeeper] [--binary FILE] [--allow-missing]
+//   node test/durability/strace.mjs [--peer quoll|zookeeper] [--binary FILE]
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -13,7 +13,6 @@ const { values: options } = parseArgs({
   options: {
     peer: { type: 'string', default: 'quoll' },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
-    'allow-missing': { type: 'boolean', default: false },
   },
 });
 
@@ -259,7 +258,7 @@ async function main() {
     print(`MISSING strace: it is not there; get it with: ${command}`);
   }
   print(`${totals.passed} passed, ${totals.failed} failed`);
-  const isGood = totals.failed === 0 && (found || options['allow-missing']);
+  const isGood = totals.failed === 0 && found;
   process.exit(isGood ? 0 : 1);
 }
 

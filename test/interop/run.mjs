@@ -1,7 +1,7 @@
 // Drives one server with real ZooKeeper clients. See README.md for what is checked.
 //   node test/interop/run.mjs [--peer quoll|zookeeper | --server HOST:PORT] [--binary FILE]
 //        [--servers 3 [--through observer]] [--only NAME,NAME] [--except NAME,NAME] [--match TEXT]
-//        [--allow-missing] [--time-limit-seconds N]
+//        [--time-limit-seconds N]
 import { mkdirSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -32,7 +32,6 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
     except: { type: 'string' },
     match: { type: 'string', default: '' },
-    'allow-missing': { type: 'boolean', default: false },
     'time-limit-seconds': { type: 'string', default: '300' },
   },
 });
@@ -162,7 +161,7 @@ async function runWithoutMajority(suite, workDirectory) {
   }
 }
 
-/** What a suite takes from a registry may be out of reach; that is no failure of the server's. */
+/** What a suite takes from a registry may be out of reach; it is then reported as missing. */
 async function fetch(suite) {
   try {
     await suite.fetch?.();
@@ -245,9 +244,7 @@ async function main() {
   if (!startsZookeeper || isComplete('zookeeper', zookeeperNeeds)) {
     await runAll(chosen, workDirectory);
   }
-  const mayLack = options['allow-missing'] ? totals.missing : 0;
-  const hasRun = totals.passed + mayLack > 0;
-  const good = totals.failed === 0 && totals.missing === mayLack && hasRun;
+  const good = totals.failed === 0 && totals.missing === 0 && totals.passed > 0;
   if (good) rmSync(workDirectory, { recursive: true, force: true });
   else print(`logs: ${workDirectory}`);
   if (totals.missing > 0) print(`MISSING ${totals.missing} (listed above, not run)`);

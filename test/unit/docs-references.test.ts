@@ -71,10 +71,21 @@ it('source paths named in the manual exist', () => {
   expect(brokenReferences(manual, named)).toEqual([]);
 });
 
-it('npm scripts named in the manual exist', () => {
-  const { scripts } = JSON.parse(read('package.json'));
-  const named = (page: string) => captures(read(page), /npm run (\w[\w:-]*)/g);
-  expect(brokenReferences(manual, named, (name) => name in scripts)).toEqual([]);
+const { scripts } = JSON.parse(read('package.json'));
+const scriptsNamedIn = (path: string) => captures(read(path), /npm run (\w[\w:-]*)/g);
+
+it('npm scripts named in pages and source files exist', () => {
+  const exists = (name: string) => name in scripts;
+  expect(brokenReferences([...pages, ...sources], scriptsNamedIn, exists)).toEqual([]);
+});
+
+it('CONTRIBUTING explains every npm script and CI step', () => {
+  const explained = [...scriptsNamedIn('CONTRIBUTING.md'), 'prepare', 'prestart', 'start', 'test'];
+  expect(Object.keys(scripts).filter((name) => !explained.includes(name))).toEqual([]);
+  const steps = captures(read('.ci/run'), /^step_(\w+)/gm).map((name) => name.replaceAll('_', '-'));
+  const [listed = ''] = captures(read('.ci/run'), /^STEPS=\(([^)]*)\)/gm);
+  expect(listed.trim().split(/\s+/).sort()).toEqual(steps.toSorted());
+  expect(steps.filter((name) => !read('CONTRIBUTING.md').includes(`\`${name}\``))).toEqual([]);
 });
 
 it('the README lists every page of the manual', () => {

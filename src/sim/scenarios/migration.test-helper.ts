@@ -269,7 +269,7 @@ function isFenced({ disk }: SimServer): boolean {
   return disk.paths().includes(fencePath('/data'));
 }
 
-/** Numbers of disk operations: all in `test:crash:long`, else a sample. The caller ends the loop. */
+/** Numbers of disk operations: all in `.ci/long crash`, else a sample. The caller ends the loop. */
 export function* crashPoints(stride = 11): Generator<number> {
   const step = Number(process.env.QUOLL_CRASH_STRIDE ?? stride);
   for (let operation = 1; ; operation += step) yield operation;
