@@ -1,5 +1,5 @@
 # From the repository root: docker build -f deploy/docker/Dockerfile -t quoll:local .
-ARG NODE_IMAGE=node:22-bookworm-slim
+ARG NODE_IMAGE=node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/quoll
