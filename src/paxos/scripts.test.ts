@@ -1,4 +1,8 @@
-import { testScripts } from '../base/testing/script-files.test-helper.ts';
+import { testExample, testScripts } from '../base/testing/script-files.test-helper.ts';
 import { runScript } from './testing/script.ts';
 
-testScripts(new URL('./testdata/', import.meta.url), runScript);
+const SCRIPTS = new URL('./testdata/', import.meta.url);
+const PAGE = new URL('../../docs/internals/paxos.md', import.meta.url);
+
+testScripts(SCRIPTS, runScript);
+testExample(PAGE, new URL('worked-example.txt', SCRIPTS));

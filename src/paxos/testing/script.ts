@@ -1,11 +1,13 @@
 import { Prng } from '../../base/prng.ts';
 import { runBlocks } from '../../base/testing/script-blocks.ts';
+import { EntryKind } from '../entry.ts';
 import { Cluster, describeMember } from './cluster.ts';
+import { ExampleTrace, withIds } from './example-trace.ts';
 import { ballotKey } from './ghost.ts';
 import type { Packet } from './links.ts';
 import { HONEST, type Member } from './member.ts';
 
-/** Chance has no part in a script: nothing is torn, no time-out is longer than it must be. */
+/** Makes scripts deterministic: no write is torn, and every timeout has its minimum length. */
 class NoChance extends Prng {
   override below(): number {
     return 0;
@@ -19,13 +21,15 @@ class NoChance extends Prng {
 const QUIET = new Set(['heartbeat', 'heartbeatReply']);
 
 /**
- * Interprets a script and returns it with what happened after each command. Prose stands between
- * blocks; a block is commands, a line `----`, what they lead to, and an empty line.
+ * Runs a script and returns it with the current output. A block has commands, a line `----`, their
+ * output and an empty line. Text between blocks is commentary.
  *
  * `cluster 3 [+11] [chunk=1] [retain=0]`, `tick 1 [10]`, `write 1 [1]` (completes its writes),
- * `deliver [1->2] [type] [n]` (what is under way, or n of it), `lose [1->2] [type]`, `settle`
- * (delivers and writes until nothing is left), `propose 1`, `reconfigure 1 1,2,11`, `crash 1`,
- * `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2`, `heal`, `handover 1`, `status`.
+ * `deliver [1->2] [type] [n]` (the messages in flight, or n of them), `lose [1->2] [type]`, `settle`
+ * (delivers and writes until nothing is left), `propose 1 [value]`, `reconfigure 1 1,2,11`,
+ * `crash 1`, `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2`, `heal`, `handover 1`, `status`.
+ *
+ * The letters A to E stand for the ids 1 to 5. `cluster 3 example` selects the `ExampleTrace` output.
  */
 export function runScript(text: string): string {
   return new Script().run(text);
@@ -33,12 +37,16 @@ export function runScript(text: string): string {
 
 class Script {
   private cluster: Cluster | null = null;
+  private example: ExampleTrace | null = null;
   private lines: string[] = [];
 
   run(text: string): string {
     return runBlocks(text, (commands) => {
       this.lines = [];
-      for (const command of commands) this.runCommand(command);
+      for (const command of commands) {
+        this.runCommand(withIds(command));
+        this.noteLearned();
+      }
       return this.lines;
     });
   }
@@ -79,7 +87,10 @@ class Script {
       write: () => {
         for (let i = member.storage.queue.length; i > 0; i--) member.completeWrite();
       },
-      propose: () => world.propose(member),
+      propose: () => {
+        if (n === 0) world.propose(member);
+        else member.step((paxos) => paxos.propose(EntryKind.batch, Uint8Array.of(n)));
+      },
       crash: () => world.crash(member),
       start: () => world.start(member),
       damage: () => {
@@ -106,6 +117,7 @@ class Script {
       const word = words.find((each) => each.startsWith(`${name}=`));
       return word === undefined ? otherwise : Number(word.slice(name.length + 1));
     };
+    if (words.includes('example')) this.example = new ExampleTrace();
     this.cluster = new Cluster(new NoChance(1), {
       genesis: configurationOf(1, voters),
       ids: [...voters, ...spares],
@@ -115,13 +127,18 @@ class Script {
       retainBytes: option('retain', 1000),
       chunkBytes: option('chunk', 1000),
       hooks: HONEST,
-      trace: (line) => this.note(line),
+      trace: this.example === null ? (line) => this.note(line) : null,
     });
   }
 
   private note(line: string): void {
     const type = line.split(' ')[3];
     if (type === undefined || !QUIET.has(type)) this.lines.push(line);
+  }
+
+  private noteLearned(): void {
+    const { example } = this;
+    if (example !== null) this.lines.push(...this.world.running.flatMap((m) => example.learned(m)));
   }
 
   private pick(words: readonly string[]): Packet[] {
@@ -137,7 +154,9 @@ class Script {
   }
 
   private deliver(packet: Packet): void {
+    if (this.example !== null) this.note(this.example.message(packet));
     this.world.deliver(packet);
+    this.noteLearned();
   }
 
   private settle(): void {
