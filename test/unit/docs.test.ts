@@ -31,6 +31,7 @@ function examplesOf(document: string): Example[] {
 // The client's come last: one of them subscribes to what all clients of the process do.
 const DOCUMENTS = [
   'README.md',
+  'docs/concepts.md',
   'docs/migrating/from-curator.md',
   'docs/migrating/from-node-zookeeper-client.md',
   'docs/client/recipes.md',
