@@ -5,7 +5,7 @@ import { DIGEST_EVERY_SLOTS } from './digest-votes.ts';
 
 const ROOT = new Uint8Array([0x2f]);
 
-/** Bits flip in the memory of these servers, on each one others. */
+/** Corrupts the state of these servers, each in a different way. */
 function corrupt(group: TestGroup, ...ids: number[]): void {
   for (const id of ids) {
     const { state } = group.replica(id);
@@ -13,7 +13,7 @@ function corrupt(group: TestGroup, ...ids: number[]): void {
   }
 }
 
-/** Writes one after the other, until as many slots have passed. */
+/** Writes sequentially until `slots` slots are decided. */
 function write(group: TestGroup, at: number, client: TestClient, slots: number): void {
   const { paxos } = group.replica(at);
   const until = paxos.lastSlot + slots;
@@ -23,8 +23,8 @@ function write(group: TestGroup, at: number, client: TestClient, slots: number):
   }
 }
 
-describe('replicas compare their states', () => {
-  it('and go on while they agree', () => {
+describe('state comparison between replicas', () => {
+  it('lets replicas continue while they agree', () => {
     const group = new TestGroup();
     const leader = group.leader();
     write(group, leader, group.client(leader), 3 * DIGEST_EVERY_SLOTS);
@@ -36,7 +36,7 @@ describe('replicas compare their states', () => {
     expect(group.replica(one).digests.newest).toEqual(digests.newest);
   });
 
-  it('and the follower that differs from the others ends, saying what to do', () => {
+  it('stops a follower that differs from the majority, with advice', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [one] = group.followers();
@@ -54,7 +54,7 @@ describe('replicas compare their states', () => {
     expect(client.told).toHaveLength(told + 1);
   });
 
-  it('and the leader ends when it is the one that differs', () => {
+  it('stops the leader if it differs from the majority', () => {
     const group = new TestGroup();
     const leader = group.leader();
     corrupt(group, leader);
@@ -64,7 +64,7 @@ describe('replicas compare their states', () => {
     expect(group.leader()).not.toBe(leader);
   });
 
-  it('and nothing more is decided when no majority agrees', () => {
+  it('decides no more writes when no digest has a majority', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [one, two] = group.followers();
@@ -79,7 +79,7 @@ describe('replicas compare their states', () => {
     expect(group.replica(leader).paxos.lastSlot).toBe(lastSlot);
   });
 
-  it('also with one that was away, once it is back', () => {
+  it('checks a replica that was disconnected once it returns', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [one, two] = group.followers();

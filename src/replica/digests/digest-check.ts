@@ -13,7 +13,7 @@ const FAULTY = 'the cause is faulty memory, disk corruption or a bug in Quoll';
 const ROLLED_BACK =
   'its peers were restored from an old backup, or their disks lost data after fsync';
 
-/** The state here is not the one that the majority has: it can't be trusted, nor go on. */
+/** This replica's state differs from the majority's, so it must stop serving. */
 export class DivergedError extends Error {
   override readonly name = 'DivergedError';
   readonly slot: number;
@@ -39,16 +39,18 @@ export interface DigestCheckOptions {
   readonly paxos: Pick<Paxos, 'isAlone' | 'configuration'>;
   readonly peers: Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
   readonly onFatal: (error: Error) => void;
-  /** States differ, and no majority says which is right; null: that is over. */
+  /** Digests differ at `slot` and none has a majority. Called with null when that is resolved. */
   readonly onDispute: (slot: number | null) => void;
 }
 
-/** Tells the leader the digests of this replica's state; as the leader compares everyone's. */
+/**
+ * Sends this replica's state digests to the leader. On the leader, compares those of all replicas.
+ */
 export class DigestCheck {
   private readonly options: DigestCheckOptions;
-  /** This replica's own, oldest first. */
+  /** This replica's digests, oldest first. */
   readonly own: StateDigest[] = [];
-  /** Hear each of them, beside the leader. */
+  /** Receive each new digest, in addition to the leader. */
   readonly listeners: Set<(digest: StateDigest) => void> = new Set();
   private readonly votes = new DigestVotes();
   private leaderId: number | null = null;
@@ -59,7 +61,7 @@ export class DigestCheck {
     this.options = options;
   }
 
-  /** Nobody knows whose state is right: what is written now would go to different states. */
+  /** No digest has a majority, so further writes would be applied to different states. */
   get isDisputed(): boolean {
     return this.disputedSlot !== null;
   }
@@ -74,12 +76,12 @@ export class DigestCheck {
     return { slot, value: (high & 0xffff) * 2 ** 32 + (low >>> 0) };
   }
 
-  /** All commands of the slot have been applied. The digest costs something: only now and then. */
+  /** Called after a slot is applied. Digests are expensive, so only some slots get one. */
   applied(slot: number): void {
     const { state, paxos } = this.options;
     if (slot % DIGEST_EVERY_SLOTS !== 0) return;
     if (paxos.isAlone && this.listeners.size === 0) return;
-    // Signed, as the frames between replicas have them.
+    // Signed, to equal the values decoded from peers' frames.
     const digest = { slot, high: state.digestHigh | 0, low: state.digestLow | 0 };
     this.own.push(digest);
     if (this.own.length > DIGESTS_MAX) this.own.shift();
@@ -87,7 +89,7 @@ export class DigestCheck {
     for (const listener of this.listeners) listener(digest);
   }
 
-  /** There is another leader, or a new way to it: it has to be told all there is. */
+  /** Called for a new leader or a new connection to it. Resends all retained digests. */
   leaderIs(leaderId: number | null, ballot: Ballot): void {
     this.leaderId = leaderId;
     this.ballot = ballot;
@@ -96,20 +98,20 @@ export class DigestCheck {
     this.sendToLeader(this.own);
   }
 
-  /** For a leader. */
+  /** Only called on the leader. */
   onDigests(from: number, digests: readonly StateDigest[]): void {
     for (const digest of digests) this.votes.note(from, digest);
     this.judge();
   }
 
-  /** The leader says that a majority has another digest than this replica told. */
+  /** The leader reports the majority's digest. Stops the server if its own digest differs. */
   onDigestMismatch(digest: StateDigest): void {
     const own = this.own.find(({ slot }) => slot === digest.slot);
     if (own === undefined || sameDigest(own, digest)) return;
     this.fail(digest.slot, FAULTY);
   }
 
-  /** The log here ends with an entry that a majority does not have: nothing can follow it. */
+  /** The local log ends with an entry that the majority lacks, so it cannot be continued. */
   onOtherLog(slot: number): void {
     this.fail(slot, ROLLED_BACK);
   }

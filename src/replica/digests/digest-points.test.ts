@@ -10,7 +10,7 @@ function zxids(points: DigestPoints): number[] {
 }
 
 describe('digest points', () => {
-  it('are taken once at every 128th zxid, whatever comes without a zxid of its own', () => {
+  it('are recorded once at every 128th zxid, even if later commands keep that zxid', () => {
     const points = new DigestPoints();
     for (const zxid of [0, 127, 128, 128, 129, 256]) {
       points.note(zxid, { digestHigh: zxid, digestLow: 1 });
@@ -18,7 +18,7 @@ describe('digest points', () => {
     expect(zxids(points)).toEqual([128, 256]);
   });
 
-  it('go on in the next epoch, and the oldest are forgotten', () => {
+  it('continue in the next epoch, and the oldest are dropped', () => {
     const points = new DigestPoints();
     for (let i = 1; i <= 1_030; i++) {
       points.note(2 ** 32 + 128 * i, { digestHigh: i, digestLow: 0 });

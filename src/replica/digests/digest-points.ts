@@ -1,15 +1,15 @@
 const EVERY_ZXIDS = 128;
 const POINTS_MAX = 1_024;
 
-/** The part of a tree that tells its digest. */
+/** The tree's digest, in two 32-bit halves. */
 interface Digested {
   readonly digestHigh: number;
   readonly digestLow: number;
 }
 
 /**
- * The tree's digest at every 128th zxid, the newest 1,024 of them: two servers that have seen the
- * same writes show the same lines.
+ * The tree digest at every 128th zxid, for the `hash` command. Keeps the latest 1,024. Servers that
+ * applied the same writes have the same points.
  */
 export class DigestPoints {
   /** zxid, high and low half of the digest. */

@@ -10,7 +10,7 @@ function digest(nth: number, low: number): StateDigest {
   return { slot: nth * EVERY, high: 1, low };
 }
 
-/** The digests that servers 1, 2, 3… have behind the nth slot compared; null: none yet. */
+/** Reports the digests of servers 1, 2, 3… for the nth compared slot. Null reports none. */
 function told(votes: DigestVotes, nth: number, ...lows: (number | null)[]): void {
   lows.forEach((low, i) => {
     if (low !== null) votes.note(i + 1, digest(nth, low));
@@ -21,13 +21,13 @@ const THREE = [1, 2, 3];
 const NOBODY = { mismatches: [], disputedSlot: null };
 
 describe('state digests', () => {
-  it('that are equal accuse nobody', () => {
+  it('report no mismatch when they are equal', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, RIGHT, RIGHT);
     expect([votes.judge(THREE), votes.compared]).toEqual([NOBODY, 1]);
   });
 
-  it('tell who differs from a majority of the voters, and what it should have', () => {
+  it("report a server that differs from the majority, with the majority's digest", () => {
     const votes = new DigestVotes();
     told(votes, 1, WRONG, RIGHT);
     expect(votes.judge(THREE)).toEqual(NOBODY);
@@ -35,14 +35,14 @@ describe('state digests', () => {
     expect(votes.judge(THREE).mismatches).toEqual([{ id: 1, digest: digest(1, RIGHT) }]);
   });
 
-  it('differ in either half', () => {
+  it('differ if either half differs', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, RIGHT);
     votes.note(3, { ...digest(1, RIGHT), high: 2 });
     expect(votes.judge(THREE).mismatches.map(({ id }) => id)).toEqual([3]);
   });
 
-  it('name each deviant once, and again if it tells the same again', () => {
+  it('report each mismatch once, and again if the server resends its digest', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, RIGHT, WRONG);
     expect(votes.judge(THREE).mismatches).toHaveLength(1);
@@ -51,9 +51,9 @@ describe('state digests', () => {
     expect(votes.judge(THREE).mismatches).toHaveLength(1);
   });
 
-  it('of observers are held against the majority, and are no part of it', () => {
+  it('of observers are compared with the majority, but do not count towards it', () => {
     const votes = new DigestVotes();
-    // Server 4 observes. With it two would have the wrong one.
+    // Server 4 is an observer. If it counted, the wrong digest would have two votes.
     told(votes, 1, RIGHT, RIGHT, WRONG, WRONG);
     expect(votes.judge(THREE).mismatches.map(({ id }) => id)).toEqual([3, 4]);
     const few = new DigestVotes();
@@ -61,7 +61,7 @@ describe('state digests', () => {
     expect([few.judge(THREE), few.compared]).toEqual([NOBODY, 0]);
   });
 
-  it('that differ are a dispute only once a voter that lags has had its time', () => {
+  it('that differ are a dispute only after the wait for a lagging voter', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, WRONG);
     told(votes, 2, RIGHT, WRONG);
@@ -75,19 +75,19 @@ describe('state digests', () => {
     });
   });
 
-  it('that are all different are a dispute that nobody can end', () => {
+  it('that all differ are a dispute', () => {
     const votes = new DigestVotes();
     for (const nth of [1, 2, 3]) told(votes, nth, RIGHT, WRONG, OTHER);
     expect(votes.judge(THREE)).toEqual({ mismatches: [], disputedSlot: EVERY });
   });
 
-  it('of one voter only, or of none, are no dispute, however long the others are silent', () => {
+  it('from at most one voter are never a dispute', () => {
     const votes = new DigestVotes();
     for (let nth = 1; nth < 10; nth++) told(votes, nth, RIGHT, null, null, WRONG);
     expect(votes.judge(THREE)).toEqual(NOBODY);
   });
 
-  it('count by the voters of now: a reconfiguration can make a majority, or end it', () => {
+  it('use the current voters, so a reconfiguration can create or remove a majority', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT, WRONG, WRONG, RIGHT, RIGHT);
     expect(votes.judge([1, 2, 3, 4]).mismatches).toEqual([]);
@@ -98,7 +98,7 @@ describe('state digests', () => {
     expect([fewer.judge([1, 2]), fewer.compared]).toEqual([NOBODY, 1]);
   });
 
-  it('of slots compared at different times are not mixed', () => {
+  it('of different slots are not compared', () => {
     const votes = new DigestVotes();
     told(votes, 1, RIGHT);
     told(votes, 2, WRONG, WRONG);
@@ -106,15 +106,15 @@ describe('state digests', () => {
     expect(votes.judge(THREE)).toEqual(NOBODY);
   });
 
-  it('take no more memory than so many slots do', () => {
+  it('are kept for a bounded number of slots', () => {
     const votes = new DigestVotes();
     for (let nth = 1; nth <= 10 * DIGESTS_MAX; nth++) told(votes, nth, RIGHT, WRONG);
-    // Too old to be kept: it decides nothing, and is not remembered.
+    // This digest is too old, so it is ignored.
     told(votes, 1, null, null, RIGHT);
     expect(votes.judge(THREE).disputedSlot).toBe((9 * DIGESTS_MAX + 1) * EVERY);
   });
 
-  it('are forgotten by another leadership', () => {
+  it('are cleared when the leader changes', () => {
     const votes = new DigestVotes();
     for (const nth of [1, 2, 3]) told(votes, nth, RIGHT, WRONG, OTHER);
     votes.clear();

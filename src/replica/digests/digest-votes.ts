@@ -1,46 +1,46 @@
-/** The digest of the state behind one slot. */
+/** The state digest after a slot was applied. */
 export interface StateDigest {
   readonly slot: number;
   readonly high: number;
   readonly low: number;
 }
 
-/** At every slot whose number this divides the replicas compare their states. */
+/** Replicas compare their states at every slot that is a multiple of this. */
 export const DIGEST_EVERY_SLOTS = 128;
-/** Slots of which digests are kept; a replica that lags further is compared at later ones. */
+/** Digests are kept for this many compared slots. A replica that lags more is checked later. */
 export const DIGESTS_MAX = 64;
-/** So many comparisons a replica that lags may miss before a dispute is taken to be one. */
+/** Comparisons to wait for a lagging voter before a disagreement counts as a dispute. */
 const PATIENCE = 2;
 
-/** A replica whose state is another than the majority's. */
+/** A replica whose digest differs from the majority's. */
 export interface Mismatch {
   readonly id: number;
-  /** What the majority has. */
+  /** The majority's digest. */
   readonly digest: StateDigest;
 }
 
 export interface Comparison {
   readonly mismatches: readonly Mismatch[];
-  /** The first slot at which states differ and none is a majority's; null: there is none. */
+  /** The first slot at which digests differ and none has a majority, or null. */
   readonly disputedSlot: number | null;
 }
 
 /**
- * The leader's comparison of state digests. Whoever differs from a majority of the voters
- * is wrong. Two of three that differ while the third is silent are a dispute: it may still come and
- * decide it, so it gets some slots of time.
+ * The leader's comparison of state digests. A replica that differs from a majority of the voters
+ * has diverged. If two of three voters differ, the third gets some slots to break the tie before
+ * the disagreement counts as a dispute.
  *
- * Only digests of the same slot are compared, so a replica that lags, or that skips slots because
- * it installs a snapshot, is judged late or not at that slot, and never wrongly.
+ * Only digests of the same slot are compared. A replica that lags, or skips slots by installing a
+ * snapshot, is therefore checked late but never wrongly.
  */
 export class DigestVotes {
-  /** Of each slot: who has which digest. */
+  /** By slot, then by server id. */
   private readonly slots = new Map<number, Map<number, StateDigest>>();
-  /** Of each slot: deviants that have been named already. */
+  /** By slot: the servers whose mismatch has already been returned. */
   private readonly named = new Map<number, Set<number>>();
   private newestSlot = 0;
   private agreedSlot = 0;
-  /** Slots at which a majority has been found to agree. */
+  /** The number of slots at which a majority agreed. */
   compared = 0;
 
   note(id: number, digest: StateDigest): void {
@@ -49,13 +49,13 @@ export class DigestVotes {
     const votes = this.slots.get(slot) ?? new Map<number, StateDigest>();
     votes.set(id, digest);
     this.slots.set(slot, votes);
-    // Told again by one that was not reached: it has to be named again.
+    // A resent digest means that the mismatch notice may have been lost, so send it again.
     this.named.get(slot)?.delete(id);
     this.newestSlot = Math.max(this.newestSlot, slot);
     this.prune();
   }
 
-  /** Another leadership compares anew, with what everyone then tells again. */
+  /** Called when the leader changes. All replicas then resend their digests. */
   clear(): void {
     this.slots.clear();
     this.named.clear();
@@ -63,7 +63,7 @@ export class DigestVotes {
     this.agreedSlot = 0;
   }
 
-  /** Only the voters make a majority; observers are held against it. */
+  /** Only voters count towards the majority. Observers are compared with it. */
   judge(voters: readonly number[]): Comparison {
     const mismatches: Mismatch[] = [];
     let disputedSlot: number | null = null;
@@ -81,7 +81,7 @@ export class DigestVotes {
     return { mismatches, disputedSlot };
   }
 
-  /** Whether two have told different digests of the same slot. */
+  /** Whether the two servers reported different digests for the same slot. */
   differ(one: number, other: number): boolean {
     for (const votes of this.slots.values()) if (differ(votes, [one, other])) return true;
     return false;

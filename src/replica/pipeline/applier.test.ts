@@ -10,7 +10,7 @@ import { State } from '../../state/state.ts';
 import { encodeCommand, openEpochBody } from '../../state/testing/commands.ts';
 import { Applier } from './applier.ts';
 
-/** An entry of marks, numbered from `first`. */
+/** An entry of chunk markers, numbered from `first`. */
 function entry(slot: number, first: number, count: number, kind: number = EntryKind.batch): Entry {
   const writer = new Writer();
   if (kind === EntryKind.configuration) {
@@ -40,8 +40,8 @@ class Bench {
   });
 }
 
-describe('applying what is decided', () => {
-  it('tells each outcome, each slot behind its last command, and the end', () => {
+describe('the applier', () => {
+  it('reports each outcome, each slot after its last command, and when it is idle', () => {
     const bench = new Bench();
     bench.applier.add([entry(1, 1, 2), entry(2, 3, 0), entry(3, 3, 1)]);
     expect([bench.told, bench.applier.isBusy]).toEqual([[], true]);
@@ -52,14 +52,14 @@ describe('applying what is decided', () => {
     expect(bench.told).toHaveLength(7);
   });
 
-  it('finds the commands behind the configuration that a stop-sign names', () => {
+  it('skips the configuration at the start of a stop-sign', () => {
     const bench = new Bench();
     bench.applier.add([entry(1, 5, 2, EntryKind.configuration)]);
     bench.applier.run();
     expect(bench.told).toEqual([5, 6, 'slot 1 1', 'idle']);
   });
 
-  it('lets others run after a slice of time, between two commands, and then goes on there', () => {
+  it('yields between two commands after a time slice, and resumes there', () => {
     const bench = new Bench();
     bench.onOutcome = (sequence) => {
       if (sequence === 16) bench.clock.advance(2.5);
@@ -67,7 +67,7 @@ describe('applying what is decided', () => {
     bench.applier.add([entry(1, 1, 200)]);
     bench.applier.run();
     expect([bench.told.length, bench.state.slot, bench.applier.isBusy]).toEqual([16, 0, true]);
-    // What is decided meanwhile waits behind.
+    // Entries that are decided in the meantime wait their turn.
     bench.applier.add([entry(2, 201, 1)]);
     bench.applier.run();
     expect(bench.told).toHaveLength(16);
@@ -89,7 +89,7 @@ describe('applying what is decided', () => {
     expect(bench.told).toHaveLength(1);
   });
 
-  it('does so between entries of a command each, too', () => {
+  it('also yields between entries that have one command each', () => {
     const bench = new Bench();
     bench.onOutcome = () => bench.clock.advance(0.5);
     bench.applier.add(Array.from({ length: 100 }, (_, i) => entry(i + 1, i + 1, 1)));
@@ -99,7 +99,7 @@ describe('applying what is decided', () => {
     expect([bench.state.slot, bench.told.at(-1)]).toEqual([100, 'idle']);
   });
 
-  it('stands still for good at what only a later version can follow, and says so once', () => {
+  it('stops at an entry that needs a higher feature level, and reports it once', () => {
     const bench = new Bench();
     const level = { kind: CommandKind.openEpoch, body: openEpochBody(false, LEVEL_SUPPORTED + 1) };
     const writer = new Writer();
@@ -112,7 +112,7 @@ describe('applying what is decided', () => {
     expect(bench.told).toEqual([1, 'slot 1 1', 'BehaviourLevelError']);
   });
 
-  it('knows about when an outcome came to be', () => {
+  it('records the approximate time of each outcome', () => {
     const bench = new Bench();
     bench.clock.advance(100);
     bench.applier.add([entry(1, 1, 1)]);

@@ -6,15 +6,15 @@ import { BehaviourLevelError } from '../../state/ensemble.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 
-/** Apply yields to the loop after this long, so that reads and pings wait no longer than that. */
+/** Apply yields to the event loop after this long, which bounds the delay of reads and pings. */
 const APPLY_SLICE_MS = 2;
 const CLOCK_EVERY_COMMANDS = 16;
 /** A long command, such as a large multi, counts as one more per 2 KiB. */
 const COMMAND_BYTES_LOG2 = 11;
 
-/** Applies decided entries in slices of time. Between two commands anything else may happen. */
+/** Applies decided entries in time slices. Other work can run between any two commands. */
 export class Applier {
-  /** About when the outcome that is being delivered came to be, on the monotonic clock. */
+  /** Approximate monotonic time at which the current outcome was applied. */
   appliedMs = 0;
   private readonly state: State;
   private readonly clock: Clock;
@@ -28,9 +28,9 @@ export class Applier {
   private readonly more: () => void = () => this.slice();
   private running = false;
   private deadlineMs = 0;
-  /** Commands since the clock was last asked, whichever entries they are of. */
+  /** Commands applied since the clock was last read, across entries. */
   private untimed = 0;
-  /** This slice has had its time. */
+  /** The current slice has passed its deadline. */
   private isLate = false;
 
   constructor(options: {
@@ -42,7 +42,7 @@ export class Applier {
     onEntry: (entry: Entry) => void;
     /** Everything that is decided has been applied. */
     onIdle: () => void;
-    /** The log asks for more than this version can do; nothing is applied any more. */
+    /** The log needs a higher feature level than this version supports. Applying stops. */
     onTooOld: (error: BehaviourLevelError) => void;
   }) {
     this.state = options.state;
@@ -71,7 +71,7 @@ export class Applier {
     this.isLate = false;
     this.running = true;
     while (this.decided.length > 0) {
-      // Between entries too: one that lags gets thousands at once, each with a command or two.
+      // Yield between entries too: a lagging replica receives thousands of tiny ones at once.
       if (this.isLate) {
         this.clock.afterTurn(this.more);
         return;
@@ -89,8 +89,8 @@ export class Applier {
   }
 
   /**
-   * As `apply`; null at an entry that only a later version can follow. Thrown on, the error would end
-   * the whole process, and with it whatever program has this server in it.
+   * Like `apply`, but returns null if the entry needs a higher feature level. An uncaught error
+   * would end the process, including an application that embeds this server.
    */
   private tryApply(entry: Entry): boolean | null {
     try {
@@ -102,7 +102,7 @@ export class Applier {
     }
   }
 
-  /** False if time ran out before the entry's last command; call again to go on. */
+  /** Returns false if time ran out before the entry's last command. Call again to continue. */
   private apply(entry: Entry): boolean {
     const { reader, command } = this;
     if (reader.bytes !== entry.body) openEntry(reader, entry);
@@ -126,6 +126,6 @@ export class Applier {
 /** Leaves the reader at the entry's first command. */
 export function openEntry(reader: Reader, { body, kind }: Entry): void {
   reader.reset(body, viewOf(body), 0, body.length);
-  // A stop-sign names the next configuration ahead of its commands.
+  // Skip the next configuration, which precedes a stop-sign's commands.
   if (kind === EntryKind.configuration) reader.skip(reader.i32());
 }

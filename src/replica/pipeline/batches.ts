@@ -8,12 +8,12 @@ import { Writer } from '../../base/writer.ts';
  * turns stay short, and the disk and the followers work on one batch while it hashes the next.
  */
 export const FULL_BATCH_BYTES = 65_536;
-/** Room for a command's length and header, and for a short body. */
+/** Space for a command's length, its header and a short body. */
 const HEADROOM_BYTES = 256;
 
 /**
- * Gathers commands: `length:i32 command` each. What has been taken stays untouched until it is
- * given back; then its buffer serves again.
+ * Collects commands into batches, each command as `length:i32 command`. A batch from `take` is not
+ * modified until `release`, after which its buffer is reused.
  */
 export class Batches {
   private filling = new Writer(4_096);
@@ -22,12 +22,12 @@ export class Batches {
   private sealedBytes = 0;
   private commandAt = -1;
 
-  /** Bytes gathered and not yet taken. */
+  /** Bytes collected and not yet taken. */
   get pendingBytes(): number {
     return this.sealedBytes + this.filling.at;
   }
 
-  /** Where the next command goes: write it, then call `close`. */
+  /** Returns the writer for the next command. Write the command, then call `close`. */
   open(expectedBytes = 0): Writer {
     assert(this.commandAt < 0, 'one command at a time');
     this.makeRoom(expectedBytes);
@@ -41,14 +41,14 @@ export class Batches {
     this.commandAt = -1;
   }
 
-  /** Takes over whole commands, lengths included; returns the writer that got them, at its end. */
+  /** Appends whole commands, including their lengths. Returns the writer, positioned after them. */
   add(commands: Uint8Array, from: number, to: number): Writer {
     this.makeRoom(to - from);
     this.filling.raw(commands, from, to);
     return this.filling;
   }
 
-  /** The oldest batch that holds something, or null; give it back with `release`. */
+  /** The oldest non-empty batch, or null. Return it with `release`. */
   take(): Writer | null {
     const oldest = this.sealed.shift();
     if (oldest !== undefined) {
@@ -63,12 +63,12 @@ export class Batches {
 
   release(batch: Writer): void {
     batch.clear();
-    // A batch that one huge command blew up is not kept: memory stays bounded by what is usual.
+    // Do not keep a buffer that a huge command enlarged, so that idle memory stays bounded.
     if (batch.bytes.length <= 2 * BATCH_BYTES_MAX && this.free.length < 4) this.free.push(batch);
     else writeBuffers.release(batch);
   }
 
-  /** Forgets all that was gathered. */
+  /** Discards all batches that have not been taken. */
   clear(): void {
     this.filling.clear();
     this.sealed.length = 0;

@@ -21,7 +21,7 @@ export interface DeliveryOptions {
   readonly proposals: ProposalQueue;
   readonly outbox: Outbox;
   readonly relay: Relay;
-  /** Something may be confirmed or sent now that waited for a mark. */
+  /** A chunk marker was applied, which may unblock confirmations or held-back chunks. */
   readonly onMark: () => void;
   /** A soft quota is exceeded; valid during the call. */
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
@@ -29,7 +29,7 @@ export interface DeliveryOptions {
   readonly audit?: { applied(outcome: Outcome): void } | undefined;
 }
 
-/** Tells everyone whom it concerns what became of a command. */
+/** Passes each command's outcome to watches, sessions, the audit log and the outbox. */
 export class Delivery {
   private readonly options: DeliveryOptions;
 
@@ -38,8 +38,8 @@ export class Delivery {
   }
 
   /**
-   * Watch events first, then the reply: a client never reads a change before its event. `appliedMs`
-   * is about when it came to be.
+   * Sends watch events before the reply, so that a client never reads a change before its event.
+   * `appliedMs` is the approximate time at which the command was applied.
    */
   deliver(outcome: Outcome, appliedMs: number): void {
     const { stats, digestPoints, watches, leadership, state } = this.options;
@@ -90,7 +90,7 @@ export class Delivery {
   private deliverMark({ sessionHigh, sessionLow, sequence }: Outcome): void {
     const { serverId, proposals, outbox, leadership, relay, state, onMark } = this.options;
     if (sessionHigh !== serverId) {
-      // The slot that is being applied is the one behind the last that was.
+      // `state.slot` is the last completed slot, so the marker is in the next one.
       relay.marked(sessionHigh, sequence, state.slot + 1);
       if (relay.chunks.isHeldBack) onMark();
       return;

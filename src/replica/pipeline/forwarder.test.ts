@@ -54,7 +54,7 @@ function voter() {
     relayEpoch++;
   };
   follow();
-  /** What leaves for the leader in a turn in which these have come. */
+  /** Relays these chunks, runs a turn, and returns what was sent to the leader. */
   const passedOn = (origin = 0, numbers: number[] = [], bytes = MEGABYTE): string[] => {
     for (const number of numbers) forwarder.relayChunk(origin, relayEpoch, number, chunkOf(bytes));
     forwarder.route();
@@ -63,8 +63,8 @@ function voter() {
   return { relay, observers, link, follow, passedOn };
 }
 
-describe('what observers send', () => {
-  it('leaves their voter as it is applied, or its votes would wait behind all of it', () => {
+describe('chunks from observers', () => {
+  it('are sent only as earlier ones are applied, so that they do not delay votes', () => {
     const { relay, passedOn } = voter();
     expect(passedOn(300, [1, 2, 3, 4, 5])).toHaveLength(5);
     expect(passedOn(301, [1, 2, 3, 4])).toEqual(['301: 1', '301: 2']);
@@ -74,20 +74,20 @@ describe('what observers send', () => {
     expect(relay.chunks.isHeldBack).toBe(false);
   });
 
-  it('leaves as the connection to the leader takes it, too', () => {
+  it('are sent only as fast as the connection to the leader accepts them', () => {
     const { link, passedOn } = voter();
     link.room = 1;
     expect([passedOn(300, [1, 2]), passedOn(), passedOn()]).toEqual([['300: 1'], ['300: 2'], []]);
   });
 
-  it('leaves alone if it is longer than all that may be under way', () => {
+  it('are sent singly if they exceed the limit of bytes in flight', () => {
     const { relay, passedOn } = voter();
     expect(passedOn(300, [1, 2], 9 * MEGABYTE)).toEqual(['300: 1']);
     relay.marked(300, 1, 9);
     expect(passedOn()).toEqual(['300: 2']);
   });
 
-  it('is forgotten where it waits if they go, or have to send all of it again', () => {
+  it('are dropped if the observer disconnects or must resend', () => {
     const { relay, observers, follow, passedOn } = voter();
     passedOn(300, [1, 2, 3, 4, 5, 6, 7, 8]);
     passedOn(301, [1]);
@@ -100,7 +100,7 @@ describe('what observers send', () => {
     expect(passedOn(301, [1, 2])).toEqual(['301: 1', '301: 2']);
   });
 
-  it('counts once when the leader takes what came twice for one', () => {
+  it('are released by one marker if the leader dropped a duplicate', () => {
     const { relay, passedOn } = voter();
     passedOn(300, [1, 2, 3]);
     passedOn(300, [1, 2, 3]);

@@ -26,8 +26,8 @@ export interface ForwarderOptions {
 }
 
 /**
- * What goes from here to whoever leads: what this replica's connections want, and what the
- * observers want that hang on it. On the leader itself it is a call.
+ * Sends the leader the commands, session reports and read index requests of this replica and of its
+ * dynamic observers. On the leader itself, it makes direct calls.
  */
 export class Forwarder {
   leaderId: number | null = null;
@@ -38,7 +38,7 @@ export class Forwarder {
     this.options = options;
   }
 
-  /** What has gathered in this turn leaves. */
+  /** Sends what has accumulated in this turn. */
   route(): void {
     const { leaderId, leaderBallot } = this;
     const { outbox, relay, peers } = this.options;
@@ -56,8 +56,8 @@ export class Forwarder {
   }
 
   /**
-   * A chunk of an observer, which leaves with the next turn at the earliest. False if it holds no
-   * commands: that is found out here, because the leader would take it for this replica's fault.
+   * Queues an observer's chunk, which is sent in the next turn at the earliest. Returns false if it
+   * is malformed. That is checked here because the leader would blame this replica.
    */
   relayChunk(origin: number, relayEpoch: number, number: number, bytes: Uint8Array): boolean {
     const { proposals, relay, serverId } = this.options;
@@ -70,18 +70,18 @@ export class Forwarder {
     return true;
   }
 
-  /** Tells the leader which sessions live here. */
+  /** Reports this replica's active sessions to the leader. */
   reportTouches(): void {
     const { paxos, freshness, sessions, relay, serverId, clock } = this.options;
     if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
     const report = freshness.report(sessions.values(), clock.monotonicMs());
     if (report === null) return;
-    // A leader hears its own sessions itself, and asks only whether it still leads.
+    // The leader tracks its own sessions directly. Its report only confirms that it still leads.
     const touches = this.leaderId === serverId ? [] : report.sessions;
     this.report(report.number, [...touches, ...relay.takeReport(report.number)]);
   }
 
-  /** Observers wait no longer than a tick: what they have said is old enough as it is. */
+  /** Sends the observers' reports within a tick, because the extra hop has already delayed them. */
   relayReports(): void {
     const { freshness, relay } = this.options;
     if (this.leaderId === null || !relay.hasReports || !this.mayReport) return;
@@ -96,7 +96,7 @@ export class Forwarder {
     else proposals.arrive(leaderId, number, commands.bytes, commands.view, 0, commands.at);
   }
 
-  /** A leader that has not opened yet has no quorum that it could ask. */
+  /** A leader cannot confirm its leadership with a quorum until it has opened. */
   private get mayAsk(): boolean {
     const { serverId, paxos } = this.options;
     return this.leaderId !== serverId || paxos.isOpen;

@@ -17,7 +17,7 @@ function valueIn(commands: Writer): number {
   return commands.view.getInt32(4);
 }
 
-test('a chunk sent again keeps its bytes after its first copy was applied: the intake refers to them', () => {
+test('a resent chunk keeps its bytes after its first copy is applied', () => {
   const outbox = new Outbox(100);
   submit(outbox, 1);
   const first = take(outbox);
@@ -31,7 +31,7 @@ test('a chunk sent again keeps its bytes after its first copy was applied: the i
   expect(valueIn(again.commands)).toBe(1);
 });
 
-test('the buffer of a chunk that was sent once serves again', () => {
+test('the buffer of a chunk that was sent once is reused', () => {
   const outbox = new Outbox(100);
   submit(outbox, 1);
   const first = take(outbox);
@@ -42,7 +42,7 @@ test('the buffer of a chunk that was sent once serves again', () => {
   expect(take(outbox).commands).toBe(first.commands);
 });
 
-test('chunks behind those that were sent again serve again', () => {
+test('the buffers of chunks that follow resent ones are reused', () => {
   const outbox = new Outbox(100);
   submit(outbox, 1);
   take(outbox);
@@ -57,7 +57,7 @@ test('chunks behind those that were sent again serve again', () => {
   expect(take(outbox).commands).toBe(second.commands);
 });
 
-test('a chunk that was sent before the last rewind but one is still known as repeated', () => {
+test('a chunk still counts as resent after a second rewind', () => {
   const outbox = new Outbox(100);
   submit(outbox, 1);
   take(outbox);

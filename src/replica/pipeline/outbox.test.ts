@@ -17,7 +17,7 @@ function numbers(outbox: Outbox): number[] {
   return all(outbox).map(({ number }) => number);
 }
 
-/** An outbox with three chunks under way, numbered from 7. */
+/** An outbox with three chunks in flight, numbered from 7. */
 function inFlight(): Outbox {
   const outbox = new Outbox(7);
   for (let i = 0; i < 3; i++) {
@@ -27,8 +27,8 @@ function inFlight(): Outbox {
   return outbox;
 }
 
-describe('what waits for its leader', () => {
-  it('leaves once, with all that gathered in one turn', () => {
+describe('the outbox', () => {
+  it('sends the commands of one turn as one chunk, once', () => {
     const outbox = new Outbox(7);
     put(outbox, 1);
     put(outbox, 2);
@@ -37,14 +37,14 @@ describe('what waits for its leader', () => {
     expect(outbox.next()).toBeNull();
   });
 
-  it('is sent again from the first on, in the same order, when the leader is another', () => {
+  it('resends all chunks in order after a leader change', () => {
     const outbox = inFlight();
     outbox.rewind();
     put(outbox, 9);
     expect(numbers(outbox)).toEqual([7, 8, 9, 10]);
   });
 
-  it('stays as it is until it has been applied', () => {
+  it('does not modify a chunk until it is applied', () => {
     const outbox = new Outbox(7);
     put(outbox, 1);
     const chunk = outbox.next();
@@ -55,7 +55,7 @@ describe('what waits for its leader', () => {
     expect(outbox.next()).toBe(chunk);
   });
 
-  it('is kept no longer than until a mark behind it has been applied', () => {
+  it('drops a chunk once its marker or a later one is applied', () => {
     const outbox = inFlight();
     expect([outbox.isEmpty, outbox.pendingBytes]).toEqual([false, 36]);
     outbox.release(8);
@@ -66,31 +66,31 @@ describe('what waits for its leader', () => {
     expect([outbox.isEmpty, outbox.pendingBytes]).toEqual([true, 0]);
   });
 
-  it('goes on behind what was released while part of it had been sent again', () => {
+  it('continues after the released chunks when a marker arrives during a resend', () => {
     const outbox = inFlight();
     outbox.rewind();
     outbox.next();
     outbox.next();
-    // Both were decided under the leader before.
+    // Both were decided under the previous leader.
     outbox.release(7);
     expect(numbers(outbox)).toEqual([9]);
   });
 
-  it('is not sent again when it turns out to be decided before its turn comes', () => {
+  it('does not resend a chunk that is applied before its turn', () => {
     const outbox = inFlight();
     outbox.rewind();
     outbox.release(8);
     expect(numbers(outbox)).toEqual([9]);
   });
 
-  it('is not taken for done by the mark of an earlier life', () => {
+  it('ignores the marker of an earlier instance', () => {
     const outbox = inFlight();
     outbox.release(1_000);
     outbox.release(3);
     expect(outbox.pendingBytes).toBe(36);
   });
 
-  it('never leaves all at once, but as it is applied, however much has gathered', () => {
+  it('limits the bytes in flight, however many are queued', () => {
     const outbox = new Outbox(0);
     for (let i = 0; i < 20; i++) put(outbox, i, BATCH_BYTES_MAX);
     for (let i = 0; i < 2; i++) {
@@ -108,7 +108,7 @@ describe('what waits for its leader', () => {
     expect(outbox.isHeldBack).toBe(false);
   });
 
-  it('leaves alone if it is longer than all that may be under way', () => {
+  it('sends a chunk singly if it exceeds the limit of bytes in flight', () => {
     const outbox = new Outbox(0);
     for (let i = 0; i < 2; i++) put(outbox, i, 10 * BATCH_BYTES_MAX);
     expect(numbers(outbox)).toEqual([0]);
@@ -116,7 +116,7 @@ describe('what waits for its leader', () => {
     expect(numbers(outbox)).toEqual([1]);
   });
 
-  it('leaves in chunks that a frame can hold', () => {
+  it('makes chunks that fit in a frame', () => {
     const outbox = new Outbox(0);
     for (let i = 0; i < 5; i++) put(outbox, i, BATCH_BYTES_MAX / 2);
     expect(numbers(outbox)).toEqual([0, 1, 2]);

@@ -2,7 +2,7 @@ import { COMMANDS_UNDER_WAY_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
 import { Batches } from './batches.ts';
 
-/** Commands of one turn, on their way to the leader. */
+/** The commands of one turn, sent to the leader together. */
 export interface Chunk {
   readonly number: number;
   /** `length:i32 command` each. */
@@ -10,13 +10,12 @@ export interface Chunk {
 }
 
 /**
- * The commands of this replica's connections, kept until they have been applied here. A leader that
- * dies takes what it had not replicated with it; then all that is kept goes to the next one, in the
- * same order from the first on. What the old one did get replicated is applied before, and apply
- * ignores the repeat.
+ * Keeps the commands of this replica's connections until they are applied locally. A failed leader
+ * loses what it had not replicated, so all kept commands are resent to the next one, in order. If
+ * the old leader had replicated some, apply ignores the duplicates.
  *
- * The leader puts a mark behind each chunk. A mark that is applied here proves that everything up
- * to it was applied before it.
+ * The leader appends a marker to each chunk. Once the marker is applied locally, so are that chunk
+ * and all earlier ones.
  */
 export class Outbox {
   private readonly gathering = new Batches();
@@ -25,15 +24,15 @@ export class Outbox {
   /** How many of `chunks` have been handed out since the last `rewind`. */
   private sent = 0;
   private sentBytes = 0;
-  /** True while the next chunk waits until some of those under way have been applied. */
+  /** True while the next chunk waits for chunks in flight to be applied. */
   isHeldBack = false;
-  /** The highest number that has been handed out more than once. */
+  /** The highest chunk number that may have been sent more than once. */
   private repeated = Number.NEGATIVE_INFINITY;
   private nextNumber: number;
 
   /**
-   * `firstNumber` has to differ between lives of a replica: a mark of an earlier one may still be
-   * applied, and must not be taken for one of this.
+   * `firstNumber` must differ between instances of a replica. A marker of an earlier instance may
+   * still be applied, and must not match a chunk of this one.
    */
   constructor(firstNumber: number) {
     this.nextNumber = firstNumber;
@@ -48,7 +47,7 @@ export class Outbox {
     return this.chunks.length === 0 && this.gathering.pendingBytes === 0;
   }
 
-  /** Where the next command goes: write it, then call `close`. */
+  /** Returns the writer for the next command. Write the command, then call `close`. */
   open(expectedBytes = 0): Writer {
     return this.gathering.open(expectedBytes);
   }
@@ -57,7 +56,7 @@ export class Outbox {
     this.gathering.close();
   }
 
-  /** The next chunk to be sent, or null. It stays untouched until it is released. */
+  /** The next chunk to send, or null. It is not modified until it is released. */
   next(): Chunk | null {
     const chunk = this.chunks[this.sent] ?? this.gather();
     const bytes = this.sentBytes + (chunk?.commands.at ?? 0);
@@ -68,7 +67,7 @@ export class Outbox {
     return chunk;
   }
 
-  /** There is another leader, or another way to it: everything is sent again. */
+  /** Resends all chunks. Called for a new leader or a new connection to it. */
   rewind(): void {
     const last = this.chunks[this.sent - 1]?.number ?? this.repeated;
     this.repeated = Math.max(this.repeated, last);
@@ -77,12 +76,12 @@ export class Outbox {
   }
 
   /**
-   * Everything up to this chunk has been applied. A number of an earlier life means nothing.
+   * Drops the chunks up to `number`, which are applied. Ignores numbers of earlier instances.
    *
-   * The buffer of a chunk that was sent again is left to the collector. This replica sends chunk
-   * 7 to leader A, which replicates it and dies; this replica leads next, and chunk 7 waits in its
-   * own intake, by reference, while the disk is busy. Now A's copy is applied, with its mark. Were
-   * the buffer used again, the intake would propose whatever the next commands have left in it.
+   * The buffer of a resent chunk is not reused. Suppose this replica sends chunk 7 to leader A,
+   * which replicates it and crashes. This replica leads next, and its proposal queue holds chunk 7
+   * by reference while the disk is busy. Now A's copy and its marker are applied. If the buffer
+   * were reused, the queue would propose whatever later commands had written into it.
    */
   release(number: number): void {
     const index = this.chunks.findIndex((chunk) => chunk.number === number);

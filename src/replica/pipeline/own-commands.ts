@@ -4,7 +4,7 @@ import { Identities } from '../../state/identities.ts';
 import type { Attachment } from '../sessions/attachment.ts';
 import type { Outbox } from './outbox.ts';
 
-/** Writes the commands of this replica's connections. Time and flags are the leader's to stamp. */
+/** Encodes the commands of this replica's connections. The leader sets their time and flags. */
 export class OwnCommands {
   private readonly outbox: Outbox;
   private readonly onCommand: () => void;
@@ -15,7 +15,7 @@ export class OwnCommands {
     this.onCommand = onCommand;
   }
 
-  /** A session is to be opened or attached. */
+  /** Starts a command that opens or attaches a session. */
   begin(kind: number, high: number, low: number, generation: number, number: number): Writer {
     const { header } = this;
     header.opcode = 0;
@@ -27,7 +27,7 @@ export class OwnCommands {
     return this.encode(kind, Identities.none);
   }
 
-  /** Submits a write; its outcome comes by `onOutcome`, in the order of submission. */
+  /** Submits a write. Outcomes arrive through `onOutcome`, in submission order. */
   write(
     attachment: Attachment,
     opcode: number,

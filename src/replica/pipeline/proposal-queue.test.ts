@@ -64,19 +64,19 @@ function taken(proposals: ProposalQueue): CommandHeader[] {
   return batch === null ? [] : headers(batch.written().slice());
 }
 
-/** Kinds of what is taken, and a number that tells them apart. */
+/** The kind and sequence number of each command that the queue hands out. */
 function told(proposals: ProposalQueue): [number, number][] {
   return taken(proposals).map(({ kind, sequence }) => [kind, sequence]);
 }
 
-describe('what arrives at the leader', () => {
-  it('fits a record of the log with what has gathered, however long requests may be', () => {
+describe('the proposal queue', () => {
+  it('makes batches that fit a log record, even with the largest request', () => {
     const body = (bytes: number) => ({ ...write(1), body: new Uint8Array(bytes) });
     const emptyBytes = chunkOf(body(0)).length;
     const probe = intakeAt();
     arrive(probe, 2, 1, chunkOf(body(0)));
     const markBytes = (probe.take()?.at ?? 0) - emptyBytes;
-    // One byte less than what closes a batch, here and at the replica that sent the longest one.
+    // Both the leader's batch and the sender's chunk are one byte short of being closed.
     const gathered = body(FULL_BATCH_BYTES - 1 - emptyBytes - markBytes);
     const sentAhead = body(BATCH_BYTES_MAX - 1 - emptyBytes);
     const longest = body(JUTE_MAXBUFFER_MAX + IDENTITIES_BYTES_MAX);
@@ -88,7 +88,7 @@ describe('what arrives at the leader', () => {
     expect(batchBytes).toBeLessThanOrEqual(LOG_BODY_BYTES_MAX);
   });
 
-  it('is refused if it would end every server that writes or applies it', () => {
+  it('rejects a chunk that would crash the servers that log or apply it', () => {
     const identitiesLengthAt = 4 + COMMAND_HEADER_BYTES - 4;
     for (const length of [-1, 1_000]) {
       const bytes = chunkOf(write(1));
@@ -99,7 +99,7 @@ describe('what arrives at the leader', () => {
     expect(arrive(intakeAt(), 300, 1, tooLong)).toBe(false);
   });
 
-  it('is kept once, however often its sender has to send it again', () => {
+  it('keeps one copy of a resent chunk', () => {
     const proposals = intakeAt();
     const [first, second] = [chunkOf(write(1), write(2)), chunkOf(write(3))];
     for (let i = 0; i < 100; i++) {
@@ -111,7 +111,7 @@ describe('what arrives at the leader', () => {
     expect(writes.map(([, sequence]) => sequence)).toEqual([1, 2, 3]);
   });
 
-  it('gets time and configuration of the leader, and a mark behind each chunk', () => {
+  it("sets the leader's time and flags, and appends a marker to each chunk", () => {
     const proposals = intakeAt();
     arrive(proposals, 3, 77, chunkOf({ ...write(1), timeMs: 1, flags: 128 }, write(2)));
     const commands = taken(proposals);
@@ -125,7 +125,7 @@ describe('what arrives at the leader', () => {
     expect([mark?.kind, mark?.sessionHigh, mark?.sequence]).toEqual([CommandKind.mark, 3, 77]);
   });
 
-  it('keeps its order, chunk by chunk, and is counted until it is taken', () => {
+  it('keeps chunks in order, and counts their bytes until they are taken', () => {
     const proposals = intakeAt();
     const chunk = chunkOf(write(1));
     arrive(proposals, 2, 5, chunk);
@@ -142,7 +142,7 @@ describe('what arrives at the leader', () => {
     expect(proposals.pendingBytes).toBe(0);
   });
 
-  it('is refused unless it consists of whole commands that clients can cause', () => {
+  it('accepts only whole commands of the kinds that clients can cause', () => {
     const proposals = intakeAt();
     const good = chunkOf(write(1));
     const longer = good.slice();
@@ -162,7 +162,7 @@ describe('what arrives at the leader', () => {
     expect(arrive(proposals, 2, 1, good)).toBe(true);
   });
 
-  it('stops at a reconfiguration, which gets a slot of its own, until that was dealt with', () => {
+  it('holds later commands until a reconfig has got its own slot', () => {
     const proposals = intakeAt();
     arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
     arrive(proposals, 3, 6, chunkOf(write(1)));
@@ -185,7 +185,7 @@ describe('what arrives at the leader', () => {
     ]);
   });
 
-  it('has its mark behind a reconfiguration that ends it, so that this is not lost with a leader', () => {
+  it('puts the marker after a final reconfig, so that a failover cannot lose it', () => {
     const proposals = intakeAt();
     arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig)));
     expect(told(proposals)).toEqual([[CommandKind.write, 1]]);
@@ -194,7 +194,7 @@ describe('what arrives at the leader', () => {
     expect(told(proposals)).toEqual([[CommandKind.mark, 5]]);
   });
 
-  it('lets commands of the leader itself pass a reconfiguration that waits', () => {
+  it("lets the leader's own commands overtake a waiting reconfig", () => {
     const proposals = intakeAt();
     arrive(proposals, 2, 5, chunkOf(write(1, Op.reconfig)));
     expect(told(proposals)).toEqual([]);
@@ -209,7 +209,7 @@ describe('what arrives at the leader', () => {
     ]);
   });
 
-  it('is forgotten up to the chunk that is known to be applied, and only that of its sender', () => {
+  it("drops one sender's chunks up to the applied one", () => {
     const proposals = intakeAt();
     for (const number of [5, 6, 7]) arrive(proposals, 2, number, chunkOf(write(number)));
     arrive(proposals, 3, 6, chunkOf(write(1)));
@@ -227,7 +227,7 @@ describe('what arrives at the leader', () => {
     expect(proposals.pendingBytes).toBe(0);
   });
 
-  it('is forgotten as a whole by one who leads no more', () => {
+  it('drops everything when leadership is lost', () => {
     const proposals = intakeAt();
     arrive(proposals, 2, 5, chunkOf(write(1), write(2, Op.reconfig), write(3)));
     proposals.take();

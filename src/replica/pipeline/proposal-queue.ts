@@ -7,13 +7,13 @@ import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/co
 import { Identities } from '../../state/identities.ts';
 import { Batches, FULL_BATCH_BYTES } from './batches.ts';
 
-/** Where the header of a command holds what the leader stamps. */
+/** Offsets in a command's header. The leader sets the flags and the time. */
 const FLAGS_AT = 2;
 const OPCODE_AT = 4;
 const TIME_AT = 32;
 const IDENTITIES_LENGTH_AT = 40;
 const LENGTH_BYTES = 4;
-/** A record of the log has to hold it behind a batch that is almost full. */
+/** A chunk added to an almost full batch must still fit in one log record. */
 const CHUNK_BYTES_MAX = LOG_BODY_BYTES_MAX - BATCH_BYTES_MAX;
 
 /** Commands that a replica sent to the leader. */
@@ -25,18 +25,18 @@ interface Arrival {
   readonly to: number;
   /** Pooled memory that holds `bytes`, released once they are copied. */
   readonly buffer: Writer | undefined;
-  /** What is before has been taken. */
+  /** The offset of the first command that has not been taken. */
   at: number;
 }
 
-/** A command that has to have a slot of its own. */
+/** A reconfig command, which needs a slot of its own. */
 export interface PendingReconfig {
   readonly bytes: Uint8Array;
 }
 
 /**
- * The leader's side of every outbox, its own included: chunks become batches. It stamps what the
- * leader decides, time and configuration, and nothing else is changed.
+ * On the leader, turns the chunks of all replicas, including its own, into batches. It sets each
+ * command's time and flags, and changes nothing else.
  */
 export class ProposalQueue {
   private readonly clock: Clock;
@@ -45,7 +45,7 @@ export class ProposalQueue {
   private readonly header = new CommandHeader();
   private arrivals: Arrival[] = [];
   private bytesWaiting = 0;
-  /** What comes behind waits until this one has been dealt with. */
+  /** Later chunks wait until this reconfig has been proposed. */
   private held: PendingReconfig | null = null;
 
   constructor(clock: Clock, flags: number) {
@@ -58,15 +58,15 @@ export class ProposalQueue {
     return this.batches.pendingBytes + this.bytesWaiting;
   }
 
-  /** A reconfiguration that waits for a slot of its own; ask when `take` has no more. */
+  /** A reconfig that waits for its own slot. Check it when `take` returns null. */
   get pendingReconfig(): PendingReconfig | null {
     return this.held;
   }
 
   /**
-   * Takes a chunk; the bytes must not change until it has been given out or `forget`. False if
-   * they are no commands, or such as only a leader may propose. What is here already is not kept
-   * twice: a replica whose connection ends again and again sends all that waits each time.
+   * Queues a chunk, whose bytes must not change until it is taken or forgotten. Returns false if it
+   * is malformed or has commands that only a leader may propose. A chunk that is already queued is
+   * ignored, because a replica resends its whole outbox at every reconnection.
    */
   arrive(
     origin: number,
@@ -84,7 +84,7 @@ export class ProposalQueue {
     return true;
   }
 
-  /** The leader's own command: write the body, then call `end`. */
+  /** Starts a command of the leader itself. Write the body, then call `end`. */
   begin(
     kind: number,
     high: number,
@@ -112,7 +112,7 @@ export class ProposalQueue {
     this.batches.close();
   }
 
-  /** The next batch, or null; give it back with `release`. */
+  /** The next batch, or null. Return it with `release`. */
   take(): Writer | null {
     this.fill();
     return this.batches.take();
@@ -122,17 +122,17 @@ export class ProposalQueue {
     this.batches.release(batch);
   }
 
-  /** The solitary command has been dealt with. */
+  /** Continues after the pending reconfig has been proposed. */
   resume(): void {
     this.held = null;
   }
 
   /**
-   * Everything that `origin` had sent up to this chunk has been applied: what is still here of it
-   * was sent again. It must go before its bytes do. With a chunk that this replica had proposed as
-   * the leader before, lost, and led again, the chunk is here for the second time when the first is
-   * decided by what the others promised; the outbox then gives its buffer to the next commands, and
-   * what this one would take from it later begins anywhere in the middle of them.
+   * Drops the queued chunks of `origin` up to `number`. They are applied, so these are duplicates.
+   *
+   * Call this before the outbox reuses their buffers. If this replica proposes a chunk, loses the
+   * leadership and regains it, the chunk is queued again while its first copy is decided from the
+   * promises. After reuse, the queue would read from the middle of unrelated commands.
    */
   forget(origin: number, number: number): void {
     const { arrivals } = this;
@@ -144,7 +144,7 @@ export class ProposalQueue {
     });
   }
 
-  /** This replica leads no more: those who sent will send again to whoever does. */
+  /** Called when leadership is lost. The senders resend their chunks to the next leader. */
   clear(): void {
     this.arrivals = [];
     this.bytesWaiting = 0;
@@ -157,7 +157,7 @@ export class ProposalQueue {
       const arrival = this.arrivals[0];
       if (arrival === undefined) return;
       if (arrival.at < arrival.to) this.copy(arrival);
-      // The mark says that all of the chunk was applied before it: what is held is part of it.
+      // The marker must follow the whole chunk, including a held reconfig.
       if (this.held !== null || arrival.at < arrival.to) continue;
       this.arrivals.shift();
       if (arrival.buffer !== undefined) writeBuffers.release(arrival.buffer);
@@ -166,7 +166,7 @@ export class ProposalQueue {
     }
   }
 
-  /** Copies up to the next solitary command, or holds that if it comes first. */
+  /** Copies commands up to the next reconfig, or holds the reconfig if it comes first. */
   private copy(arrival: Arrival): void {
     const { bytes, view, at, to } = arrival;
     let taken = 0;
@@ -189,8 +189,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Stamps the commands in the last `length` bytes written, up to one that has to be solitary: that
-   * one and what is behind it are taken back. Returns how many bytes stay.
+   * Sets the flags and time of the commands in the last `length` bytes written. Truncates the
+   * writer at the first reconfig. Returns the number of bytes kept.
    */
   private stamp(writer: Writer, length: number): number {
     const { view, at: end } = writer;
@@ -211,8 +211,8 @@ export class ProposalQueue {
 }
 
 /**
- * Whether the bytes are whole commands, all of kinds that come from clients. One with a header that
- * apply can't read would end every server, and again at each start: it is in the log by then.
+ * Whether the bytes are whole commands of the kinds that clients can cause. If a header that apply
+ * cannot decode reached the log, it would crash every server, and again at each restart.
  */
 export function areSubmittable(view: DataView, from: number, to: number): boolean {
   if (to - from > CHUNK_BYTES_MAX) return false;

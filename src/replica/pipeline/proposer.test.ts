@@ -13,7 +13,7 @@ import { ReplicaStats } from '../stats.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 import { Proposer } from './proposer.ts';
 
-/** A leader's proposer, and a consensus that only notes what it is given. */
+/** A proposer with a fake Paxos core that records the proposals. */
 class Bench {
   readonly clock: SimClock = new SimClock(9_000);
   readonly proposals: ProposalQueue = new ProposalQueue(this.clock, 0);
@@ -74,7 +74,7 @@ describe('a leader proposes', () => {
     expect(bench.proposed.map(({ kind }) => kind)).toEqual([EntryKind.opening, EntryKind.batch]);
   });
 
-  it('a batch only while the disk is idle: while it works the next one gathers', () => {
+  it('a batch only while the disk is idle', () => {
     const bench = new Bench();
     bench.arrive(WRITE);
     expect(bench.proposer.propose(false)).toBe(false);
@@ -82,7 +82,7 @@ describe('a leader proposes', () => {
     expect([bench.proposer.propose(true), bench.proposer.propose(true)]).toEqual([true, false]);
   });
 
-  it('no third batch before the first is decided, so that it gathers more', () => {
+  it('no third batch until the first is decided', () => {
     const bench = new Bench();
     bench.paxos.decidedSlot = 0;
     const proposeOne = (): boolean => {
@@ -97,7 +97,7 @@ describe('a leader proposes', () => {
     expect(bench.lastBody.length).toBe(2 * length);
   });
 
-  it('a full batch at once, however many are not decided', () => {
+  it('a full batch immediately, however many are undecided', () => {
     const bench = new Bench();
     bench.paxos.decidedSlot = 0;
     const filled = { ...WRITE, body: new Uint8Array(BATCH_BYTES_MAX) };
@@ -107,11 +107,11 @@ describe('a leader proposes', () => {
     }
   });
 
-  it('a reconfiguration in a slot of its own, once all before it is applied', () => {
+  it('a reconfig in its own slot, once all earlier slots are applied', () => {
     const bench = new Bench();
     bench.arrive(WRITE, RECONFIG, { ...WRITE, sequence: 3 });
     expect(bench.proposer.propose(true)).toBe(true);
-    // The batch ahead of it has slot 1: what it changes decides what becomes of the reconfig.
+    // The reconfig's outcome depends on the batch in slot 1.
     expect(bench.proposer.propose(true)).toBe(false);
     bench.state.applied(1);
     expect(bench.proposer.propose(true)).toBe(true);
@@ -120,7 +120,7 @@ describe('a leader proposes', () => {
     expect(bench.proposed).toHaveLength(3);
   });
 
-  it('from a buffer that serves again only when nobody refers to it any more', () => {
+  it('from buffers that are reused only when nothing refers to them', () => {
     const bench = new Bench();
     const buffers: ArrayBufferLike[] = [];
     const next = (): void => {
@@ -130,7 +130,7 @@ describe('a leader proposes', () => {
     };
     next();
     next();
-    // Applied here, but a follower may still have to be sent the first one.
+    // Both are applied here, but Paxos still keeps the first for a follower.
     bench.proposer.release(2);
     next();
     expect(new Set(buffers).size).toBe(3);
@@ -142,7 +142,7 @@ describe('a leader proposes', () => {
     expect(buffers.slice(3)).toContain(buffers[0]);
   });
 
-  it('from buffers that never serve again after its leadership: their entries may yet be decided', () => {
+  it('from buffers that are never reused after leadership is lost', () => {
     const bench = new Bench();
     bench.arrive(WRITE);
     bench.proposer.propose(true);

@@ -11,9 +11,8 @@ import { FULL_BATCH_BYTES } from './batches.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
 /**
- * So many slots may wait for their decision at once. What comes meanwhile makes the next batch
- * larger, which costs all replicas less than more batches would: each takes a synced write
- * and several messages on every one of them.
+ * The number of undecided slots at which a batch waits until it is full. Larger batches are cheaper
+ * than more batches, since each costs every replica a synced write and several messages.
  */
 const SLOTS_UNDECIDED_MAX = 2;
 /** Full batches are proposed ahead of a busy disk up to this size, and share its next write. */
@@ -26,7 +25,7 @@ const BACKLOG_BYTES_PER_MS = 16_384;
  */
 const SYNC_WAIT_MS = 1_500;
 
-/** A batch whose slot the consensus may still refer to. */
+/** A batch whose buffer Paxos may still refer to. */
 interface Proposed {
   readonly slot: number;
   readonly batch: Writer;
@@ -42,7 +41,7 @@ export interface ProposerOptions {
   readonly identityOf: IdentityOf;
 }
 
-/** What a leader proposes, and when. */
+/** Decides what the leader proposes, and when. */
 export class Proposer {
   private readonly options: ProposerOptions;
   /** Oldest first. */
@@ -96,7 +95,7 @@ export class Proposer {
     return this.options.proposals.pendingBytes >= FULL_BATCH_BYTES;
   }
 
-  /** Everything up to the slot has been applied: buffers that nobody refers to serve again. */
+  /** Reuses the buffers of batches that are applied and that Paxos no longer refers to. */
   release(appliedSlot: number): void {
     const { paxos, proposals } = this.options;
     const upTo = Math.min(appliedSlot, paxos.releasedSlot);
@@ -105,14 +104,16 @@ export class Proposer {
     }
   }
 
-  /** Entries that were not decided may still be referred to: their buffers are not used again. */
+  /**
+   * Gives up the buffers without reusing them, because Paxos may still refer to undecided entries.
+   */
   forget(): void {
     this.proposed = [];
   }
 
   /**
-   * A reconfiguration gets a slot of its own, once everything before it has been applied: the
-   * leader has to know its outcome, because the slot behind it is decided by other voters.
+   * Proposes a reconfig in its own slot, once all earlier slots are applied. The leader must know
+   * its outcome in advance, because the new voters decide the following slot.
    */
   private proposeReconfig(): boolean {
     const { paxos, proposals, state, serverId, identityOf, clock, stats } = this.options;

@@ -51,7 +51,7 @@ export class ReadDelay {
   private releaseOldest(nowMs: number): void {
     const { reader, sinceMs } = this.delayed.shift() as DelayedRead;
     const fromMs = Math.max(this.repaidAtMs.get(reader) ?? sinceMs, sinceMs);
-    // One hiccup must not switch the delay off for seconds.
+    // One long delay must not disable the mechanism for seconds.
     const delayMs = Math.min(nowMs - sinceMs, DELAY_MS_MAX);
     const share = reader.isPipelining === true ? PIPELINED_TIME_SHARE : TIME_SHARE;
     this.repaidAtMs.set(reader, fromMs + delayMs / share);

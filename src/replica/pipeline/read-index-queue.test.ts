@@ -14,7 +14,7 @@ function passed(...clients: TestClient[]): number[] {
 }
 
 describe('barriers', () => {
-  it('of one turn share one question, which is asked once', () => {
+  it('of one turn share one read index request', () => {
     const readIndexes = new ReadIndexQueue();
     const [a, b] = [new TestClient(), new TestClient()];
     const number = asked(readIndexes, a, b);
@@ -24,7 +24,7 @@ describe('barriers', () => {
     expect([passed(a, b), readIndexes.isEmpty]).toEqual([[1, 1], true]);
   });
 
-  it('are passed once the slot that the leader named has been applied, not before', () => {
+  it('are released when the read index is applied, and not before', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();
     readIndexes.answered(asked(readIndexes, client), 7);
@@ -34,7 +34,7 @@ describe('barriers', () => {
     expect(passed(client)).toEqual([1]);
   });
 
-  it('are passed in the order in which they were asked for', () => {
+  it('are released in request order', () => {
     const readIndexes = new ReadIndexQueue();
     const [a, b] = [new TestClient(), new TestClient()];
     const [first, second] = [asked(readIndexes, a), asked(readIndexes, b)];
@@ -46,7 +46,7 @@ describe('barriers', () => {
     expect(passed(a, b)).toEqual([1, 1]);
   });
 
-  it('are asked for again, as one, when there is another leader; old answers are void', () => {
+  it('are requested again after a leader change, and old answers are ignored', () => {
     const readIndexes = new ReadIndexQueue();
     const clients = [new TestClient(), new TestClient(), new TestClient()] as const;
     const [a, b, c] = clients;
@@ -54,7 +54,7 @@ describe('barriers', () => {
     readIndexes.request(c);
     readIndexes.askAgain();
     const number = readIndexes.takeIndexRequest(0) as number;
-    // The leader before knew only of slot 3; the next one's clients may have written since.
+    // The previous leader knew only slot 3, and the new one may have decided more.
     for (const one of old) readIndexes.answered(one, 3);
     readIndexes.applied(3);
     expect(passed(...clients)).toEqual([0, 0, 0]);
@@ -63,7 +63,7 @@ describe('barriers', () => {
     expect(passed(...clients)).toEqual([1, 1, 1]);
   });
 
-  it('that were answered stay answered when only a connection was lost', () => {
+  it('keep their read index when only the connection was lost', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();
     readIndexes.answered(asked(readIndexes, client), 7);
@@ -73,19 +73,19 @@ describe('barriers', () => {
     expect(passed(client)).toEqual([1]);
   });
 
-  it('do not wait for a slot that the leader before had named and never decided', () => {
+  it('do not wait for a read index that the previous leader never decided', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();
     readIndexes.answered(asked(readIndexes, client), 7);
     readIndexes.discardAnswers();
     readIndexes.askAgain();
-    // The log of the next leader ends at slot 5, and nobody writes.
+    // The new leader's log ends at slot 5, and there are no more writes.
     readIndexes.answered(readIndexes.takeIndexRequest(0) as number, 5);
     readIndexes.applied(5);
     expect([passed(client), readIndexes.isEmpty]).toEqual([[1], true]);
   });
 
-  it('believe the first answer to a question', () => {
+  it('use the first answer to a request', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();
     const number = asked(readIndexes, client);
@@ -95,7 +95,7 @@ describe('barriers', () => {
     expect(passed(client)).toEqual([0]);
   });
 
-  it('are asked for again when no answer has come for long', () => {
+  it('are requested again after a timeout', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();
     const first = asked(readIndexes, client);

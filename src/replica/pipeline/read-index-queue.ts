@@ -1,23 +1,23 @@
 import type { Client } from '../sessions/attachment.ts';
 
-/** Barriers that were asked for in one turn: they share one question to the leader. */
+/** The barriers requested in one turn. They share one read index request. */
 interface Group {
   readonly number: number;
   readonly clients: readonly Client[];
   readonly askedMs: number;
-  /** Passed once this slot has been applied here; null until the leader has named it. */
+  /** The read index, or null until the leader has answered. */
   slot: number | null;
 }
 
-/** An answer takes a round trip or two; by then it is lost. */
+/** An answer takes one or two round trips. After this long it is presumed lost. */
 const ANSWER_MS_MAX = 1_000;
 
 /**
- * Read index: a client that asks for a barrier reads only after everything that was
- * decided when it asked. The leader names the last slot that anybody may know to be decided, and
- * only after a quorum has confirmed, since the question came, that it still leads. An answer serves
- * the group that asked and no other: after a change of leaders the question is asked anew, and an
- * old answer is void.
+ * Holds a client's reads until everything that was decided before its request has been applied.
+ *
+ * The leader answers with a read index: the last slot that any replica may know to be decided. It
+ * does so only after a quorum has confirmed its leadership since the request arrived. An answer is
+ * valid only for the group that asked. A leader change voids the answers and repeats the requests.
  */
 export class ReadIndexQueue {
   private gathering: Client[] = [];
@@ -32,7 +32,7 @@ export class ReadIndexQueue {
     this.gathering.push(client);
   }
 
-  /** Groups to ask the leader for; each once. */
+  /** Closes the current group and returns its request number, or null if no client is waiting. */
   takeIndexRequest(nowMs: number): number | null {
     if (this.gathering.length === 0) return null;
     const number = ++this.lastNumber;
@@ -42,15 +42,14 @@ export class ReadIndexQueue {
   }
 
   /**
-   * There is another leader. The one before may have named a slot that it had only proposed, and
-   * that was never decided: the log of the new one can end before it, and who had asked would wait
-   * for writes of others until it is as long.
+   * Called for a new leader. The previous one may have returned a slot that was never decided. If
+   * the new log ends before that slot, the readers would wait until unrelated writes reach it.
    */
   discardAnswers(): void {
     for (const group of this.asked) group.slot = null;
   }
 
-  /** What was under way may be lost: all questions without an answer are asked again, as one. */
+  /** Merges all unanswered requests into a new one, because they may have been lost. */
   askAgain(): void {
     const open = this.asked.filter(({ slot }) => slot === null);
     this.asked = this.asked.filter(({ slot }) => slot !== null);
@@ -58,9 +57,9 @@ export class ReadIndexQueue {
   }
 
   /**
-   * Asks again what has not been answered for long; true if there is such. Question and answer go
-   * different ways, and that of the answer may break and come back unnoticed while that of the
-   * question lasts: then nobody else would ask again.
+   * Repeats requests that have timed out, and returns true if there were any. Requests and answers
+   * use different connections, so an answer can be lost without this replica seeing a
+   * disconnection.
    */
   retryLost(nowMs: number): boolean {
     const isLost = this.asked.some(
@@ -75,7 +74,7 @@ export class ReadIndexQueue {
     if (group !== undefined) group.slot ??= slot;
   }
 
-  /** Lets those pass whose slot has been applied, in the order in which they asked. */
+  /** Releases the groups whose read index has been applied, in request order. */
   applied(appliedSlot: number): void {
     for (;;) {
       const first = this.asked[0];

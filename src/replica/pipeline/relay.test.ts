@@ -4,7 +4,7 @@ import { Relay, type RelayedObserver } from './relay.ts';
 
 const BALLOT: Ballot = { round: 7, replica: 1 };
 
-/** An observer that remembers what it was told. */
+/** An observer that records the calls that it receives. */
 class Ears implements RelayedObserver {
   readonly origin: number;
   readonly told: string[] = [];
@@ -45,8 +45,8 @@ function relayWith(...origins: number[]) {
 
 const touch = (low: number) => ({ high: 0, low });
 
-describe('a voter, for the observers that hang on it,', () => {
-  it('speaks for all of them in one report, a session that two name once', () => {
+describe('the relay', () => {
+  it("merges the observers' reports into one, without duplicate sessions", () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
     relay.report(one, one.relayEpoch, 5, [touch(1), touch(2)]);
@@ -59,7 +59,7 @@ describe('a voter, for the observers that hang on it,', () => {
     expect([one.told, two.told]).toEqual([['confirmed 5'], ['confirmed 9']]);
   });
 
-  it('takes a confirmation for one of that report alone: the leader may have ignored others', () => {
+  it('confirms only the confirmed report, because the leader may have ignored others', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
     relay.report(one, one.relayEpoch, 5, [touch(1)]);
@@ -72,7 +72,7 @@ describe('a voter, for the observers that hang on it,', () => {
     expect(one.told).toEqual(['confirmed 6', 'confirmed 7']);
   });
 
-  it('asks one question for all that were asked in a turn, apart from its own', () => {
+  it("merges the read index requests of a turn, separately from the voter's own", () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
     relay.ask(one, one.relayEpoch, 1);
@@ -85,7 +85,7 @@ describe('a voter, for the observers that hang on it,', () => {
     expect([one.told, two.told]).toEqual([['index 1 is 77'], ['index 1 is 77']]);
   });
 
-  it('drops what was meant for a leader that is lost, and what it would have answered', () => {
+  it("drops the requests for a lost leader, and that leader's answers", () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
     const former = one.relayEpoch;
@@ -103,7 +103,7 @@ describe('a voter, for the observers that hang on it,', () => {
     expect([relay.isOpen(former), relay.isOpen(one.relayEpoch)]).toEqual([false, true]);
   });
 
-  it('counts a new connection to the same leader as another way: frames may be lost', () => {
+  it('starts a new relay epoch for a new connection to the same leader', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
     const former = one.relayEpoch;
@@ -111,13 +111,13 @@ describe('a voter, for the observers that hang on it,', () => {
     expect([relay.isOpen(former), relay.isOpen(one.relayEpoch)]).toEqual([false, true]);
   });
 
-  it('has no way while nobody leads', () => {
+  it('has no open relay epoch without a leader', () => {
     const { relay, ears } = relayWith(300);
     relay.leaderIs(null, BALLOT);
     expect(relay.isOpen((ears[0] as Ears).relayEpoch)).toBe(false);
   });
 
-  it('tells marks to whom they are for, and nothing to who has left', () => {
+  it('passes a marker only to its observer, while that is connected', () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
     relay.report(two, two.relayEpoch, 9, [touch(3)]);
@@ -129,7 +129,7 @@ describe('a voter, for the observers that hang on it,', () => {
     expect([one.told, two.told]).toEqual([['mark 12 at 99'], []]);
   });
 
-  it('lets a connection go that a newer one of the same observer has replaced', () => {
+  it("keeps an observer's new connection when its old one is removed", () => {
     const { relay, ears } = relayWith(300);
     const newer = new Ears(300);
     relay.add(newer);

@@ -3,13 +3,13 @@ import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Touch } from '../peer-port.ts';
 import { RelayedChunks } from './relayed-chunks.ts';
 
-/** An observer that nobody has configured and that hangs on this replica. */
+/** A dynamic observer that is connected to this replica. */
 export interface RelayedObserver {
-  /** What the marks behind its chunks name. */
+  /** The id that its chunk markers carry. */
   readonly origin: number;
-  /** What it sends from here on has to name this way; `leader` null: there is none. */
+  /** The observer must send this epoch with its requests. `leader` is null if there is none. */
   sendRelayEpoch(relayEpoch: number, leader: number | null, ballot: Ballot): void;
-  /** All that it sent up to this chunk has been applied here, the last of it in `slot`. */
+  /** Its chunks up to `number` have been applied here, the last one in `slot`. */
   marked(number: number, slot: number): void;
   confirmReport(number: number): void;
   sendReadIndex(number: number, slot: number): void;
@@ -20,19 +20,19 @@ interface Asked {
   readonly number: number;
 }
 
-/** Reports on their way to the leader; whoever waits for an older one reports again. */
+/** Limit of unanswered reports or read index requests. Observers repeat those that are dropped. */
 const REPORTS_MAX = 256;
-/** Questions that wait; beyond that they are dropped, and whoever asked asks again. */
+/** Limit of queued read index requests. Observers repeat those that are dropped. */
 const INDEX_REQUESTS_MAX = 65_536;
 
 /**
- * What observers want of the leader goes through here, and is put together on the way: the leader
- * hears from its voters only, however many observers there are.
+ * Merges the requests of dynamic observers and passes them to the leader, so that the leader talks
+ * only to voters, however many observers there are.
  *
- * A **way** is one connection from here to one leader under one ballot. Frames that were under way
- * when it broke may be lost; were a later chunk of the same observer to pass on the next way, a
- * write in the middle of its session would be missing. So all that observers send names the way
- * that they were told, what names an earlier one is dropped, and they begin again.
+ * A **relay epoch** identifies one connection from here to one leader under one ballot. Frames in
+ * flight may be lost when it breaks. If a later chunk of the same observer then got through, its
+ * session would miss a write. So every request carries the relay epoch, requests from an earlier
+ * epoch are dropped, and observers resend from their first unapplied chunk.
  */
 export class Relay {
   readonly chunks: RelayedChunks = new RelayedChunks();
@@ -40,11 +40,11 @@ export class Relay {
   private leader: number | null = null;
   private ballot: Ballot = NO_BALLOT;
   private readonly observers = new Map<number, RelayedObserver>();
-  /** Sessions of observers that have spoken since the last report. */
+  /** The observers' sessions that have been active since the last report. */
   private touches = new PairMap<Touch>();
-  /** The reports of each that the next one of this replica speaks for. */
+  /** For each observer, the numbers of its reports that this replica's next report covers. */
   private gathering = new Map<RelayedObserver, number[]>();
-  /** By the number of this replica's report. */
+  /** The observer reports that each report of this replica covers, by its number. */
   private readonly reports = new Map<number, Map<RelayedObserver, number[]>>();
   private asking: Asked[] = [];
   private readonly questions = new Map<number, readonly Asked[]>();
@@ -71,7 +71,7 @@ export class Relay {
     for (const report of this.reports.values()) report.delete(observer);
   }
 
-  /** There is another leader, or a new connection to it. */
+  /** Starts a relay epoch. Called for a new leader or a new connection to it. */
   leaderIs(leader: number | null, ballot: Ballot): void {
     this.relayEpoch++;
     this.leader = leader;
@@ -104,7 +104,7 @@ export class Relay {
     else numbers.push(number);
   }
 
-  /** What report `number` of this replica has to say for its observers. */
+  /** Returns the observers' active sessions, to be included in this replica's report `number`. */
   takeReport(number: number): Touch[] {
     if (this.gathering.size === 0) return [];
     const touches = [...this.touches.values()];
@@ -116,7 +116,9 @@ export class Relay {
     return touches;
   }
 
-  /** Says nothing of older ones: a leader that has yet to begin ignores reports. */
+  /**
+   * Confirms only this report. A leader ignores reports until it has started its session timers.
+   */
   reportConfirmed(number: number): void {
     const report = this.reports.get(number);
     for (const other of this.reports.keys()) if (other <= number) this.reports.delete(other);
@@ -131,7 +133,7 @@ export class Relay {
     this.asking.push({ observer, number });
   }
 
-  /** One question for all that were asked in this turn; below 0, to tell it from this replica's. */
+  /** Merges this turn's requests into one. Its number is negative, unlike this replica's own. */
   takeIndexRequest(): number | null {
     if (this.asking.length === 0) return null;
     const number = --this.lastIndexRequest;

@@ -8,17 +8,17 @@ export interface RelayedChunk {
 }
 
 /**
- * What observers have sent, on its way from their voter to the leader. As with what the voter's own
- * clients want (`Outbox`), only so much is under way at once, of all observers together. Else a few
- * that send all they have after a change of leaders would hold up the votes of this replica behind
- * it, and so the decisions that they wait for, or the leader itself, which hears nothing else.
+ * Queues observers' chunks between their voter and the leader. As in `Outbox`, the bytes in flight
+ * are limited, here for all observers together. Otherwise the resends after a leader change would
+ * delay this replica's votes, and with them all decisions, or would keep the leader from reading
+ * other messages.
  */
 export class RelayedChunks {
   private waiting: RelayedChunk[] = [];
   private inFlight: RelayedChunk[] = [];
   private inFlightBytes = 0;
 
-  /** True while some wait until others have been applied. */
+  /** True while chunks wait for earlier ones to be applied. */
   get isHeldBack(): boolean {
     return this.waiting.length > 0;
   }
@@ -27,7 +27,7 @@ export class RelayedChunks {
     this.waiting.push(chunk);
   }
 
-  /** The next one to be sent, or null. */
+  /** The next chunk to send, or null. */
   next(): RelayedChunk | null {
     const [chunk] = this.waiting;
     if (chunk === undefined) return null;
@@ -40,8 +40,9 @@ export class RelayedChunks {
   }
 
   /**
-   * All that the observer had sent up to this chunk has been applied here. One that has come back
-   * has sent it twice, and the leader may have taken the two for one.
+   * Drops the observer's chunks up to `number`, which are applied. An observer that reconnected has
+   * sent them twice, and the leader may have dropped the duplicates, so this looks for the last
+   * copy.
    */
   marked(origin: number, number: number): void {
     const last = this.inFlight.findLastIndex(
@@ -55,12 +56,12 @@ export class RelayedChunks {
     });
   }
 
-  /** It has gone, and sends again what waits, to whichever voter. */
+  /** Drops a disconnected observer's waiting chunks. It resends them to its next voter. */
   forget(origin: number): void {
     this.waiting = this.waiting.filter((one) => one.origin !== origin);
   }
 
-  /** There is another way to the leader: all send again. */
+  /** Called for a new relay epoch, in which all observers resend. */
   clear(): void {
     this.waiting = [];
     this.inFlight = [];

@@ -23,7 +23,7 @@ function adoption(fromSlot: number): Write {
   return { kind: 'adopt', fromSlot, entries, state: STATE, decided: 0, clearsDamage: true };
 }
 
-/** A disk that says what it is told to do, and ends it when the test says so. */
+/** A fake store that records calls, and completes them when the test says so. */
 class Bench {
   readonly calls: string[] = [];
   readonly durable: number[] = [];
@@ -65,8 +65,8 @@ class Bench {
   }
 }
 
-describe('writes of the consensus', () => {
-  it('go to the disk one at a time and in order', () => {
+describe('disk writes', () => {
+  it('run one at a time and in order', () => {
     const bench = new Bench();
     bench.writes.add([{ kind: 'state', state: STATE }, append(1), adoption(1)]);
     expect([bench.calls, bench.inFlight]).toEqual([['state'], 1]);
@@ -78,11 +78,11 @@ describe('writes of the consensus', () => {
     expect([bench.durable, bench.writes.isIdle]).toEqual([[1, 2, 3], true]);
   });
 
-  it('that append, and gathered while the disk was busy, become one', () => {
+  it('merge appends that accumulated while the disk was busy', () => {
     const bench = new Bench();
     bench.writes.add([append(1), append(2, 1), append(3, 2)]);
     bench.writes.add([adoption(3), append(4, 3)]);
-    // What waits behind an adoption does not pass it.
+    // An append does not overtake an earlier adoption.
     expect(bench.calls).toEqual(['append 1,2,3 decided 2']);
     expect(bench.writes.pendingBytes).toBe(50);
     bench.end();
@@ -94,7 +94,7 @@ describe('writes of the consensus', () => {
     expect(bench.appends).toEqual([30, null, 10]);
   });
 
-  it('begin before what the one ahead made true is carried out, so that both work at once', () => {
+  it('start before the results of the previous write are processed', () => {
     const bench = new Bench();
     bench.writes.add([{ kind: 'state', state: STATE }, append(1)]);
     bench.onDurable = () => bench.calls.push('carried out');
@@ -102,7 +102,7 @@ describe('writes of the consensus', () => {
     expect(bench.calls).toEqual(['state', 'append 1 decided 0', 'carried out']);
   });
 
-  it('end for good with the first error: nothing is written or told any more', () => {
+  it('stop at the first error, and acknowledge nothing more', () => {
     const bench = new Bench();
     bench.writes.add([append(1), adoption(2)]);
     bench.end(new Error('EIO'));
@@ -111,7 +111,7 @@ describe('writes of the consensus', () => {
     expect(bench.writes.isIdle).toBe(false);
   });
 
-  it('are settled when none is under way, and when the disk has failed: none will end then', () => {
+  it('are settled when none is in flight, or when the disk has failed', () => {
     const bench = new Bench();
     expect(bench.writes.isSettled).toBe(true);
     bench.writes.add([append(1), adoption(2)]);
@@ -121,7 +121,7 @@ describe('writes of the consensus', () => {
     expect([bench.writes.isIdle, bench.writes.isSettled]).toEqual([false, true]);
   });
 
-  it('that a store ends twice are noticed', () => {
+  it('fail an assertion if the store completes one twice', () => {
     const bench = new Bench();
     let twice: Done = () => {};
     const writes = new Writes({

@@ -3,12 +3,12 @@ import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { Write } from '../../paxos/output.ts';
 
-/** A disk that owes an answer for so long, while the others go on, may owe it for ever. */
+/** A disk write that takes this long, while the peers make progress, may never complete. */
 export const HELD_UP_MS_MAX = 1_000;
 
 type Done = (error: Error | null) => void;
 
-/** A change of the end of the log together with the acceptor's state: both or neither. */
+/** Atomically replaces the log's suffix and the acceptor's state. */
 export interface Adoption {
   readonly fromSlot: number;
   readonly entries: readonly Entry[];
@@ -17,22 +17,24 @@ export interface Adoption {
   readonly clearsDamage: boolean;
 }
 
-/** What makes things durable. One call is under way at a time; `done` never runs before it returns. */
+/**
+ * Durable storage. Only one call is in flight at a time, and `done` is never called synchronously.
+ */
 export interface DurableStore {
   append(entries: readonly Entry[], decidedSlot: number, done: Done): void;
   saveState(state: HardState, done: Done): void;
   adopt(adoption: Adoption, done: Done): void;
 }
 
-/** How an append went, for whoever measures. */
+/** The start time and size of an append, for metrics. */
 export interface AppendReport {
   readonly startedMs: number;
   readonly bytes: number;
 }
 
 /**
- * Carries out the writes of the consensus, in order and one at a time. Appends that gathered while
- * the disk was busy become one (group commit).
+ * Performs Paxos's disk writes in order, one at a time. Appends that accumulate while the disk is
+ * busy are merged into one (group commit).
  */
 export class Writes {
   private readonly store: DurableStore;
@@ -41,7 +43,7 @@ export class Writes {
   private readonly onFatal: (error: Error) => void;
   private readonly queue: Write[] = [];
   private done = 0;
-  /** Writes in the call under way; 0 if there is none. */
+  /** The number of writes merged into the call in flight, or 0. */
   private inFlight = 0;
   private startedMs = 0;
   private append: AppendReport | null = null;
@@ -67,12 +69,12 @@ export class Writes {
     return this.inFlight === 0 && this.queue.length === 0;
   }
 
-  /** How long the disk has owed an answer. */
+  /** How long the call in flight has taken so far. */
   get waitedMs(): number {
     return this.inFlight === 0 ? 0 : this.nowMs() - this.startedMs;
   }
 
-  /** Nothing more will become durable by itself: it is, or the disk has failed. */
+  /** No further write will complete: all are durable, or the disk has failed. */
   get isSettled(): boolean {
     return this.failed || this.isIdle;
   }
@@ -113,7 +115,7 @@ export class Writes {
     this.store.append(entries, decided, this.onDone);
   }
 
-  /** After an error nothing is known of the disk: no further write, and no further answer. */
+  /** After an error the disk's state is unknown, so nothing more is written or acknowledged. */
   private finish(error: Error | null): void {
     assert(this.inFlight > 0, 'a write ended twice');
     if (error !== null) {
@@ -125,7 +127,7 @@ export class Writes {
     this.done += this.inFlight;
     this.inFlight = 0;
     const { append } = this;
-    // The next write goes to the disk while what this one made true is carried out.
+    // Start the next write first, so that the disk works while this one's results are processed.
     const done = this.done;
     this.next();
     this.onDurable(done, append);

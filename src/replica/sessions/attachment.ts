@@ -4,17 +4,17 @@ import type { Lease } from './expiry.ts';
 
 /** A client's connection, as the replica sees it. */
 export interface Client extends Watcher {
-  /** Owned by the replica: the number of the opening that is under way; 0: none. */
+  /** Set by the replica: the number of the opening in flight, or 0. */
   opening: number;
-  /** The session is open on this connection; null: refused, it is unknown or its password wrong. */
+  /** The session is attached. Null means that it is unknown or that the password is wrong. */
   onAttached(attachment: Attachment | null): void;
   /** The next write of this connection has been applied; the outcome is valid during the call. */
   onOutcome(outcome: Outcome): void;
   /** More than one request of this connection is waiting. */
   readonly isPipelining?: boolean;
-  /** The oldest barrier that this connection asked for has been passed. */
+  /** This connection's oldest read barrier has been released. */
   onBarrier(): void;
-  /** What had to wait until the leader had heard of the session may go on. */
+  /** The leader has confirmed a report, so held output can be retried. */
   onFresh(): void;
   /** The session has expired, or may have, or a newer local connection has taken it over. */
   onDetached(): void;
@@ -27,18 +27,18 @@ export class Attachment {
   readonly generation: number;
   readonly timeoutMs: number;
   readonly client: Client;
-  /** When the session was last heard of here. */
+  /** Holds the time of the session's last local activity. */
   lease: Lease;
   /** The number of the last write submitted. */
   sequence = 0;
   hasMoved = false;
-  /** When the leader was last told of this session. */
+  /** When this session was last reported to the leader. */
   reportedMs: number = Number.NEGATIVE_INFINITY;
-  /** When the newest report left that names this session and that a leader has confirmed. */
+  /** The send time of the latest confirmed report that includes this session. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
-  /** When it last had to wait for one that does. */
+  /** When a request last had to wait for such a report. */
   askedMs: number = Number.NEGATIVE_INFINITY;
-  /** Not answered before a report that left after this time is confirmed. */
+  /** Requests are held until a report sent at or after this time is confirmed. */
   heldSinceMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(outcome: Outcome, client: Client, lease: Lease) {

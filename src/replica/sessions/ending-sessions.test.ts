@@ -4,7 +4,7 @@ import { TestGroup } from '../group.test-helper.ts';
 const TIMEOUT_MS = 16_000;
 
 it.each([1, 3])(
-  'the leader of %d answers nobody any more whose end it has proposed, however long that takes',
+  'the leader of %d stops answering a session as soon as it proposes its expiry',
   (count) => {
     const group = new TestGroup(count);
     const leader = count === 1 ? 1 : group.leader();
@@ -12,7 +12,7 @@ it.each([1, 3])(
     const { attachment } = silent;
     if (attachment === null) throw new Error('no session');
     group.clock.advance(150);
-    // The report that names it for this leaves two seconds later, and its clock runs since now.
+    // The session's timer runs from now, although the report that includes it is sent 2 s later.
     attachment.lease.heardMs = group.clock.monotonicMs();
     group.clock.advance(2_200);
     for (const id of group.members.keys()) group.store(id).automatic = false;

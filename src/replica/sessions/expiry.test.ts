@@ -11,7 +11,7 @@ function sweepAt(expiry: Expiry, nowMs: number): number[] {
 }
 
 describe('session expiry', () => {
-  it('lets a silent session live longer than its time-out, and at most one tick more', () => {
+  it('expires an idle session after its timeout, at most one tick late', () => {
     fc.assert(
       fc.property(fc.nat(1000), fc.integer({ min: 1, max: 1000 }), (startMs, timeoutMs) => {
         const expiry = new Expiry(TICK_MS, 0);
@@ -25,7 +25,7 @@ describe('session expiry', () => {
     );
   });
 
-  it('spares a session that was heard of meanwhile', () => {
+  it('keeps a session that has been active in the meantime', () => {
     const expiry = new Expiry(TICK_MS, 0);
     const lease = expiry.start(0, 1, 500, 0);
     lease.heardMs = 400;
@@ -33,7 +33,7 @@ describe('session expiry', () => {
     expect(sweepAt(expiry, 1000)).toEqual([1]);
   });
 
-  it('names a session once, so that a hanging disk is not fed its closing at every tick', () => {
+  it('reports a session once, so that a hung disk causes no repeated proposals', () => {
     const expiry = new Expiry(TICK_MS, 0);
     expiry.start(0, 1, 100, 0);
     expect(sweepAt(expiry, 250)).toEqual([1]);
@@ -44,7 +44,7 @@ describe('session expiry', () => {
     expect(expiry.size).toBe(0);
   });
 
-  it('starts the clock anew, with the new time-out, when a session is attached again', () => {
+  it('restarts the timer with the new timeout when a session is attached again', () => {
     const expiry = new Expiry(TICK_MS, 0);
     expiry.start(0, 1, 100, 0);
     expiry.start(0, 1, 1000, 100);
@@ -52,7 +52,7 @@ describe('session expiry', () => {
     expect(sweepAt(expiry, 1300)).toEqual([1]);
   });
 
-  it('tells sessions apart by both halves of their id', () => {
+  it('distinguishes sessions by both halves of their id', () => {
     const expiry = new Expiry(TICK_MS, 0);
     expiry.start(1, 7, 100, 0);
     expiry.start(2, 7, 300, 0);

@@ -1,26 +1,26 @@
 import { PairMap } from '../../base/pair-map.ts';
 
-/** When a session was last heard of. The leader's concern; never part of the state. */
+/** The time of a session's last activity. The leader tracks it; it is not replicated state. */
 export interface Lease {
   readonly high: number;
   readonly low: number;
   timeoutMs: number;
   heardMs: number;
-  /** The tick whose sweep looks at this lease next. */
+  /** The tick at which the sweep next checks this lease. */
   bucket: number;
 }
 
 /**
- * Session time-outs in buckets of one tick, as ZooKeeper has them: a silent session lives longer
- * than its time-out and at most one tick more. A touch is one store: a lease moves to its true
- * bucket only when the sweep finds it in an old one.
+ * Session timers in buckets of one tick, as in ZooKeeper: an idle session expires at most one tick
+ * after its deadline. A touch only stores a time. The lease moves to its correct bucket when the
+ * sweep finds it in an earlier one.
  */
 export class Expiry {
   readonly tickMs: number;
   private readonly leases = new PairMap<Lease>();
   private readonly buckets = new Map<number, Set<Lease>>();
   private sweptBucket: number;
-  /** How much longer than its time-out a session lives, as a part of it. */
+  /** The fraction of its timeout that is added to a session's deadline. */
   private readonly slack: number;
 
   constructor(tickMs: number, nowMs: number, slack = 0) {
@@ -41,7 +41,7 @@ export class Expiry {
     return this.leases.values();
   }
 
-  /** Starts a session's clock, or starts it anew with another time-out. */
+  /** Starts a session's timer, or restarts it with a new timeout. */
   start(high: number, low: number, timeoutMs: number, nowMs: number): Lease {
     const known = this.leases.get(high, low);
     if (known !== undefined) this.unbucket(known);
@@ -61,9 +61,9 @@ export class Expiry {
   }
 
   /**
-   * Calls `expired` for every session that has been silent for too long by `nowMs`, once: while the
-   * disk hangs, its closing is not proposed again at every tick. The lease stays until `stop`; a
-   * session that is attached before its closing is applied gets a fresh clock by `start`.
+   * Calls `expired` once for each session that has timed out, so that a hung disk does not cause a
+   * new expiry proposal at every tick. The lease remains until `stop`. If the session is attached
+   * again before its expiry is applied, `start` restarts its timer.
    */
   sweep(nowMs: number, expired: (lease: Lease) => void): void {
     const last = Math.floor(nowMs / this.tickMs);

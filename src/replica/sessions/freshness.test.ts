@@ -5,7 +5,7 @@ import { Attachment } from './attachment.ts';
 import { EXPIRY_SLACK, Freshness, type TouchReport } from './freshness.ts';
 
 const TIMEOUT_MS = 1_200;
-/** A client gives up so long after it was last answered. */
+/** A client gives up this long after its last reply. */
 const CLIENT_PATIENCE_MS = (TIMEOUT_MS * 2) / 3;
 
 function attachmentOf(low: number, heardMs: number): { client: TestClient; one: Attachment } {
@@ -29,7 +29,7 @@ function report(freshness: Freshness, attachments: Attachment[], nowMs: number):
 }
 
 describe('a session is answered', () => {
-  it('only while a report that a leader confirmed is younger than a quarter of its time-out', () => {
+  it('only while a confirmed report is younger than a quarter of its timeout', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 1_000);
     expect(freshness.mayAnswer(one, 1_000)).toBe(false);
@@ -40,7 +40,7 @@ describe('a session is answered', () => {
     expect(freshness.mayAnswer(one, 1_300)).toBe(false);
   });
 
-  it('after a report that is asked for as soon as the first has to wait', () => {
+  it('after a report that is requested as soon as the first client waits', () => {
     const freshness = new Freshness();
     let asked = 0;
     freshness.onAwaited = () => asked++;
@@ -53,14 +53,14 @@ describe('a session is answered', () => {
     expect(asked).toBe(2);
   });
 
-  it('not before the next heartbeat where the report that was asked for has not named it', () => {
+  it('no earlier than the next heartbeat if the requested report omitted it', () => {
     const freshness = new Freshness();
     let asked = 0;
     freshness.onAwaited = () => asked++;
     const [{ one }, { one: unknown }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
     freshness.mayAnswer(one, 0);
     const first = report(freshness, [one], 0);
-    // It came too late for that report, and is to be in the next one at once.
+    // This session missed that report, so it requests the next one immediately.
     freshness.mayAnswer(unknown, 1);
     freshness.confirmed(first.number, 1);
     expect(freshness.mayAnswer(unknown, 2)).toBe(false);
@@ -70,9 +70,9 @@ describe('a session is answered', () => {
     expect(asked).toBe(2);
   });
 
-  it('by the time at which the report left, not by that of its confirmation', () => {
-    // The report left at 0, its confirmation was held up until 1,000. The leader expires the
-    // session at 1,500, and were it answered until 1,300, its client would trust it until 2,500.
+  it('based on when the report was sent, not when it was confirmed', () => {
+    // The report was sent at 0 and confirmed at 1,000. The leader expires the session at 1,500. If
+    // it were answered until 1,300, its client would trust it until 2,500.
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 0);
     const { number } = report(freshness, [one], 0);
@@ -82,8 +82,8 @@ describe('a session is answered', () => {
   });
 
   it('never so late that its client trusts it longer than the leader keeps it', () => {
-    // Cut off at every possible time, with a client that speaks at every possible interval, beside
-    // another one that is named in reports of its own.
+    // Partition the replica at many times, for several request intervals. A second session appears
+    // in separate reports.
     for (const everyMs of [10, 90, 399]) {
       for (let cutMs = 600; cutMs < 1_100; cutMs += 13) {
         const freshness = new Freshness();
@@ -112,9 +112,9 @@ describe('a session is answered', () => {
     }
   });
 
-  it('only after a report of its own, if it had been silent for longer than reports vouch for', () => {
-    // Silent since 0, it was in no report for long; those of others were confirmed all the time.
-    // The leader is about to expire it, whatever was confirmed at 1,100.
+  it('only after a report that includes it, if it has been idle for long', () => {
+    // The session has been idle since 0, while reports of other sessions were confirmed. The leader
+    // is about to expire it, despite the confirmation at 1,100.
     const freshness = new Freshness();
     const { client, one } = attachmentOf(1, 0);
     const { one: other } = attachmentOf(2, 1_100);
@@ -129,9 +129,9 @@ describe('a session is answered', () => {
     expect([client.told, freshness.mayAnswer(one, 1_201)]).toEqual([['fresh'], true]);
   });
 
-  it('no more if it may have expired before the leader heard of it again', () => {
-    // Heard of at 0, it is kept until 1,500. By the time at which the confirmation comes, the
-    // leader may have had the next report for long, or for a moment.
+  it('no longer if it may have expired before the leader received its report', () => {
+    // Reported at 0, the session expires at 1,500. A confirmation does not say how long ago the
+    // leader received the next report.
     for (const [confirmedMs, doubted] of [
       [1_499, []],
       [1_500, [1]],
@@ -147,7 +147,7 @@ describe('a session is answered', () => {
     }
   });
 
-  it('always where nobody has to be asked, and no longer once there are others', () => {
+  it('always without peers, and only after confirmation once there are peers', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 0);
     freshness.always();
@@ -159,7 +159,7 @@ describe('a session is answered', () => {
     expect(freshness.mayAnswer(one, 1e9 + 300)).toBe(false);
   });
 
-  it('after no report that the leader has ignored, though it has confirmed a later one', () => {
+  it('not on the basis of an ignored report, even if a later one is confirmed', () => {
     const freshness = new Freshness();
     const [{ one }, { one: other }] = [attachmentOf(1, 0), attachmentOf(2, 0)];
     report(freshness, [one], 0);
@@ -171,7 +171,7 @@ describe('a session is answered', () => {
 });
 
 describe('reports to the leader', () => {
-  it('name who has spoken lately, and each of them no more often than is needed', () => {
+  it('include recently active sessions, each no more often than needed', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 1_000);
     const { one: silent } = attachmentOf(2, 500);
@@ -181,14 +181,14 @@ describe('reports to the leader', () => {
     expect(reported(freshness, 1_150, one, silent)).toEqual([1]);
   });
 
-  it('name nobody again who has not spoken since: the dead would live for longer', () => {
+  it('omit a session without new activity, so that a dead client expires', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 1_000);
     expect(reported(freshness, 1_000, one)).toEqual([1]);
     for (const nowMs of [1_150, 1_300, 1_450]) expect(reported(freshness, nowMs, one)).toEqual([]);
   });
 
-  it('are told anew to another leader, and what the old one still confirms says nothing', () => {
+  it("are repeated for a new leader, and the old leader's confirmations are ignored", () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 1_000);
     const { number } = report(freshness, [one], 1_000);
@@ -198,7 +198,7 @@ describe('reports to the leader', () => {
     expect(reported(freshness, 1_010, one)).toEqual([1]);
   });
 
-  it('never take back what was confirmed, in whatever order confirmations come', () => {
+  it('never undo a confirmation, in whatever order confirmations arrive', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 100);
     const first = report(freshness, [one], 100);
@@ -210,7 +210,7 @@ describe('reports to the leader', () => {
     expect(one.confirmedMs).toBe(300);
   });
 
-  it('are left out where nobody needs them: each costs the leader a question to its quorum', () => {
+  it('are skipped when no session needs them', () => {
     const freshness = new Freshness();
     const { one } = attachmentOf(1, 0);
     const sentMs: number[] = [];
@@ -223,7 +223,7 @@ describe('reports to the leader', () => {
     expect(freshness.report([one], 1_820)).not.toBeNull();
   });
 
-  it('let those go on who wait, once, and not before they may', () => {
+  it('release waiting clients once, and only after confirmation', () => {
     const freshness = new Freshness();
     const { client, one } = attachmentOf(1, 1_000);
     freshness.mayAnswer(one, 1_000);

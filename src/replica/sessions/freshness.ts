@@ -1,52 +1,54 @@
 import type { Attachment, Client } from './attachment.ts';
 
-/** A report to the leader: which sessions were heard of here. */
+/** Reports to the leader which sessions have been active on this replica. */
 export interface TouchReport {
   readonly number: number;
   readonly sessions: readonly Attachment[];
 }
 
-/** A report on its way. */
+/** A report that is waiting for confirmation. */
 interface Sent extends TouchReport {
   readonly leftMs: number;
 }
 
-/** A session that has been silent for longer than this part of its time-out is not reported. */
+/** A session that has been idle for longer than this fraction of its timeout is not reported. */
 const ALIVE_SHARE = 1 / 3;
-/** One that speaks all the time is reported again after this part of its time-out. */
+/** A continuously active session is reported again after this fraction of its timeout. */
 const REPORT_SHARE = 1 / 8;
 /**
- * So much longer than its time-out a session lives where replicas report for each other; and for so
- * long a replica goes by what the leader has confirmed.
+ * In an ensemble, this fraction of a session's timeout is added to its deadline. A replica relies
+ * on a confirmed report for the same length of time.
  */
 export const EXPIRY_SLACK: number = 1 / 4;
 
 /**
- * No zombie sessions. The leader expires a session that it has not heard of for 5T/4, and were a
- * replica to answer while the leader hears nothing from it, the client would go on believing in a
- * session that is gone: for T from when it sent the last request that was answered.
+ * Keeps a replica from answering a session that may have expired. Let T be the session timeout. The
+ * leader expires a session 5T/4 after it was last reported. Quoll's client trusts its session until
+ * T after it sent the last request that was answered.
  *
- * So a request is answered only while the last report **that names its session** and that a leader
- * with a quorum has confirmed is younger than T/4: (sent < report + T/4) + T = report + 5T/4. One
- * that names others says nothing of this session: the leader's clock runs since it heard its name.
+ * So a request is answered only if the last confirmed report **that includes its session** was sent
+ * less than T/4 ago: T/4 + T = 5T/4. Confirmed means that the leader has since checked with a
+ * quorum that it still leads. Reports of other sessions do not restart this session's timer.
  *
- * Other clients believe in their session for 2T/3 from when they last heard anything. So outcomes
- * and events, which may come late, leave only while any report that was confirmed is younger than
- * T/4: a client that is alive had spoken, and been named, T/3 before that report at the earliest.
+ * ZooKeeper's clients trust their session until 2T/3 after they last received anything. Outcomes
+ * and watch events can be delayed, so they are sent only if **any** confirmed report was sent less
+ * than T/4 ago. A live client was active, and reported, at most T/3 before that report.
  */
 export class Freshness {
-  /** When the newest confirmed report left; Infinity where nobody has to be asked. */
+  /** The send time of the latest confirmed report. Infinity if no confirmation is needed. */
   private confirmedMs = Number.NEGATIVE_INFINITY;
   private lastNumber = 0;
   private lastMs = Number.NEGATIVE_INFINITY;
   private readonly sent = new Map<number, Sent>();
   private waiting = new Set<Client>();
-  /** Somebody waits for a report where nobody did: it need not wait for the next heartbeat. */
+  /** The first client has started to wait, so send a report without waiting for the heartbeat. */
   onAwaited: () => void = () => {};
-  /** The session of this one may have expired before the leader heard of it again. */
+  /** The session may have expired before the leader received its latest report. */
   onDoubt: (attachment: Attachment) => void = () => {};
 
-  /** False: the request has to wait; `client` hears by `onFresh` when to look again. */
+  /**
+   * Returns false if the request must wait. The client then gets `onFresh` when it should retry.
+   */
   mayAnswer(attachment: Attachment, nowMs: number): boolean {
     if (this.confirmedMs === Number.POSITIVE_INFINITY) return true;
     const { timeoutMs, lease, confirmedMs } = attachment;
@@ -59,14 +61,14 @@ export class Freshness {
     return false;
   }
 
-  /** The same for what the client has not just asked for: outcomes of its writes, and events. */
+  /** Like `mayAnswer`, for output that can be delayed: write outcomes and watch events. */
   maySend({ timeoutMs, client }: Attachment, nowMs: number): boolean {
     if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;
     this.wait(client, false);
     return false;
   }
 
-  /** What to tell the leader now; null: nothing that it has to know, or anybody here waits for. */
+  /** The report to send now, or null if none is needed. */
   report(attachments: Iterable<Attachment>, nowMs: number): TouchReport | null {
     const sessions: Attachment[] = [];
     let everyMs = Number.POSITIVE_INFINITY;
@@ -75,15 +77,15 @@ export class Freshness {
       const againMs = timeoutMs * REPORT_SHARE;
       everyMs = Math.min(everyMs, againMs);
       if (nowMs - lease.heardMs > timeoutMs * ALIVE_SHARE) continue;
-      // Who has died is not kept alive by being named again.
+      // Report a session again only after new activity, or a dead client would never expire.
       const isReported = lease.heardMs <= reportedMs || nowMs - reportedMs < againMs;
-      // But a leader that has yet to begin ignores reports, and who waits has to be heard of.
+      // A waiting client is always reported, since a new leader may have ignored the last report.
       if (isReported && !this.waiting.has(client)) continue;
       attachment.reportedMs = nowMs;
       sessions.push(attachment);
     }
-    // Each report costs the leader a question to its quorum. One without names is worth that only
-    // when the confirmation of the last one is about to be too old for somebody here.
+    // Each report costs the leader a round trip to a quorum. Send an empty one only if a client is
+    // waiting, or if the last confirmation will soon be too old for some session.
     const isNeeded = sessions.length > 0 || this.waiting.size > 0 || nowMs >= this.lastMs + everyMs;
     if (!isNeeded) return null;
     this.lastMs = nowMs;
@@ -92,15 +94,15 @@ export class Freshness {
     return report;
   }
 
-  /** Of a report that says nothing of the sessions here: its confirmation is no word on them. */
+  /** Allocates a report number. Only reports made by `report` confirm local sessions. */
   nextNumber(): number {
     return ++this.lastNumber;
   }
 
   /**
-   * No word on those that earlier reports have named: the leader may have ignored them. Nor on who
-   * was in none for as long as sessions live: its end may be in the log already, and is yet to be
-   * applied here. Only the log can tell, so its client has to attach anew.
+   * Confirms only the sessions in this report, because the leader may have ignored earlier ones. A
+   * session that was unconfirmed for 5T/4 may have an expiry in the log that is not applied here
+   * yet. Only the log can settle that, so its client must attach again.
    */
   confirmed(number: number, nowMs: number): void {
     const report = this.sent.get(number);
@@ -114,7 +116,7 @@ export class Freshness {
     this.raise(report.leftMs);
   }
 
-  /** What was told to another leader, or on another way to it, has to be told again. */
+  /** Reports all sessions again. Called for a new leader or a new connection to it. */
   forget(attachments: Iterable<Attachment>): void {
     this.sent.clear();
     this.lastMs = Number.NEGATIVE_INFINITY;
@@ -123,12 +125,12 @@ export class Freshness {
     }
   }
 
-  /** This replica decides alone: its own word is the leader's. */
+  /** This replica runs without peers, so it needs no confirmation. */
   always(): void {
     this.raise(Number.POSITIVE_INFINITY);
   }
 
-  /** Others have to be asked from now on. Until now the leader has heard what was heard here. */
+  /** Requires confirmations from now on. All earlier local activity was seen by the leader. */
   notAlways(attachments: Iterable<Attachment>, nowMs: number): void {
     if (this.confirmedMs !== Number.POSITIVE_INFINITY) return;
     this.confirmedMs = nowMs;
@@ -136,8 +138,8 @@ export class Freshness {
   }
 
   /**
-   * A report has left since it asked, and has not named it: the next one won't either. Were it to
-   * ask again at once, this replica and the leader would do nothing but report and confirm.
+   * A report was sent after the client started to wait, and omitted its session, so the next would
+   * too. Requesting another immediately would start a busy loop of reports and confirmations.
    */
   private isPassedOver({ askedMs, reportedMs }: Attachment): boolean {
     return askedMs <= this.lastMs && reportedMs < askedMs;

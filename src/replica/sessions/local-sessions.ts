@@ -9,7 +9,7 @@ import { Attachment, type Client } from './attachment.ts';
 import type { Expiry, Lease } from './expiry.ts';
 import type { SessionId, SessionIds } from './session-ids.ts';
 
-/** What a connection asks for. */
+/** A connection's request to open or attach a session. */
 export interface OpeningRequest {
   readonly timeoutMs: number;
   readonly passwordHash: Uint8Array;
@@ -29,25 +29,26 @@ export interface OpeningSink {
   end(): void;
 }
 
-/** Sessions whose connection is here, and connections that are about to have one. */
+/** The sessions that are connected to this replica, and those being opened or attached. */
 export class LocalSessions {
   private readonly state: State;
   private readonly ids: SessionIds;
   private readonly sink: OpeningSink;
   private readonly attachments = new PairMap<Attachment>();
-  /** By the number that their command carries. */
+  /** By the sequence number of their command. */
   private readonly openings = new Map<number, Opening>();
   /**
-   * What submits them once somebody leads and decides. Clients come and go as long as nobody does:
-   * all that they asked for would take ever more memory, and open as many sessions that nobody has.
+   * Functions that submit the openings once there is a leader and capacity. Without a leader,
+   * clients keep connecting and giving up. Submitting their openings immediately would use
+   * unbounded memory, and later create sessions that no client uses.
    */
   private readonly unsent = new Map<number, () => void>();
-  /** Those that have been submitted, and whose outcome is not known here. */
+  /** Openings that are submitted but not yet applied here. */
   private readonly inFlight = new Set<number>();
   private hasLeader = false;
   private lastNumber: number;
 
-  /** `firstNumber` has to differ between replicas, and between lives of one: see `Outbox`. */
+  /** `firstNumber` must differ between replicas, and between instances of one. See `Outbox`. */
   constructor(state: State, ids: SessionIds, sink: OpeningSink, firstNumber: number) {
     this.state = state;
     this.ids = ids;
@@ -70,7 +71,7 @@ export class LocalSessions {
     return id;
   }
 
-  /** Opens a new session for `client`, which hears of it by `onAttached`. */
+  /** Opens a new session for `client`, which gets the result through `onAttached`. */
   open(client: Client, request: OpeningRequest): void {
     const { high, low } = this.newId();
     this.submit({ client, ...request }, CommandKind.openSession, high, low, 0);
@@ -87,7 +88,7 @@ export class LocalSessions {
     this.sendWaiting(nowMs);
   }
 
-  /** The connection has gone: its session lives on until it expires. */
+  /** Called when a connection closes. Its session remains until it expires. */
   detach(client: Client, attachment: Attachment | null): void {
     this.openings.delete(client.opening);
     this.unsent.delete(client.opening);
@@ -96,10 +97,10 @@ export class LocalSessions {
     this.attachments.delete(attachment.high, attachment.low);
   }
 
-  /** A session has been opened or attached, by whatever replica, at about `nowMs`. */
+  /** Handles an applied open or attach command of any replica. `nowMs` is approximate. */
   deliverAttachment(outcome: Outcome, lease: Lease | null, nowMs: number): void {
     if (this.inFlight.delete(outcome.sequence)) this.sendWaiting(nowMs);
-    // One that was sent again to a new leader has been delivered: its second session is nobody's.
+    // A duplicate sent to a new leader finds no opening. The session that it creates is unused.
     const opening = this.openings.get(outcome.sequence);
     this.openings.delete(outcome.sequence);
     if (opening !== undefined) opening.client.opening = 0;
@@ -122,14 +123,14 @@ export class LocalSessions {
       before.client.onDetached();
     }
     const attachment = new Attachment(outcome, opening.client, lease);
-    // The leader's clock began when the leader applied this, here it is applied perhaps much later,
-    // by a replica whose disk hung. But no clock began before somebody asked.
+    // The leader started its timer when it applied this command, which can be long ago if the local
+    // disk hung. The time of the request is a safe lower bound.
     attachment.confirmedMs = opening.askedMs;
     this.attachments.set(high, low, attachment);
     opening.client.onAttached(attachment);
   }
 
-  /** A leader keeps the clocks from now on; of sessions here it knows when they spoke. */
+  /** Switches to the leases of a new leadership, keeping the last activity of local sessions. */
   follow(expiry: Expiry): void {
     for (const attachment of this.attachments.values()) {
       const { high, low, lease } = attachment;
@@ -148,7 +149,7 @@ export class LocalSessions {
       if (outcome.closedSession) this.cutOff(high, low);
       return;
     }
-    // Sent again to a new leader after the old one had got it replicated: it was answered then.
+    // A duplicate sent to a new leader. The first copy has already been answered.
     if (verdict === Verdict.repeat) return;
     // The session has moved, or a peer writes in its name, which is possible without a cluster key.
     // Outcomes can no longer be matched to this client's requests.
@@ -160,13 +161,13 @@ export class LocalSessions {
     attachment.client.onOutcome(outcome);
   }
 
-  /** Its session may be gone; one that has taken its place meanwhile is in no doubt. */
+  /** Disconnects a session that may have expired, unless it has been attached again since. */
   doubt(attachment: Attachment): void {
     const { high, low } = attachment;
     if (this.attachments.get(high, low) === attachment) this.cutOff(high, low);
   }
 
-  /** The session is gone, or may be, and nobody asked for it. */
+  /** Disconnects a session that has ended, or may have, without its client closing it. */
   cutOff(high: number, low: number): void {
     const attachment = this.attachments.get(high, low);
     this.attachments.delete(high, low);
@@ -201,7 +202,7 @@ export class LocalSessions {
   private sendWaiting(nowMs: number): void {
     for (const [number, send] of this.unsent) {
       if (!this.hasLeader || this.inFlight.size >= OPENINGS_UNDER_WAY_MAX) return;
-      // However long it has waited: no leader can have begun to count before it is told.
+      // The leader cannot start its timer before the command is sent, however long it waited.
       const opening = this.openings.get(number);
       if (opening !== undefined) opening.askedMs = nowMs;
       this.unsent.delete(number);

@@ -14,7 +14,7 @@ it('no two servers ever make the same session id, nor one server after a restart
   expect(new Set(all).size).toBe(6_000);
 });
 
-it('an id has its server in the top byte, and counts on over the lower half', () => {
+it('an id has its server in the top byte, and carries from the lower half', () => {
   const ids = new SessionIds(3, 1e12);
   ids.low = -1;
   const { high } = ids;
@@ -23,7 +23,7 @@ it('an id has its server in the top byte, and counts on over the lower half', ()
   expect(ids.high >>> 24).toBe(3);
 });
 
-it('the id that marks containers is no session', () => {
+it('the id that marks containers is never generated', () => {
   const ids = new SessionIds(128, 2 ** 40);
   expect([ids.high, ids.low]).toEqual([-2_147_483_648, 1]);
 });

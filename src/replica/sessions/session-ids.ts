@@ -5,9 +5,9 @@ export interface SessionId {
 }
 
 /**
- * Session ids as ZooKeeper makes them: the server's id in the top byte, forty bits of a clock, and
- * sixteen bits of room, then counting by one. The wall clock keeps ids apart across reboots. Of a
- * session in the log only the top byte stays (`openSession` of the state).
+ * Generates session ids in ZooKeeper's layout: 8 bits of server id, 40 bits of wall clock and 16
+ * bits of counter, incremented for each id. The clock keeps ids distinct across restarts. A logged
+ * session keeps only the top byte (see `openSession` in the state machine).
  */
 export class SessionIds {
   high: number;
