@@ -23,14 +23,14 @@ async function withEntries(count: number, bytes = 900): Promise<[SimDisk, Storag
   const disk = new SimDisk();
   const clock = new ManualClock();
   const { storage } = await recover(disk, { clock });
-  // The first second is over, in which nothing is prepared.
+  // Skip the first second, in which nothing is preallocated.
   clock.tick();
   const entries: LogEntry[] = [];
   for (let i = 0; i < count; i++) entries.push(...(await append(storage, [body(bytes, 1 + i)])));
   return [disk, storage, entries];
 }
 
-/** Another history from `fromSlot` on. */
+/** Different entries from `fromSlot` on. */
 function suffix(entries: readonly LogEntry[], fromSlot: number, count: number): LogEntry[] {
   const before = entries[fromSlot - 2] ?? { slot: 0, hash: body(32, 0) };
   return entriesBehind(
@@ -58,7 +58,7 @@ describe('an adoption', () => {
     }
   });
 
-  test('that is done again for want of space leaves no file of the first attempt', async () => {
+  test('retried after a full disk leaves no file of the first attempt', async () => {
     const [disk, storage, entries] = await withEntries(3);
     let updates = 0;
     disk.fault = (operation, path) =>
@@ -87,7 +87,7 @@ describe('an adoption', () => {
     expect(found.storage.decidedSlot).toBe(2);
   });
 
-  test('that changes nothing in the log saves the state, and no more', async () => {
+  test('that does not change the log only saves the state', async () => {
     const [disk, storage] = await withEntries(3);
     await settle();
     const operations = disk.operations;
@@ -107,7 +107,7 @@ describe('an adoption', () => {
     expect(found.storage.log.tail.hash).toEqual(adopted[1]?.hash);
   });
 
-  test('goes on without the reserve, and leaves all as it was when that is too little', async () => {
+  test('uses the reserve, and changes nothing if that is too small', async () => {
     for (const [room, isEnough] of [
       [2500, true],
       [0, false],
@@ -130,7 +130,7 @@ describe('an adoption', () => {
     }
   });
 
-  test('is refused where it can not be right', async () => {
+  test('is refused if its arguments are invalid', async () => {
     const [, storage, entries] = await withEntries(3);
     const one = suffix(entries, 4, 1);
     const refused = (fromSlot: number, wrong: LogEntry[], why: RegExp): void => {
@@ -152,11 +152,11 @@ describe('an adoption', () => {
     await cutting;
   });
 
-  test('under way is told by a check, and entries of it that are damaged are', async () => {
+  test('in progress is reported by a check, as are its corrupt entries', async () => {
     const [disk, storage, entries] = await withEntries(5);
     const adopted = suffix(entries, 3, 4);
     const sought = (path: string): boolean => path.endsWith('.adopt');
-    // The crash comes as the tail is erased: committed, and not carried out.
+    // Crash while the tail is erased, after the adoption has committed.
     disk.fault = (operation, path) => {
       const isErasing = operation === 'write' && path.endsWith('.qlog');
       if (isErasing) disk.crashAt = disk.operations;
@@ -183,14 +183,14 @@ describe('an adoption', () => {
 });
 
 describe('readers of the log', () => {
-  test('get what fits, go on where they were, and learn that the rest is gone', async () => {
+  test('read up to a size limit, continue sequentially, and detect trimmed entries', async () => {
     const [disk, storage] = await withEntries(12);
     const first = (await storage.readLog(1, 2500)) as LogEntry[];
     expect(first.map(({ slot }) => slot)).toEqual([1, 2]);
     await settle();
     const before = disk.operations;
     expect((await storage.readLog(3, 100))?.map(({ slot }) => slot)).toEqual([3]);
-    // One read by the open file.
+    // One read, on the file that is still open.
     expect(disk.operations - before).toBe(1);
     expect(await storage.readLog(13, 100)).toEqual([]);
     await append(storage, [body(3)]);
@@ -200,7 +200,7 @@ describe('readers of the log', () => {
     expect(await storage.readLog(9, 100)).toMatchObject([{ slot: 9 }]);
   });
 
-  test('never see an entry half erased, whenever the log is cut', async () => {
+  test('never see a partly erased entry, whenever the log is truncated', async () => {
     for (let delay = 0; delay < 25; delay++) {
       const [, storage, entries] = await withEntries(9);
       const adopted = suffix(entries, 4, 5);
@@ -223,7 +223,7 @@ describe('readers of the log', () => {
     }
   });
 
-  test('are not told what was cut while the disk took its time to read it', async () => {
+  test('do not return entries that were truncated during a slow read', async () => {
     let held: (() => void) | null = null;
     let holdsNext = false;
     const disk = new SimDisk((task) => {
@@ -245,7 +245,7 @@ describe('readers of the log', () => {
     expect((await reading)?.map(({ hash }) => hash)).toEqual([adopted[0]?.hash]);
   });
 
-  test('find a log that was trimmed and cut at once as it should be', async () => {
+  test('get the right entries when the log is trimmed and truncated at once', async () => {
     for (let delay = 0; delay < 12; delay++) {
       const [disk, storage, entries] = await withEntries(15);
       const trimming = storage.log.trim(8);
@@ -261,7 +261,7 @@ describe('readers of the log', () => {
     }
   });
 
-  test('go on while the log is trimmed', async () => {
+  test('continue while the log is trimmed', async () => {
     for (let delay = 0; delay < 12; delay++) {
       const [, storage] = await withEntries(12);
       const trimming = storage.log.trim(9);
@@ -273,7 +273,7 @@ describe('readers of the log', () => {
   });
 });
 
-test('segments that a cut emptied are used again', async () => {
+test('segments that a truncation emptied are reused', async () => {
   const [disk, storage] = await withEntries(15);
   const before = disk.paths().length;
   for (let i = 0; i < 6; i++) {

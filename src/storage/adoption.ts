@@ -12,9 +12,9 @@ import type { PendingAdoption } from './superblock.ts';
 import type { Adoption, Anchor, LogEntry } from './types.ts';
 
 /**
- * The entries of an adoption wait in a file of their own, laid out as a segment is, until the
- * superblock names it. From then on they count, and the log is made to hold them, however often
- * that takes.
+ * An adoption's entries are staged in a file with the layout of a segment. The adoption commits
+ * when the superblock names that file. Recovery then repeats copying them to the log until it
+ * succeeds.
  */
 const EXTENSION = '.adopt';
 const SLICE_BYTES = 4_194_304;
@@ -23,7 +23,9 @@ export function stagedPath(place: LogPlace, staged: number): string {
   return `${place.directory}/${hex16(staged)}${EXTENSION}`;
 }
 
-/** Writes the entries, behind the one with `previousHash`, to the file with that number. */
+/**
+ * Writes the entries, which follow the entry with `previousHash`, to the file numbered `staged`.
+ */
 export async function stageEntries(
   place: LogPlace,
   reserve: Reserve,
@@ -64,11 +66,11 @@ export async function runAdoption(
 ): Promise<void> {
   const { superblock, reserve } = parts;
   const { fromSlot, entries, state, decidedSlot, clearsDamage } = adoption;
-  // From here on the log that was lost, if one was, lacks something: this one takes its place.
+  // Clearing the damage makes this log authoritative: a lost log that returns would be outdated.
   const health = clearsDamage === true ? { isDamaged: false, logStart: log.beginning } : {};
   if (entries.length === 0 && fromSlot > log.tail.slot) {
-    // This may be a cut again that found the disk full when it was to be forgotten. Were it still
-    // named, the next start would erase what has been appended behind it since.
+    // This may be the retry of a truncation whose last superblock update hit a full disk. Clear the
+    // adoption, or the next start would erase everything appended since.
     await superblock.update({ state, ...health, adoption: null });
     return;
   }
@@ -82,7 +84,7 @@ export async function runAdoption(
     cutSegment: cut.segment,
     cutOffset: cut.offset,
   };
-  // From here on the adoption counts.
+  // This update commits the adoption.
   await superblock.update({ state, ...health, adoption: pending });
   if (fromSlot <= log.tail.slot) await log.cut(cut);
   if (entries.length > 0) await appendAll(log, entries, decidedSlot);
@@ -90,8 +92,8 @@ export async function runAdoption(
 }
 
 /**
- * The staged file goes last: as long as any superblock names it, it is needed. With it goes that of
- * an attempt that found the disk full.
+ * Clears the adoption in the superblock, and only then removes the staged file. Also removes the
+ * files of attempts that failed on a full disk.
  */
 export async function endAdoption(parts: StorageParts, place: LogPlace, log: Log): Promise<void> {
   await log.sync();
@@ -99,7 +101,7 @@ export async function endAdoption(parts: StorageParts, place: LogPlace, log: Log
   await removeStagedBut(place, null);
 }
 
-/** The staged entries, which follow `previous`; what can't be read of them is damage. */
+/** Reads the staged entries, which follow `previous`. Throws if any are corrupt or missing. */
 export async function* readStaged(
   place: LogPlace,
   pending: PendingAdoption,
@@ -134,7 +136,7 @@ export async function* readStaged(
   }
 }
 
-/** Of an adoption that a crash kept from being committed, or from being cleared up. */
+/** Removes the staged files of adoptions that a crash left uncommitted or not cleaned up. */
 export async function removeStagedBut(place: LogPlace, kept: number | null): Promise<void> {
   const { disk, directory } = place;
   const keptName = kept === null ? null : hex16(kept) + EXTENSION;
@@ -145,7 +147,7 @@ export async function removeStagedBut(place: LogPlace, kept: number | null): Pro
   }
 }
 
-/** Whether a staged file can be read to its end, for a check that changes nothing. */
+/** Verifies a staged file without modifying anything. Returns the error, or null. */
 export async function stagedProblem(
   place: LogPlace,
   pending: PendingAdoption,

@@ -20,7 +20,7 @@ beforeAll(async () => {
   await storage.close();
 });
 
-/** A copy on which nobody can read the page until it has been written as a whole. */
+/** A copy of the disk on which the page is unreadable until it is completely overwritten. */
 function withBadPage(path: string, page: number, whole = disk): SimDisk {
   const damaged = whole.copy();
   const open = damaged.open.bind(damaged);
@@ -29,7 +29,7 @@ function withBadPage(path: string, page: number, whole = disk): SimDisk {
     isBad && from < (page + 1) * PAGE_BYTES && to > page * PAGE_BYTES;
   const rename = damaged.rename.bind(damaged);
   damaged.rename = (from, to) => {
-    // The bad page goes with the file; another one may get its name.
+    // The bad page follows the file when it is renamed.
     if (from === path) isBad = false;
     return rename(from, to);
   };
@@ -61,13 +61,13 @@ function segments(): string[] {
 }
 
 describe('a bad sector in the log', () => {
-  test('is repaired by the others, wherever it lies', async () => {
+  test('is left for peers to repair, wherever it is', async () => {
     for (const path of segments()) {
       for (let page = 0; page < SIZES.segmentBytesFirst / PAGE_BYTES; page++) {
         const damaged = withBadPage(path, page);
         const { entries, storage } = await recover(damaged, { ...SIZES, repair: true });
         expect(entries.every(({ slot, body }, i) => slot === i + 1 && body[0] === slot)).toBe(true);
-        // Where nothing was written yet nothing is lost.
+        // A bad page in the unused part loses nothing.
         expect(storage.isDamaged || entries.length === ENTRIES).toBe(true);
         await append(storage, [new Uint8Array(3000)]);
         await storage.close();
@@ -77,7 +77,7 @@ describe('a bad sector in the log', () => {
     }
   });
 
-  test('is named where it is, and can be given up', async () => {
+  test('is reported with its location, and the loss can be accepted', async () => {
     const [, path = ''] = segments();
     const damaged = withBadPage(path, 2);
     await expect(recover(damaged, SIZES)).rejects.toThrow(/byte .* --accept-loss/s);
@@ -88,7 +88,7 @@ describe('a bad sector in the log', () => {
     expect(found.storage.report.lossFiles[0]).toMatch(/\.lost$/);
   });
 
-  test('in the middle of a long entry is written anew as a whole page', async () => {
+  test('in the middle of a long entry is overwritten as a whole page', async () => {
     const whole = new SimDisk();
     const sizes = { segmentBytesFirst: 600_000, segmentBytesMax: 600_000 };
     const { storage } = await recover(whole, sizes);
@@ -101,7 +101,7 @@ describe('a bad sector in the log', () => {
     }
   });
 
-  test('is not what a device has that gives nothing: then nothing is cut', async () => {
+  test('differs from a device that fails every read, for which nothing is truncated', async () => {
     const gone = disk.copy();
     gone.fault = (operation, path) =>
       operation === 'read' && path.endsWith('.qlog') ? 'EIO' : null;
@@ -113,7 +113,7 @@ describe('a bad sector in the log', () => {
   });
 });
 
-test('a bad sector in the newest snapshot does not keep the others from repairing the log', async () => {
+test('a bad sector in the newest snapshot does not prevent log repair by peers', async () => {
   const whole = new SimDisk();
   const { storage } = await recover(whole, SIZES);
   for (const fill of [1, 2, 3]) {
@@ -131,7 +131,7 @@ test('a bad sector in the newest snapshot does not keep the others from repairin
   }
 });
 
-test('a bad sector in a small file beside the superblock keeps no server from starting', async () => {
+test('a bad sector in a small metadata file does not prevent a start', async () => {
   const damaged = new SimDisk();
   const [replicaId, other] = [new Uint8Array(16).fill(8), new Uint8Array(16).fill(9)];
   await loadOrCreateIdentity(damaged, checksums, DATA_DIR, replicaId);
@@ -140,7 +140,7 @@ test('a bad sector in a small file beside the superblock keeps no server from st
   const refuse: SimDisk['fault'] = (operation, path) =>
     operation === 'read' && /(identity|incarnation|joined)$/.test(path) ? 'EIO' : null;
   damaged.fault = refuse;
-  // Others may have been told who it is, and as long as it is blank nothing else says so.
+  // Peers may know the identity, and an unformatted directory has no other copy of it.
   await expect(loadOrCreateIdentity(damaged, checksums, DATA_DIR, other)).rejects.toThrow(/EIO/);
   damaged.fault = () => null;
   const identityIfBlank = { clusterId: new Uint8Array(16), replicaId };

@@ -1,17 +1,17 @@
 import { isDiskError, type ReadableFile } from '../io/disk.ts';
 
-/** What a page has: the least that a file system gives or refuses. */
+/** The page size: the smallest unit in which a file system fails a read. */
 const PIECE_BYTES = 4096;
-/** Not zeros, which could pass for the end of the log or for a write that was torn. */
+/** Not zero, which could be mistaken for the end of the log or for a torn write. */
 const UNREADABLE = 0xff;
 
 /**
- * Reads as `file.read` does; but what the device refuses reads as bytes that no checksum lets pass.
- * So it is damage like any other: peers repair it, or its loss can be accepted. That is more than
- * bad sectors: Btrfs and ZFS answer EIO wherever a bit has flipped.
+ * Like `file.read`, but fills unreadable pages with bytes that fail their checksum. EIO is then
+ * handled like any other corruption: peers repair it, or the operator accepts the loss. Besides bad
+ * sectors, this covers Btrfs and ZFS, which return EIO for any flipped bit.
  *
- * Where neither the beginning nor the end of the file can be read it is the device that fails, or
- * its cable, and so does this: nothing must be cut for that.
+ * Throws if neither the first nor the last byte of the file can be read. That points to a failed
+ * device or cable, for which nothing must be truncated.
  */
 export async function readAround(
   file: ReadableFile,

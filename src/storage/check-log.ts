@@ -16,7 +16,7 @@ export interface Problem {
   readonly file: string;
   /** -1 when it concerns the file as a whole. */
   readonly offset: number;
-  /** Whether a server without peers refuses to start; otherwise it repairs it or does without. */
+  /** Whether a standalone server refuses to start. Otherwise it repairs or ignores the problem. */
   readonly isFatal: boolean;
   readonly what: string;
   readonly advice: string;
@@ -39,13 +39,13 @@ interface Context {
   readonly paths: Paths;
 }
 
-/** Whether the next start will begin the log anew, whatever is in it. */
+/** Whether the next start will reset the log, whatever it contains. */
 export function isInstalling(block: Superblock, snapshots: readonly SnapshotInfo[]): boolean {
   const newest = snapshots[snapshots.length - 1];
   return block.installSlot > 0 && newest?.slot === block.installSlot;
 }
 
-/** Reads the log as recovery would, and goes on behind what is wrong. */
+/** Reads the log as recovery would, but continues past problems. */
 export function checkLog(place: LogPlace, context: Context): Promise<LogReport> {
   return new LogCheck(place, context).run();
 }
@@ -61,13 +61,13 @@ class LogCheck implements LogReport {
   lastSlot = 0;
   private previous: Anchor | null = null;
   private torn: Problem | null = null;
-  /** No start reads what is looked at, for a snapshot covers it. */
+  /** A snapshot covers the current segment, so recovery would not read it. */
   private isCovered = false;
 
   constructor(place: LogPlace, context: Context) {
     this.place = place;
     this.context = context;
-    // An old copy would make a voter forget what it has promised, and so would an accepted loss.
+    // Restoring a backup or accepting a loss would make a voter forget its promises and votes.
     this.advice =
       'Start an ensemble member to repair it from its peers. For a standalone server, restore ' +
       `a backup, or run "${acceptLossCommand(context.paths)}".`;
@@ -110,7 +110,7 @@ class LogCheck implements LogReport {
   }
 
   private async checkSegment(segment: Segment, adoption: PendingAdoption | null): Promise<void> {
-    // What stands behind the cut of an adoption under way counts no more, in whatever state.
+    // Ignore everything after the truncation point of a pending adoption.
     if (adoption !== null && segment.sequence > adoption.cutSegment) return;
     const isCut = segment.sequence === adoption?.cutSegment;
     const before = this.entries;

@@ -16,14 +16,14 @@ export interface CheckReport {
   readonly identity: Identity | null;
   readonly files: number;
   readonly bytes: number;
-  /** Those that are good, oldest first. */
+  /** The valid snapshots, oldest first. */
   readonly snapshots: SnapshotInfo[];
   readonly segments: number;
   readonly entries: number;
   /** 0 when the log is empty. */
   readonly firstSlot: number;
   readonly lastSlot: number;
-  /** Entries that were acknowledged may be missing: a member of an ensemble does not vote. */
+  /** Acknowledged entries may be missing, so an ensemble member does not vote. */
   readonly isDamaged: boolean;
   readonly problems: Problem[];
 }
@@ -34,7 +34,7 @@ export interface CheckOptions {
   readonly dataLogDir?: string;
 }
 
-/** Reads everything and changes nothing. Meant for a directory that nobody serves. */
+/** Verifies a data directory without modifying it. Its server must be stopped. */
 export async function check(disk: Disk, options: CheckOptions): Promise<CheckReport> {
   const configured = pathsOf(options.dataDir, options.dataLogDir);
   const paths = (await isMovePending(disk, configured)) ? pathsOf(options.dataDir) : configured;
@@ -78,7 +78,7 @@ export async function check(disk: Disk, options: CheckOptions): Promise<CheckRep
   };
 }
 
-/** What the superblock says is not as it should be for good. */
+/** Notes on the unfinished operations and the damage that the superblock records. */
 function notesOf(
   own: string,
   block: Superblock | null,

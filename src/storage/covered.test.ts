@@ -5,14 +5,14 @@ import { append, checksums, DATA_DIR, recover, snapshotAtTail } from './test-fix
 
 const SIZES = { segmentBytesFirst: 8192, segmentBytesMax: 8192 };
 const BODY_BYTES = 500;
-/** A header, a body, and a little between: about. */
+/** The approximate size of a record, with header and padding. */
 const RECORD_BYTES = 608;
 const FIRST_OFFSET = 512;
 const SNAPSHOT_SLOT = 20;
 
 let disk: SimDisk;
 
-/** With a snapshot in the middle of the second segment, and entries behind it. */
+/** A log with a snapshot in the middle of the second segment, and entries after it. */
 beforeAll(async () => {
   disk = new SimDisk();
   const { storage } = await recover(disk, SIZES);
@@ -37,8 +37,8 @@ async function problemsOf(damaged: SimDisk) {
   return (await check(damaged, { checksums, dataDir: DATA_DIR })).problems;
 }
 
-describe('damage in entries that a snapshot covers', () => {
-  test('costs nothing, and a server alone starts as well', async () => {
+describe('corruption in entries that a snapshot covers', () => {
+  test('loses nothing, and a standalone server starts', async () => {
     for (const [record, at, bytes] of [
       [0, 40, 1],
       [0, 300, 1],
@@ -57,13 +57,13 @@ describe('damage in entries that a snapshot covers', () => {
     }
   });
 
-  test('is no reason to accept a loss where no start reads it', async () => {
+  test('needs no accepted loss if recovery does not read it', async () => {
     const damaged = withDamage(0, 3, 200);
     expect(await problemsOf(damaged)).toMatchObject([{ isFatal: false }]);
     expect((await recover(damaged, SIZES)).entries).toHaveLength(3);
   });
 
-  test('is told from damage in the last of them: what followed that may be lost as well', async () => {
+  test('is fatal in the last of them, because later entries may be lost too', async () => {
     const damaged = disk.copy();
     const { storage } = await recover(damaged, SIZES);
     await snapshotAtTail(storage, new Uint8Array(100));

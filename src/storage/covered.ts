@@ -8,8 +8,8 @@ import type { FoundSegment } from './segments.ts';
 import type { Anchor } from './types.ts';
 
 /**
- * The segment from which on the log is needed behind a snapshot of `slot`: the last one that begins
- * at or before the slot behind it; else the first.
+ * The index of the first segment that is needed after a snapshot of `slot`: the last one that
+ * starts at or before `slot + 1`, or else 0.
  */
 export function firstNeeded(found: readonly FoundSegment[], slot: number): number {
   let first = 0;
@@ -21,9 +21,10 @@ export function firstNeeded(found: readonly FoundSegment[], slot: number): numbe
 }
 
 /**
- * Where to read on when a scan has met damage in entries that the snapshot at `anchor` covers, and
- * nobody needs therefore; -1 if it has not, or if nothing follows that can be relied on. What does
- * either names the anchor's hash or leads to its entry, whose hash vouches for what is behind.
+ * The offset at which to resume after a scan hit corruption in entries that the snapshot at
+ * `anchor` covers. Returns -1 if there is no such corruption, or no trustworthy record after it. A
+ * record is trustworthy if it follows the anchor's hash, or if it leads to the anchor's entry,
+ * whose hash is then verified.
  */
 export async function placeBehindCovered(
   place: LogPlace,
@@ -37,7 +38,7 @@ export async function placeBehindCovered(
     header.slot <= anchor.slot ||
     (header.slot === anchor.slot + 1 &&
       equalBytes(previousHashAt(block, at), 0, anchor.hash, 0, 32));
-  // The header of the damaged record may be whole.
+  // Start after the corrupt record's header position, because that header may be intact.
   for await (const { block, length, at } of blocksOf(file, headerOffset(scan.offset) + 8, to)) {
     const found = findHeader({ ...place, fits }, block, length);
     if (found >= 0) return at + found;

@@ -27,7 +27,7 @@ const OPTIONS: Partial<StorageOptions> = { snapRetainCount: 2 };
 
 const GENESIS: Anchor = { slot: 0, hash: GENESIS_HASH };
 
-/** What an acceptor has to find again: its history behind some slot, and its state. */
+/** What an acceptor must recover: its entries after some slot, and its state. */
 interface Durable {
   /** What the first entry follows. */
   readonly base: Anchor;
@@ -36,7 +36,7 @@ interface Durable {
   readonly state: number;
 }
 
-/** The outcomes that a crash may leave: as before the operation under way, or as behind it. */
+/** The states that a crash may leave: before or after the operation in flight. */
 class Acceptor {
   before: Durable = { base: GENESIS, entries: new Map(), tail: GENESIS, state: 0 };
   after: Durable = this.before;
@@ -147,7 +147,7 @@ async function checkAfter(disk: SimDisk, acceptor: Acceptor): Promise<void> {
   }
   expect(storage.decidedSlot).toBeLessThanOrEqual(tail.slot);
   expect(storage.isDamaged).toBe(false);
-  // Life goes on, and nothing staged is left behind.
+  // The storage still works, and no staged file remains.
   const more = entriesBehind(tail, [new Uint8Array(900).fill(9)]);
   await adopt(storage, {
     fromSlot: tail.slot + 1,
@@ -195,7 +195,7 @@ async function crashOnce(seed: number, crashAt: number, schedule: number): Promi
   return crashed;
 }
 
-/** Starts again and again on what the kernel shows, until the power goes, and once more. */
+/** Restarts repeatedly with the page cache intact, then once more after a power failure. */
 async function failOnce(seed: number, failAt: number, schedule: number): Promise<boolean> {
   const acceptor = new Acceptor();
   let disk = new SimDisk();
@@ -214,7 +214,7 @@ async function failOnce(seed: number, failAt: number, schedule: number): Promise
   return failed;
 }
 
-test('an error of any disk operation leaves nothing behind that only the kernel has', async () => {
+test('after an error in any disk operation, a restart relies on nothing that is only cached', async () => {
   for (let schedule = 0; schedule < SCHEDULES; schedule++) {
     expect(await crashEach(3 * STRIDE, 1, schedule, failOnce)).toBeGreaterThan(200);
   }
@@ -222,7 +222,7 @@ test('an error of any disk operation leaves nothing behind that only the kernel 
 
 describe('a crash after any disk operation of an acceptor', () => {
   for (const seed of Array.from({ length: SEEDS }, (_, i) => 1 + i)) {
-    test(`leaves log and state together, as before or as behind it (scenario ${seed})`, async () => {
+    test(`changes log and state atomically (scenario ${seed})`, async () => {
       for (let schedule = 0; schedule < SCHEDULES; schedule++) {
         expect(await crashEach(STRIDE, seed, schedule, crashOnce)).toBeGreaterThan(200);
       }

@@ -17,7 +17,7 @@ import type { LogEntry, StorageOptions } from './types.ts';
 const STRIDE = Number(process.env.QUOLL_CRASH_STRIDE ?? 5);
 const SCHEDULES = Number(process.env.QUOLL_CRASH_SCHEDULES ?? sampleOf(3));
 
-/** What was asked of the disk, and what was reported durable. */
+/** Records what was written, and what was reported durable. */
 class Witness {
   readonly offered: LogEntry[] = [];
   ackedSlot = 0;
@@ -33,7 +33,7 @@ function snapshotBytes(slot: number): Uint8Array {
 
 function bodyOf(choose: (below: number) => number): Uint8Array {
   const body = new Uint8Array([0, 5, 100, 700, 1500, 2600][choose(6)] as number);
-  // Stretches of zeros are what makes torn writes hard to tell from damage.
+  // Runs of zeros make torn writes hard to distinguish from corruption.
   const from = choose(body.length + 1);
   const to = from + choose(body.length - from + 1);
   for (let i = 0; i < body.length; i++) body[i] = i >= from && i < to ? 0 : 1 + ((i * 7) % 255);
@@ -156,7 +156,7 @@ async function crashOnce(seed: number, crashAt: number, schedule: number): Promi
 
 describe('a crash after any disk operation', () => {
   for (const seed of [1, 2]) {
-    test(`loses nothing that was acknowledged and needs no help (scenario ${seed})`, async () => {
+    test(`loses nothing acknowledged and needs no manual repair (scenario ${seed})`, async () => {
       for (let schedule = 0; schedule < SCHEDULES; schedule++) {
         expect(await crashEach(STRIDE, seed, schedule, crashOnce)).toBeGreaterThan(200);
       }

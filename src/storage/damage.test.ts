@@ -43,7 +43,7 @@ beforeAll(async () => {
   expect(entries).toHaveLength(24);
 });
 
-/** The newest segment with records; those behind it are empty. */
+/** The newest segment with records. */
 function lastUsed(on: SimDisk = disk): string {
   const isUsed = (path: string): boolean =>
     path.endsWith('.qlog') &&
@@ -71,7 +71,7 @@ function expectSame(found: Recovered): void {
   });
 }
 
-/** What stays after loss was accepted is a prefix, the rest is kept beside, and life goes on. */
+/** Accepting the loss keeps a prefix, saves the rest in `*.lost` files, and allows appends. */
 async function expectCutHelps(damaged: SimDisk, fewest: number): Promise<void> {
   const cut = await recover(damaged, { acceptLoss: true });
   expect(cut.storage.report.lossFiles.length).toBeGreaterThan(0);
@@ -87,7 +87,7 @@ async function expectCutHelps(damaged: SimDisk, fewest: number): Promise<void> {
 }
 
 describe('a flipped bit in the log', () => {
-  test('is reported as damage or changes nothing; no entry is lost or altered', async () => {
+  test('is reported as corruption or is harmless; no entry is lost or altered', async () => {
     const choose = random(77);
     let refused = 0;
     for (let i = 0; i < SAMPLES; i++) {
@@ -110,7 +110,7 @@ describe('a flipped bit in the log', () => {
     expect(refused).toBeGreaterThan(SAMPLES / 4);
   });
 
-  test('in the body of the very last record is damage, not a torn write', async () => {
+  test('in the body of the very last record is corruption, not a torn write', async () => {
     const damaged = disk.copy();
     const used = damaged.contentOf(lastUsed()).findLastIndex((byte) => byte !== 0);
     damaged.flipBit(lastUsed(), used * 8 - 40);
@@ -122,7 +122,7 @@ describe('a flipped bit in the log', () => {
   });
 });
 
-test('a flipped bit beside sectors that are rightly zero is damage, not a torn write', async () => {
+test('a flipped bit next to sectors that were written as zeros is corruption, not a torn write', async () => {
   const damaged = new SimDisk();
   const { storage } = await recover(damaged);
   const zeros = new Uint8Array(2000);
@@ -150,7 +150,7 @@ test('a last record that lacks its last sector is torn, also if that held a sing
 });
 
 describe('zeros where records were', () => {
-  test('are damage when later records stand behind them', async () => {
+  test('are corruption if later records follow', async () => {
     for (const [from, to] of [
       [512, 1024],
       [512, 4096],
@@ -165,8 +165,8 @@ describe('zeros where records were', () => {
   });
 });
 
-describe('a file of the log', () => {
-  test('that is missing between others is named', async () => {
+describe('log segments', () => {
+  test('a missing segment between others is reported by name', async () => {
     const damaged = disk.copy();
     damaged.loseEntry(logFiles[1] as string);
     const outcome = await outcomeOf(damaged.copy());
@@ -175,7 +175,7 @@ describe('a file of the log', () => {
     await expectCutHelps(damaged, 3);
   });
 
-  test('that was the first is missed by its slots', async () => {
+  test('a missing first segment is detected by its slots', async () => {
     const damaged = disk.copy();
     damaged.loseEntry(logFiles[0] as string);
     const outcome = await outcomeOf(damaged);
@@ -183,7 +183,7 @@ describe('a file of the log', () => {
     expect((outcome as StorageError).slot).toBe(1);
   });
 
-  test('that is the last used is missed by the empty ones behind it', async () => {
+  test('a missing last used segment is detected by the empty ones after it', async () => {
     const damaged = disk.copy();
     damaged.loseEntry(lastUsed());
     const outcome = await outcomeOf(damaged.copy());
@@ -191,7 +191,7 @@ describe('a file of the log', () => {
     await expectCutHelps(damaged, 3);
   });
 
-  test('that is used has an empty one behind it, else that was lost', async () => {
+  test('a used segment without an empty successor shows that one was lost', async () => {
     const damaged = disk.copy();
     for (const file of logFiles) if (file > lastUsed()) damaged.loseEntry(file);
     const outcome = await outcomeOf(damaged.copy());
@@ -203,7 +203,7 @@ describe('a file of the log', () => {
     expect((await recover(damaged)).entries).toHaveLength(25);
   });
 
-  test('that is empty or cut within its header is damage', async () => {
+  test('an empty file or a truncated header is corruption', async () => {
     for (const size of [0, 100, 511]) {
       const damaged = disk.copy();
       damaged.truncate(logFiles[1] as string, size);
@@ -213,7 +213,7 @@ describe('a file of the log', () => {
     }
   });
 
-  test('that ends short within the last record is a torn write', async () => {
+  test('a file that ends within its last record is a torn write', async () => {
     const damaged = disk.copy();
     const last = lastUsed();
     const used = damaged.contentOf(last).findLastIndex((byte) => byte !== 0);
@@ -223,17 +223,17 @@ describe('a file of the log', () => {
     expect(found.storage.report.warnings.join()).toContain('had not been acknowledged');
   });
 
-  test('all of them missing is not taken for an empty log', async () => {
+  test('a log without any segment is not taken for an empty one', async () => {
     const damaged = disk.copy();
     for (const file of logFiles) damaged.loseEntry(file);
     const outcome = await outcomeOf(damaged);
     expect((outcome as StorageError).message).toContain('is dataLogDir mounted?');
   });
 
-  test('all of them on a disk that is mounted again are not taken for the log of today', async () => {
+  test('a log whose disk returns after it was replaced is refused', async () => {
     const machine = disk.copy();
     for (const file of logFiles) machine.loseEntry(file);
-    // Without its disk the log was begun anew, and the others brought back what is acknowledged.
+    // Without its disk, the member starts a new log, and peers restore the acknowledged entries.
     const { storage } = await recover(machine, { repair: true });
     const adoption = { fromSlot: storage.log.tail.slot + 1, state: new Uint8Array(9) };
     await adopt(storage, { ...adoption, entries, decidedSlot: 0, clearsDamage: true });
@@ -249,10 +249,10 @@ describe('a file of the log', () => {
     expect((await recover(machine, { repair: true })).storage.isDamaged).toBe(true);
   });
 
-  test('all of them on a disk that is mounted in time are as good as they were', async () => {
+  test('a log whose disk returns before a repair is accepted', async () => {
     const machine = disk.copy();
     for (const file of logFiles) machine.loseEntry(file);
-    // All members may have started without that disk: then nobody brought anything back.
+    // If all members started without that disk, none has restored any entry.
     const { storage } = await recover(machine, { repair: true });
     await append(storage, [new Uint8Array(9)]);
     await storage.close();
@@ -267,14 +267,14 @@ describe('a file of the log', () => {
     expect([found.storage.isDamaged, found.storage.report.lossFiles]).toEqual([false, []]);
     await found.storage.close();
     expectSame(await recover(machine.copy()));
-    // What was begun without the disk counts no more.
+    // The substitute log is no longer valid.
     await mountLog(machine, without);
     expect((await outcomeOf(machine)) as StorageError).toMatchObject({
       what: expect.stringMatching(/abandoned log/),
     });
   });
 
-  test('of another history than its predecessor breaks the chain', async () => {
+  test('a segment of another history breaks the hash chain', async () => {
     const damaged = disk.copy();
     const other = new SimDisk();
     const { storage } = await recover(other);
@@ -289,7 +289,7 @@ describe('a file of the log', () => {
   });
 });
 
-/** Another disk takes the place of the one with the log. */
+/** Replaces the log's disk with another one. */
 async function mountLog(machine: SimDisk, source: SimDisk): Promise<void> {
   const isLog = (path: string): boolean => path.endsWith('.qlog');
   for (const path of machine.paths().filter(isLog)) machine.loseEntry(path);
@@ -310,7 +310,7 @@ async function place(target: SimDisk, path: string, content: Uint8Array): Promis
 }
 
 describe('the superblock', () => {
-  test('counts while one good copy is left, and the others are repaired', async () => {
+  test('is usable while one copy is intact, and the others are repaired', async () => {
     const damaged = disk.copy();
     damaged.flipBit('/data/quoll/superblock.0', 77);
     damaged.loseEntry('/data/quoll/superblock.2');
@@ -321,7 +321,7 @@ describe('the superblock', () => {
     expect(copies[2]).toEqual(copies[1]);
   });
 
-  test('is made anew where a copy lies on a bad sector', async () => {
+  test('is rewritten if a copy is on a bad sector', async () => {
     const damaged = disk.copy();
     const bad = '/data/quoll/superblock.1';
     damaged.fault = (operation, path) => (operation === 'read' && path === bad ? 'EIO' : null);
@@ -333,7 +333,7 @@ describe('the superblock', () => {
     await expect(recover(unreadable)).rejects.toThrow(/no copy of the superblock can be read/);
   });
 
-  test('that is lost in all copies is never made up again', async () => {
+  test('is never recreated if all copies are lost', async () => {
     const flipped = disk.copy();
     for (const copy of [0, 1, 2]) flipped.flipBit(`/data/quoll/superblock.${copy}`, 99);
     await expect(recover(flipped)).rejects.toThrow(/no copy of the superblock can be read/);
@@ -342,7 +342,7 @@ describe('the superblock', () => {
     await expect(recover(lost)).rejects.toThrow(/contains data .* but no superblock/);
   });
 
-  test('of another replica beside ours is refused', async () => {
+  test('is refused if one copy belongs to another replica', async () => {
     const other = new SimDisk();
     const identity = { clusterId: new Uint8Array(16).fill(1), replicaId: new Uint8Array(16) };
     await recover(other, { identityIfBlank: identity });
@@ -364,7 +364,7 @@ describe('snapshots and the log', () => {
     return fresh.copy();
   }
 
-  test('a damaged snapshot falls back to the one before, with a warning that names it', async () => {
+  test('a corrupt snapshot falls back to the previous one, with a warning that names it', async () => {
     const whole = await withSnapshots();
     const newest = whole.paths().filter((path) => path.endsWith('.qsnap'))[2] as string;
     const choose = random(3);
@@ -398,7 +398,7 @@ describe('snapshots and the log', () => {
     }
   });
 
-  test('a snapshot that can not be read for a while is no reason to cut the log behind it', async () => {
+  test('a temporarily unreadable snapshot does not cause the log to be truncated', async () => {
     const target = disk.copy();
     const { storage } = await recover(target);
     const peer = await recover(new SimDisk());
@@ -425,7 +425,7 @@ describe('snapshots and the log', () => {
     expect([found.snapshotSlot, found.storage.isDamaged]).toEqual([26, true]);
   });
 
-  test('with every snapshot damaged a log that was trimmed does not reach back', async () => {
+  test('a trimmed log is stale if every snapshot is corrupt', async () => {
     const damaged = await withSnapshots();
     for (const path of damaged.paths()) if (path.endsWith('.qsnap')) damaged.flipBit(path, 400);
     const outcome = await outcomeOf(damaged);
@@ -433,7 +433,7 @@ describe('snapshots and the log', () => {
     expect((outcome as StorageError).message).toContain('a start without a snapshot');
   });
 
-  test('a log that ends before its own snapshot has lost something', async () => {
+  test('a log that ends before its own snapshot is corrupt', async () => {
     const damaged = disk.copy();
     const { storage } = await recover(damaged);
     await append(storage, [new Uint8Array(2500).fill(1)]);
@@ -448,7 +448,7 @@ describe('snapshots and the log', () => {
     await append(cut.storage, [new Uint8Array(1)]);
   });
 
-  test('a snapshot from a peer may be ahead of the log, which then begins anew', async () => {
+  test("a peer's snapshot may be ahead of the log, which is then reset", async () => {
     const target = disk.copy();
     const { storage } = await recover(target);
     const hash = new Uint8Array(32).fill(4);
@@ -472,21 +472,21 @@ describe('snapshots and the log', () => {
     );
   });
 
-  test('a peer gets a snapshot in the place of entries that were damaged since', async () => {
+  test('a peer gets a snapshot instead of corrupt entries', async () => {
     const damaged = disk.copy();
     const { storage } = await recover(damaged);
     damaged.flipBit(logFiles[0] as string, 8 * 530);
     expect(await storage.readLog(1, 100)).toBeNull();
   });
 
-  test('a peer gets one, too, in the place of a file of the log that is gone', async () => {
+  test('a peer gets a snapshot instead of a missing segment', async () => {
     const damaged = disk.copy();
     const { storage } = await recover(damaged);
     await damaged.remove(logFiles[0] as string);
     expect(await storage.readLog(1, 100)).toBeNull();
   });
 
-  test('a peer gets the one before where the newest is gone, which is missed from then on', async () => {
+  test('a peer gets the previous snapshot if the newest is missing, which is then forgotten', async () => {
     const target = new SimDisk();
     const { storage } = await recover(target);
     for (let i = 0; i < 2; i++) {
@@ -499,11 +499,11 @@ describe('snapshots and the log', () => {
     expect(storage.snapshots.newestSlot).toBe(1);
   });
 
-  test('a snapshot of another history may take the place of the log, however long that is', async () => {
+  test('a snapshot of another history can replace a log of any length', async () => {
     const target = new SimDisk();
     const sizes = { segmentBytesFirst: 1_600_000, segmentBytesMax: 1_600_000 };
     const { storage } = await recover(target, sizes);
-    // The second segment takes more than one read to come to the last slot.
+    // Reaching the last slot takes more than one read of the second segment.
     for (let i = 0; i < 10; i++) await append(storage, [new Uint8Array(300_000).fill(i)]);
     const hash = new Uint8Array(32).fill(4);
     await storage.writeSnapshot({ slot: 10, hash, zxid: 1 }, { next: () => null });

@@ -21,7 +21,7 @@ import { checksums, entriesBehind, joined, random, snapshotsIn, sourceOf } from 
 const COUNT = fuzzCount(500);
 const CLUSTER = new Uint8Array(16).fill(3);
 
-/** Mangles bytes as disks and people do: flips, stretches overwritten, cut, doubled. */
+/** Corrupts bytes: flips bits, overwrites ranges, truncates or duplicates. */
 function mangle(bytes: Uint8Array, choose: (below: number) => number): Uint8Array {
   const mangled = bytes.slice();
   for (let i = choose(4); i >= 0 && mangled.length > 0; i--) {
@@ -41,7 +41,7 @@ function noise(choose: (below: number) => number): Uint8Array {
   return Uint8Array.from({ length: choose(300) }, () => choose(256));
 }
 
-test('a superblock decodes to what was encoded, or to a complaint', () => {
+test('a superblock decodes to what was encoded, or to an error', () => {
   const choose = random(11);
   for (let i = 0; i < COUNT; i++) {
     const health = choose(3);
@@ -75,7 +75,7 @@ test('a superblock decodes to what was encoded, or to a complaint', () => {
   }
 });
 
-test('a superblock of format 1 is read as one with nothing under way', () => {
+test('a superblock of format 1 is read as having no pending operation', () => {
   const block = {
     ...BLANK_CONTENT,
     sequence: 7,
@@ -133,7 +133,7 @@ test('no header crosses a sector, and none overlaps the record before it', () =>
   }
 });
 
-test('zero sectors are counted as the file will have them', () => {
+test('zero sectors are counted by their position in the file', () => {
   // Header at 512: the body begins at 616 in the file, so its first own sector at 1024.
   const body = new Uint8Array(408 + 512 + 512 + 10);
   expect(zeroSectors(body, 0, body.length, 512)).toBe(3);
@@ -145,7 +145,7 @@ test('zero sectors are counted as the file will have them', () => {
   expect(zeroSectors(new Uint8Array(5), 0, 5, 512 - RECORD_HEADER_BYTES)).toBe(1);
 });
 
-test('a scan over any bytes ends with a verdict and yields only what was written', async () => {
+test('a scan of any bytes terminates, and yields only what was written', async () => {
   const choose = random(13);
   const entries = entriesBehind(
     { slot: 0, hash: GENESIS_HASH },
@@ -185,12 +185,12 @@ test('a scan over any bytes ends with a verdict and yields only what was written
   }
 });
 
-test('a snapshot reads as it was written, slice by slice, or ends with its damage', async () => {
+test('a snapshot yields the slices that were written, or throws for corruption', async () => {
   const choose = random(14);
   for (let i = 0; i < COUNT / 20; i++) {
     const disk = new SimDisk();
     const snapshots = await snapshotsIn(disk, CLUSTER);
-    // Now and then more than is read ahead.
+    // Sometimes larger than the read-ahead.
     const length = i % 20 === 4 ? 9_000_000 : choose(3) * 200_000;
     const content = new Uint8Array(length + choose(500)).map((_, at) => at * 7 + (at >> 8));
     const keeps = choose(2) === 0;

@@ -1,26 +1,26 @@
 export type StorageErrorKind =
-  /** Bytes that were whole once and are not now, or a file that is missing. */
+  /** Data is corrupt, or a file is missing. */
   | 'damage'
-  /** The directory holds nothing of ours and no identity was given for it. */
+  /** The directory has no Quoll data, and no identity was given to format it with. */
   | 'blank'
   /** The log does not reach back to the newest snapshot that can be read. */
   | 'stale'
-  /** Files of ZooKeeper, of another cluster, or of a server with another part in it. */
+  /** The files belong to ZooKeeper, to another cluster, or to a server with another role. */
   | 'foreign'
   /** Written by a later version. */
   | 'version';
 
-/** Why a directory can't be served. The message is whole: where, what, and what to do about it. */
+/** Why a data directory cannot be used. The message gives the location, the problem and the fix. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly kind: StorageErrorKind;
   readonly file: string;
   /** Where in the file; -1 when it concerns all of it. */
   readonly offset: number;
-  /** The first slot that is concerned; -1 when it is not known. */
+  /** The first affected slot, or -1 if unknown. */
   readonly slot: number;
   readonly what: string;
-  /** The message without the advice, for where that is followed already, or not to be. */
+  /** The message without the advice, for when the advice is already being followed or is wrong. */
   readonly finding: string;
   readonly advice: string;
 

@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../io/disk.ts';
 
-/** Zeros to write from; never written to. */
+/** A shared source of zeros. Never modify it. */
 export const ZEROS: Uint8Array = new Uint8Array(262_144);
 
 const COPY_BYTES = 1_048_576;
@@ -8,7 +8,7 @@ const COPY_BYTES = 1_048_576;
 export interface Paths {
   readonly dataDir: string;
   readonly dataLogDir: string;
-  /** Where our files lie, and where the directory `log` lies. */
+  /** The `quoll` directories in dataDir and in dataLogDir. */
   readonly own: string;
   readonly logParent: string;
   readonly log: string;
@@ -35,7 +35,7 @@ export function numberInName(name: string, extension: string): number {
   return Number.isSafeInteger(value) ? value : -1;
 }
 
-/** Writes all of `buffers`, however short the single writes turn out. */
+/** Writes all of `buffers`, continuing after short writes. */
 export function writeAll(
   file: DiskFile,
   buffers: readonly Uint8Array[],
@@ -54,7 +54,7 @@ export function writeAll(
   });
 }
 
-/** What is left of `buffers` behind the first `count` bytes. */
+/** The rest of `buffers` after the first `count` bytes. */
 export function withoutFirst(buffers: readonly Uint8Array[], count: number): Uint8Array[] {
   const rest: Uint8Array[] = [];
   for (const buffer of buffers) {
@@ -64,7 +64,7 @@ export function withoutFirst(buffers: readonly Uint8Array[], count: number): Uin
   return rest;
 }
 
-/** Whole pages but for the ends: of one that is written in part the kernel has to read the rest. */
+/** Aligns writes to pages, because a partial page makes the kernel read the rest first. */
 export async function writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; ) {
     const end = Math.min(to, at + ZEROS.length - (at % ZEROS.length));
@@ -74,8 +74,8 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 }
 
 /**
- * Makes a file that is either complete or not there, whenever the crash comes: written
- * beside, synced, renamed, and the directory synced.
+ * Creates a file atomically and durably: writes a temporary file, syncs it, renames it and syncs
+ * the directory.
  */
 export async function createWhole(
   disk: Disk,
@@ -147,7 +147,7 @@ export async function withFile<T>(
   }
 }
 
-/** Leftovers of files whose making a crash interrupted. */
+/** Removes the temporary files that a crash left. */
 export async function removeTemporaries(disk: Disk, directory: string): Promise<void> {
   for (const name of await listIfThere(disk, directory)) {
     if (name.endsWith('.tmp')) await disk.remove(`${directory}/${name}`);

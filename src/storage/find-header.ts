@@ -7,19 +7,19 @@ import { clusterIdAt, MAGIC_WORD, RECORD_HEADER_BYTES, RecordHeader } from './re
 export interface Search {
   readonly checksums: Checksums;
   readonly clusterId: Uint8Array;
-  /** Whether a valid header, at `at` of the block, is the one that is looked for. */
+  /** Whether the valid header at offset `at` of the block is the wanted one. */
   readonly fits: (header: RecordHeader, block: Uint8Array, at: number) => boolean;
 }
 
 /**
- * Where in `block`, which begins at a multiple of 8 of its file, the first valid header lies that
- * fits, or -1.
+ * The offset in `block` of the first valid header that `fits` accepts, or -1. The block must start
+ * at a file offset that is a multiple of 8.
  */
 export function findHeader(search: Search, block: Uint8Array, length: number): number {
   const words = new Int32Array(block.buffer, block.byteOffset, length >> 2);
   const view = viewOf(block);
   const header = new RecordHeader();
-  // Headers begin at multiples of 8, and their magic four bytes behind.
+  // Headers start at multiples of 8, with the magic at offset 4.
   for (let i = 1; i < words.length; i += 2) {
     if (words[i] !== MAGIC_WORD) continue;
     const at = (i - 1) * 4;
@@ -34,7 +34,7 @@ export function findHeader(search: Search, block: Uint8Array, length: number): n
 const BLOCK_BYTES = 1_048_576;
 const OVERLAP_BYTES = 512;
 
-/** Looks through `[from, to)` of a file in blocks that overlap by more than a header. */
+/** Reads `[from, to)` of a file in blocks that overlap by more than a header. */
 export async function* blocksOf(
   file: DiskFile,
   from: number,

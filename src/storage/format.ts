@@ -16,8 +16,8 @@ import type { StorageOptions } from './types.ts';
 import { findZooKeeperFile, readFence } from './zookeeper-fence.ts';
 
 /**
- * Makes a blank directory ours. The superblock comes last: once it is there, a directory without
- * segments is one that lost them (a volume that is not mounted), not a new one.
+ * Formats an empty directory. The superblock is written last, so a directory with a superblock and
+ * no segments has lost its log (for example, an unmounted volume) and is not new.
  */
 export async function format(
   disk: Disk,
@@ -35,7 +35,7 @@ export async function format(
     if (isSegmentName(name)) await disk.remove(`${paths.log}/${name}`);
   }
   const bytes = options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST;
-  // At once, because each waits for the device several times and a start must not.
+  // In parallel, because each needs several syncs and startup should be fast.
   await Promise.all(
     [0, 1].map((sequence) =>
       createSegment(disk, options.checksums, paths.log, sequence, bytes, identity.clusterId),
@@ -49,7 +49,7 @@ export async function format(
   return superblock;
 }
 
-/** Without a superblock nobody knows what this replica promised: its data must not be served. */
+/** Refuses data without a superblock, because this replica's promises would be unknown. */
 async function refuseOrphans(
   disk: Disk,
   options: StorageOptions,
@@ -69,7 +69,7 @@ async function refuseOrphans(
   throw new StorageError('damage', paths.own, -1, -1, what, advice);
 }
 
-/** ZooKeeper's data is taken over by an import, never ignored and never overwritten. */
+/** Refuses a directory with ZooKeeper's data, which must be imported or taken over, not ignored. */
 export async function refuseForeignFiles(
   disk: Disk,
   dataDir: string,

@@ -20,7 +20,7 @@ async function formatted(): Promise<SimDisk> {
   return disk;
 }
 
-test('a blank replica stays who it said it is, over a crash', async () => {
+test('an empty replica keeps its identity across a crash', async () => {
   const disk = new SimDisk();
   expect(await identityOn(disk, ONE)).toEqual(ONE);
   expect(
@@ -31,14 +31,14 @@ test('a blank replica stays who it said it is, over a crash', async () => {
   ).toEqual(ONE);
 });
 
-test('a file that is not whole names nobody: nobody can have been told of it', async () => {
+test('an incomplete identity file is ignored, because no peer can have learned it', async () => {
   const disk = new SimDisk();
   await identityOn(disk, ONE);
   disk.flipBit(PATH, 9);
   expect(await identityOn(disk, TWO)).toEqual(TWO);
 });
 
-test('a replica whose identity file is lost or damaged is who its superblock says', async () => {
+test('the superblock gives the identity if the identity file is lost or corrupt', async () => {
   const lost = await formatted();
   await lost.remove(PATH);
   expect(await identityOn(lost, TWO)).toEqual(ONE);
@@ -47,7 +47,7 @@ test('a replica whose identity file is lost or damaged is who its superblock say
   expect(await identityOn(damaged, TWO)).toEqual(ONE);
 });
 
-test('a file that names another replica than the superblock is refused, with the way out', async () => {
+test('a file that names another replica than the superblock is refused, with advice', async () => {
   const disk = await formatted();
   await disk.remove(PATH);
   const other = new SimDisk();
@@ -60,7 +60,7 @@ test('a file that names another replica than the superblock is refused, with the
   await expect(refused).rejects.toThrow(/different replicas.* remove this file/);
 });
 
-test('nobody is drawn anew beside superblocks that cannot be read', async () => {
+test('no new identity is stored next to unreadable superblocks', async () => {
   const disk = await formatted();
   await disk.remove(PATH);
   for (const copy of [0, 1, 2]) disk.flipBit(`${DATA_DIR}/quoll/superblock.${copy}`, 99);

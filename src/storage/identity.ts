@@ -16,13 +16,12 @@ const ID_BYTES = 16;
 const FILE_BYTES = 2 * ID_BYTES;
 
 /**
- * Who this replica is. Before it belongs to any ensemble a file of its own says so, which is on
- * disk before anyone hears of it: the founder of an ensemble counts on every identity that it was
- * told, so a replica that crashed in between must come back as the same one.
+ * Returns this replica's identity. Until it belongs to an ensemble, the identity has its own file,
+ * which is durable before any peer learns it. The server that bootstraps an ensemble records every
+ * identity that it received, so a replica must keep its identity across a crash.
  *
- * From the first superblock on, that one counts: what was promised was promised by the replica that
- * it names. Were a new identity drawn when only the small file is lost, the members would turn away
- * one of their own, with its vote intact, as a stranger.
+ * Once there is a superblock, that is authoritative, because it holds the replica's promises. If
+ * losing only the identity file produced a new identity, the members would reject an intact voter.
  */
 export async function loadOrCreateIdentity(
   disk: Disk,
@@ -35,14 +34,14 @@ export async function loadOrCreateIdentity(
   const path = `${directory}/${NAME}`;
   const { newest, found } = await readSuperblocks(disk, checksums, directory);
   const noted = await readIdentity(disk, checksums, path).catch((error: unknown) => {
-    // A bad sector there costs nothing as long as the superblock knows.
+    // An unreadable identity file is harmless if the superblock has the identity.
     if (newest === null || !isDiskError(error, 'EIO')) throw error;
     return null;
   });
   if (newest !== null) return agreed(newest.replicaId, noted, path);
-  // With copies that can't be read nobody is drawn anew: the start is about to be refused.
+  // Do not store a new identity next to unreadable superblocks: this start is about to fail.
   if (noted !== null || found) {
-    // An earlier start may have ended because this failed.
+    // An earlier start may have failed at this sync.
     await disk.syncDirectory(directory);
     return noted ?? fresh;
   }
@@ -106,7 +105,7 @@ function agreed(formattedFor: Uint8Array, noted: Uint8Array | null, path: string
   throw new StorageError('foreign', path, -1, -1, what, advice);
 }
 
-/** Null if there is none, or none that can be read: then nobody has been told of it. */
+/** Returns null if the file is missing or invalid, in which case no peer has learned it. */
 async function readIdentity(
   disk: Disk,
   checksums: Checksums,

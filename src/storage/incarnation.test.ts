@@ -20,7 +20,7 @@ it('an incarnation is 0 at first, and then the one that was saved last', async (
   expect(await loadIncarnation(disk, checksums, '/d')).toBe(2 ** 40);
 });
 
-it('an incarnation that was saved outlives the power', async () => {
+it('a saved incarnation survives a power failure', async () => {
   const disk = await newDisk();
   await saveIncarnation(disk, checksums, '/d', 7);
   expect(
@@ -32,7 +32,7 @@ it('an incarnation that was saved outlives the power', async () => {
   ).toBe(7);
 });
 
-it('an incarnation that can not be read is told from none', async () => {
+it('an unreadable incarnation is distinguished from a missing one', async () => {
   for (let bit = 0; bit < 96; bit++) {
     const disk = await newDisk();
     await saveIncarnation(disk, checksums, '/d', 7);

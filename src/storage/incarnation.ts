@@ -9,8 +9,8 @@ const FILE_BYTES = 12;
 const NUMBER_BYTES = 8;
 
 /**
- * The highest incarnation that this replica may have had in gossip; 0 if it never had one, null if
- * that can't be read any more.
+ * The highest gossip incarnation that this replica may have used. Returns 0 if it never saved one,
+ * and null if the file is corrupt.
  */
 export async function loadIncarnation(
   disk: Disk,
@@ -33,7 +33,7 @@ export async function loadIncarnation(
   }
 }
 
-/** Durable when it resolves: before that nobody may hear of the incarnation. */
+/** The incarnation must not be sent to peers before this resolves. */
 export async function saveIncarnation(
   disk: Disk,
   checksums: Checksums,

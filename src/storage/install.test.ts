@@ -15,7 +15,7 @@ import type { SnapshotHandle } from './types.ts';
 
 const body = (length: number, fill = 5): Uint8Array => new Uint8Array(length).fill(fill);
 
-/** A peer whose newest snapshot stands at the tenth slot of the one history. */
+/** A peer whose newest snapshot is at slot 10 of the shared history. */
 async function peerAhead(): Promise<{ peer: Storage; disk: SimDisk; handle: SnapshotHandle }> {
   const disk = new SimDisk();
   const { storage: peer } = await recover(disk);
@@ -31,7 +31,7 @@ async function fileOf(handle: SnapshotHandle): Promise<Uint8Array> {
 }
 
 describe("a peer's snapshot", () => {
-  test('takes the place of a log that ends before it', async () => {
+  test('replaces a log that ends before it', async () => {
     const { peer } = await peerAhead();
     const disk = new SimDisk();
     const { storage } = await recover(disk);
@@ -49,7 +49,7 @@ describe("a peer's snapshot", () => {
     expect(report.problems).toEqual([]);
   });
 
-  test('leaves a log that holds its slot alone: what is behind may have been acknowledged', async () => {
+  test('keeps a log that has its entry, because later ones may have been acknowledged', async () => {
     const { peer } = await peerAhead();
     const disk = new SimDisk();
     const { storage } = await recover(disk);
@@ -60,7 +60,7 @@ describe("a peer's snapshot", () => {
     expect([found.snapshotSlot, found.entries.length]).toEqual([10, 2]);
   });
 
-  test('replaces a log that went another way, however long that is', async () => {
+  test('replaces a diverged log of any length', async () => {
     const { peer } = await peerAhead();
     const disk = new SimDisk();
     const { storage } = await recover(disk);
@@ -71,7 +71,7 @@ describe("a peer's snapshot", () => {
     expect((await recover(disk.copy())).entries).toEqual([]);
   });
 
-  test('is followed by a purge: who falls behind again and again may write none itself', async () => {
+  test('is followed by a purge, since a lagging replica may never write its own', async () => {
     const { storage: peer } = await recover(new SimDisk());
     const { storage } = await recover(new SimDisk());
     for (let i = 0; i < 6; i++) {
@@ -82,7 +82,7 @@ describe("a peer's snapshot", () => {
     expect(storage.snapshots.list().map(({ slot }) => slot)).toEqual([4, 5, 6]);
   });
 
-  test('may come while the log is trimmed', async () => {
+  test('can be installed while the log is trimmed', async () => {
     const { peer } = await peerAhead();
     const { slot } = peer.log.tail;
     for (let delay = 0; delay < 30; delay++) {
@@ -98,7 +98,7 @@ describe("a peer's snapshot", () => {
     }
   });
 
-  test('goes on behind a break, and is refused when it is not what was announced', async () => {
+  test('resumes after an interruption, and is refused if it is not the announced one', async () => {
     const { handle } = await peerAhead();
     const file = await fileOf(handle);
     const disk = new SimDisk();
@@ -133,7 +133,7 @@ describe("a peer's snapshot", () => {
     expect(disk.paths().filter((path) => path.includes('snapshots'))).toEqual([]);
   });
 
-  test('that finds the disk full may be written on once there is room, or given up', async () => {
+  test('can be resumed or aborted after a full disk', async () => {
     const { handle } = await peerAhead();
     const file = await fileOf(handle);
     const disk = new SimDisk();
@@ -151,7 +151,7 @@ describe("a peer's snapshot", () => {
     expect((await installing.finish()).slot).toBe(10);
   });
 
-  test('is left to the next start when the crash comes before the log is new', async () => {
+  test('is completed by the next start after a crash before the log reset', async () => {
     const { peer } = await peerAhead();
     const disk = new SimDisk();
     const { storage } = await recover(disk);
@@ -177,7 +177,7 @@ describe("a peer's snapshot", () => {
 });
 
 describe('a snapshot that a peer reads', () => {
-  test('outlives purges, and so does the log behind it, until it is closed', async () => {
+  test('and the log after it survive purges until it is closed', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { snapRetainCount: 2 });
     const write = async (fill: number): Promise<void> => {
@@ -196,14 +196,14 @@ describe('a snapshot that a peer reads', () => {
     expect(await storage.readLog(7, 100)).toBeNull();
   });
 
-  test('is none where there is none', async () => {
+  test('is null if there is no snapshot', async () => {
     const { storage } = await recover(new SimDisk());
     expect(await storage.openNewestSnapshot()).toBeNull();
   });
 });
 
 describe('a log without entries', () => {
-  test('is believed where it was made so, and missed where its segments are gone', async () => {
+  test('is accepted if it is new, and refused if its segments are lost', async () => {
     const { peer } = await peerAhead();
     const disk = new SimDisk();
     const { storage } = await recover(disk);

@@ -12,7 +12,7 @@ import {
 import { verifySnapshot } from './snapshot-reader.ts';
 import type { AnnouncedSnapshot, SnapshotInfo } from './types.ts';
 
-/** Synced on the way, so that the last sync does not flood the device while appends wait. */
+/** Sync periodically, so that one large final sync does not delay log appends. */
 const SYNC_EVERY_BYTES = 8_388_608;
 
 export interface InstallOptions {
@@ -21,15 +21,15 @@ export interface InstallOptions {
   readonly directory: string;
   readonly clusterId: Uint8Array;
   readonly announced: AnnouncedSnapshot;
-  /** Puts the file, whole, checked and synced, in its place. */
+  /** Moves the complete, verified and synced file into place. */
   readonly complete: (temporary: string) => Promise<SnapshotInfo>;
   readonly onEnd: () => void;
 }
 
 /**
- * Takes the bytes of a peer's snapshot file, in order. Whoever sends goes on at `receivedBytes`
- * after a break. The bytes are the peer's to the last one; that they came from a peer is noted in
- * the superblock for as long as it matters. A restart begins again.
+ * Receives a peer's snapshot file sequentially. An interrupted transfer resumes at `receivedBytes`,
+ * but starts over after a restart. The file is stored unchanged; the superblock records that it is
+ * being installed.
  */
 export class SnapshotInstall {
   private readonly options: InstallOptions;
@@ -54,15 +54,14 @@ export class SnapshotInstall {
     return new SnapshotInstall(options, path, await options.disk.open(path, 'create'));
   }
 
-  /** Where the next bytes go. */
+  /** The offset of the next write. */
   get receivedBytes(): number {
     return this.received;
   }
 
   /**
-   * Writes the next bytes; one call at a time. Bytes beyond those announced, or a header of another
-   * snapshot, are refused with a `StorageError`. After ENOSPC nothing of these bytes counts: they
-   * may be written again once there is room.
+   * Writes the next bytes; one call at a time. Throws a `StorageError` for more bytes than
+   * announced, or for the header of another snapshot. After ENOSPC, the same call can be retried.
    */
   write(bytes: Uint8Array): Promise<void> {
     assert(this.isOpen && !this.isBusy, 'the snapshot transfer is closed, or a write is in flight');
@@ -105,8 +104,8 @@ export class SnapshotInstall {
   }
 
   /**
-   * Makes the file durable and checks all of it: a `StorageError` means that it is not what was
-   * announced. Appends may go on meanwhile.
+   * Syncs and verifies the whole file. Throws a `StorageError` if it is not the announced snapshot.
+   * Log appends may continue meanwhile.
    */
   verify(): Promise<void> {
     assert(this.isOpen && !this.isBusy, 'the snapshot transfer is closed, or a write is in flight');
@@ -133,8 +132,8 @@ export class SnapshotInstall {
   }
 
   /**
-   * Puts the file, verified, in the place of the log unless the log holds its slot already. No
-   * append may be under way.
+   * Installs the verified file. It replaces the log, unless the log already has its entry. No
+   * append may be in flight.
    */
   async finish(): Promise<SnapshotInfo> {
     assert(this.isOpen && this.isVerified, 'the snapshot is not verified');
@@ -142,7 +141,7 @@ export class SnapshotInstall {
     return this.options.complete(this.path);
   }
 
-  /** Gives it up, once a write under way has ended, and removes what was received. */
+  /** Waits for the write in flight, then removes the partial file. */
   async abort(): Promise<void> {
     await this.writing;
     if (!this.isOpen) return;

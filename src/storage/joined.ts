@@ -6,9 +6,8 @@ const NAME = 'joined';
 const FILE_BYTES_MAX = 65_536;
 
 /**
- * Through whom a replica joined that no configuration names: a line `host:port` each. The file says
- * that the directory is such a replica's, so that it is one again after a restart without the flag.
- * Null: it is not.
+ * The addresses through which a dynamic observer joined, one `host:port` per line. The file also
+ * marks the directory as an observer's, so later starts need no `--join`. Null if it is missing.
  */
 export async function readJoined(disk: Disk, dataDir: string): Promise<string[] | null> {
   try {
@@ -21,13 +20,13 @@ export async function readJoined(disk: Disk, dataDir: string): Promise<string[] 
     });
   } catch (error) {
     if (isDiskError(error, 'ENOENT')) return null;
-    // It is there, and says so much; the log knows the members, and --join may name others.
+    // The file still marks an observer. Addresses can come from the log, or from --join.
     if (isDiskError(error, 'EIO')) return [];
     throw error;
   }
 }
 
-/** On disk before the directory is formatted: whoever finds it formatted knows for whom. */
+/** Call before formatting, so that a formatted observer directory always has this file. */
 export async function writeJoined(
   disk: Disk,
   dataDir: string,

@@ -7,7 +7,7 @@ import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts'
 import type { OpenSegment } from './supply.ts';
 import type { Anchor } from './types.ts';
 
-/** Takes the oldest segment out of the list if it holds nothing behind `upToSlot`; else null. */
+/** Removes and returns the oldest segment if it has no entry after `upToSlot`; otherwise null. */
 export function takeOldest(segments: Segment[], upToSlot: number): Segment | null {
   const [first, ...others] = segments;
   const next = others.find((segment) => segment.firstSlot > 0);
@@ -18,21 +18,21 @@ export function takeOldest(segments: Segment[], upToSlot: number): Segment | nul
 
 /** Call it for one segment at a time, oldest first, so that a crash leaves no gap. */
 export async function removeSegment(place: LogPlace, segment: Segment): Promise<void> {
-  // Its name may be lost already, by a disk that forgot it or a hand that meant well.
+  // The file may be gone already, after a file system fault or a manual deletion.
   await removeIfThere(place.disk, segment.path);
   await place.disk.syncDirectory(place.directory);
 }
 
-/** Where the log ends once it is cut. */
+/** The position at which the log is truncated. */
 export interface CutPlace {
-  /** Sequence of the segment that holds the first entry to go, or has the place for it. */
+  /** The sequence number of the segment that has, or would have, the first removed entry. */
   readonly segment: number;
-  /** Byte of that segment behind which zeros have to be. */
+  /** That segment must be zero from this offset on. */
   readonly offset: number;
   readonly tail: Anchor;
 }
 
-/** The place of `fromSlot`, which is in the log. */
+/** The position of `fromSlot`, which must be in the log. */
 export async function findCut(
   place: LogPlace,
   segments: readonly Segment[],
@@ -46,10 +46,9 @@ export async function findCut(
 }
 
 /**
- * Makes zeros of everything behind the place of a cut, whatever state it is in. What does not
- * reach the device stands as later records behind a hole: only who can repeat it may use it. What
- * reads as zeros is written, too: it may be what an earlier process erased in vain (see
- * `renewLastWrite`).
+ * Overwrites everything after the truncation point with zeros. A crash can leave later records
+ * after a hole, so the caller must be able to repeat this. Ranges that already read as zeros are
+ * written too, because an earlier process's write may have failed (see `renewLastWrite`).
  */
 export async function eraseBehind(
   place: LogPlace,
@@ -64,10 +63,10 @@ export async function eraseBehind(
 }
 
 /**
- * Writes the last write of the log again, from where it began to the end of the records. When the
- * device refuses pages, Linux reports it once and then takes them for written: a process that is
- * started after that reads records that no power cut would leave, and no sync would help them. Only
- * the last write can be such a one: it was begun when the one before was durable.
+ * Repeats the log's last write. When the device fails to write pages, Linux reports that once and
+ * then marks them clean. A restarted process reads records from the page cache that are not on the
+ * device, and fsync does not write them. Only the last write can be affected, because each write
+ * starts after the previous one is durable.
  */
 export async function renewLastWrite(
   reserve: Reserve,
@@ -80,7 +79,7 @@ export async function renewLastWrite(
   await reserve.write(file, [bytes.subarray(0, length)], offset);
 }
 
-/** Two empty segments behind all others, for a log that begins anew. */
+/** Creates two empty segments after all others, for a log that is being reset. */
 export async function createFreshSegments(
   place: LogPlace,
   segments: readonly Pick<Segment, 'sequence'>[],

@@ -22,13 +22,13 @@ export interface OpeningParts extends StorageParts {
 }
 
 /**
- * Opens the log behind a snapshot: recovers it, and first finishes what a crash interrupted. Each
- * step can be repeated from the start, because the superblock forgets it only once it is done.
+ * Opens the log that follows a snapshot: finishes any operation that a crash interrupted, and
+ * recovers the entries. Each step is idempotent, and stays in the superblock until it is complete.
  */
 export class LogOpening {
   private readonly parts: OpeningParts;
   private readonly base: SnapshotInfo | null;
-  /** What the entries read so far vouch for as decided. */
+  /** The highest decided slot recorded in the entries read so far. */
   decidedSlot = 0;
   private opened: Log | null = null;
 
@@ -48,7 +48,7 @@ export class LogOpening {
       isDone = true;
       return log;
     } finally {
-      // Else it would go on to make segments, in the place of those that the next start writes.
+      // Otherwise it would keep creating segments, and overwrite those of the next start.
       if (!isDone) await this.opened?.close().catch(() => {});
     }
   }
@@ -98,8 +98,9 @@ export class LogOpening {
   }
 
   /**
-   * As an adoption without entries, which `redoAdoption` ends: a start that follows one whose
-   * erasing failed may find zeros that are not on the device, and must erase again.
+   * Truncates the log as an adoption without entries, which `redoAdoption` completes. If the erase
+   * fails, the next start may read zeros that are not on the device, so it must know to erase
+   * again.
    */
   private async erase(segment: Segment, from: number, to: number, slot: number): Promise<void> {
     const { place, reserve, superblock } = this.parts;
@@ -110,12 +111,13 @@ export class LogOpening {
       cutSegment: segment.sequence,
       cutOffset: from,
     };
-    // One that is under way stays: its entries count, and a log that ends before them is damaged.
+    // Keep a pending adoption: its entries are committed, so a log that ends before them is
+    // corrupt.
     if (superblock.current.adoption === null) await superblock.update({ adoption: pending });
     await reserve.spend(() => eraseRange(place, segment.path, from, to));
   }
 
-  /** An adoption that a crash interrupted: its entries are appended behind the cut. */
+  /** Completes an interrupted adoption by appending its entries at the truncation point. */
   private async *redoAdoption(log: Log): AsyncGenerator<LogEntry[], void, undefined> {
     const { options, place, report, superblock } = this.parts;
     const { adoption } = superblock.current;
@@ -138,10 +140,10 @@ export class LogOpening {
     await endAdoption(this.parts, place, log);
   }
 
-  /** Durable before anything that can't be read is cut off. */
+  /** Records the loss durably. Call it before unreadable entries are truncated. */
   private noteLoss(logStart: LogStart, isAbsent = false): Promise<void> {
     const { options, superblock } = this.parts;
-    // An accepted loss ends what was missing before once the log is open.
+    // With acceptLoss, an earlier `isDamaged` is kept until `settle` clears it.
     const isDamaged = superblock.current.isDamaged || options.acceptLoss !== true;
     const before = superblock.current;
     // A log that was being rewritten is not intact when it returns.
@@ -153,21 +155,21 @@ export class LogOpening {
   private async settle(log: Log): Promise<void> {
     const { options, superblock } = this.parts;
     const { isDamaged, installSlot } = superblock.current;
-    // Whoever accepts the loss of what is missing has no peer to wait for.
+    // Accepting the loss means that the replica no longer waits for repair by its peers.
     if (isDamaged && options.acceptLoss === true) {
       await superblock.update({ isDamaged: false, logStart: log.beginning });
     }
-    // The installed snapshot turned out damaged, and what it was to replace was enough.
+    // The installed snapshot was corrupt, but the data that it was to replace recovered.
     if (installSlot > 0) await superblock.update({ installSlot: 0 });
     await recordLocation(this.parts.disk, this.parts.paths);
   }
 
-  /** A snapshot took the place of the log, and the crash came before the log was new. */
+  /** Resets the log after a crash between installing a snapshot and resetting the log. */
   private async restart(base: SnapshotInfo): Promise<Log> {
     const { place, options, superblock, reserve } = this.parts;
     const old = (await findSegments(place)).map(({ segment }) => segment);
     const bytes = options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST;
-    // Their space may be all there is. The last one stays until others go on from its number.
+    // Free their space first. Keep the last, whose number the new segments continue from.
     for (const segment of old.slice(0, -1)) await removeSegment(place, segment);
     const last = old.at(-1) ?? { sequence: await reserveLog(superblock) };
     const segments = await reserve.spend(() => createFreshSegments(place, [last], bytes));
@@ -208,7 +210,7 @@ export class LogOpening {
   }
 }
 
-/** Begins the log anew behind a snapshot, and notes where. */
+/** Resets the log to start after a snapshot, and records the new start in the superblock. */
 export async function resetLog(
   superblock: SuperblockStore,
   log: Log,

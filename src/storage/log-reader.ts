@@ -5,17 +5,17 @@ import { type ScannedEntry, SegmentScan } from './scan.ts';
 import type { Segment } from './segment.ts';
 import type { Anchor, LogEntry } from './types.ts';
 
-/** What a reader has to know of the log, as it is at the moment. */
+/** The live view of the log that a reader needs. */
 export interface ReadableLog {
   readonly tail: Anchor;
   readonly segments: readonly Segment[];
-  /** Counts whatever takes entries away: trims, cuts, resets. */
+  /** Incremented whenever entries are removed: by a trim, a truncation or a reset. */
   readonly revision: number;
-  /** Behind the last durable byte of a segment. */
+  /** The offset after the segment's last durable byte. */
   readableEnd(segment: Segment): number;
 }
 
-/** Where the next entries of a reader who comes again and again are. */
+/** An open file and position, kept for a caller that reads sequentially. */
 interface Cursor {
   readonly file: DiskFile;
   readonly segment: Segment;
@@ -25,20 +25,20 @@ interface Cursor {
   previous: Anchor | null;
 }
 
-/** One for each peer that catches up, in an ensemble of usual size. */
+/** Enough for the peers that catch up at the same time in a typical ensemble. */
 const CURSORS_MAX = 4;
 const BLOCK_BYTES_MIN = 65_536;
 const BLOCK_BYTES_MAX = 1_048_576;
 
 /**
- * Reads durable entries while the log is appended to, trimmed and cut. A change that takes entries
- * away may hit bytes that are just being read: what was read then is dropped and read again, so
- * that entries returned were in the log together, and half erased ones never look like damage.
+ * Reads durable entries while the log is being appended to, trimmed and truncated. If entries are
+ * removed during a read, its result is discarded and it is retried. The returned entries were
+ * therefore all in the log at once, and partly erased ones are never mistaken for corruption.
  */
 export class LogReader {
   private readonly place: LogPlace;
   private readonly log: ReadableLog;
-  /** Those that nobody reads by at the moment, the one used last at the end. */
+  /** Idle cursors, least recently used first. */
   private cursors: Cursor[] = [];
   private isClosed = false;
 
@@ -48,8 +48,8 @@ export class LogReader {
   }
 
   /**
-   * Entries from `fromSlot` on: as many as fit `maxBytes`, fewer where a segment ends, at least one;
-   * none behind the tail; null if the log does not hold `fromSlot` any more.
+   * Reads entries from `fromSlot` on, up to `maxBytes` or the end of the segment, but at least one.
+   * Returns none if `fromSlot` is after the tail, and null if it has been trimmed.
    */
   async read(fromSlot: number, maxBytes: number): Promise<LogEntry[] | null> {
     for (;;) {
@@ -63,12 +63,12 @@ export class LogReader {
     }
   }
 
-  /** Files that were removed take space as long as they are open. */
+  /** Closes idle cursors, because a removed file uses disk space for as long as it is open. */
   closeIdle(): void {
     for (const cursor of this.cursors.splice(0)) release(cursor);
   }
 
-  /** Who still reads has the file closed behind it, for nobody comes again. */
+  /** Reads in progress close their files when they finish. */
   close(): void {
     this.isClosed = true;
     this.closeIdle();
@@ -149,6 +149,6 @@ function advance(cursor: Cursor, entries: ScannedEntry[]): LogEntry[] {
 }
 
 function release(cursor: Cursor): void {
-  // Nothing was written by it, so that nothing can be lost.
+  // The file is read-only, so a failed close loses nothing.
   void cursor.file.close().catch(() => {});
 }

@@ -5,7 +5,7 @@ import { withFile } from './files.ts';
 import { type ScannedEntry, SegmentScan } from './scan.ts';
 import { SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 
-/** As far as two marks are apart: one read mostly does. */
+/** The distance between two index marks, so one read is usually enough. */
 const ENTRY_BLOCK_BYTES = 262_144;
 
 export interface LogPlace {
@@ -24,7 +24,7 @@ export function segmentOf(segments: readonly Segment[], slot: number): Segment |
   return found;
 }
 
-/** One entry of a segment that holds it, for sure. */
+/** Reads one entry, which must be in the segment. */
 export async function readEntry(
   place: LogPlace,
   segment: Segment,
@@ -53,7 +53,7 @@ export function unreadable(segment: Segment, scan: SegmentScan, slot: number): S
   );
 }
 
-/** Where to start reading to come to `slot`. */
+/** The offset of the nearest indexed record at or before `slot`. */
 export function offsetBefore(segment: Segment, slot: number): number {
   let offset = SEGMENT_HEADER_BYTES;
   for (const mark of segment.marks) if (mark.slot <= slot) offset = mark.offset;

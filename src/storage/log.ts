@@ -28,22 +28,22 @@ const AVERAGED_WRITES = 16;
 /** What recovery found. */
 export interface LogContent {
   readonly segments: Segment[];
-  /** The segment that takes the next record, if it has room. */
+  /** The segment that takes the next record, if that fits. */
   readonly current: OpenSegment;
-  /** Empty segments behind it, at least one. */
+  /** The empty segments after it; at least one. */
   readonly ready: readonly OpenSegment[];
   readonly tail: Anchor;
 }
 
 /**
- * The one writer of the log. One append is under way at a time; whoever calls gathers the next
- * batch meanwhile. After the first failed write nothing is written any more: what the device holds
- * is unknown then, and a second try could report success for pages that were dropped.
+ * The log's only writer. One append is in flight at a time, while the caller collects the next
+ * batch. After a failed write, nothing more is written: the device's content is unknown, and a
+ * retry could report success for pages that were dropped.
  */
 export class Log {
   private readonly options: LogOptions;
   private readonly supply: SegmentSupply;
-  /** Oldest first; ready ones join when they are taken. */
+  /** Oldest first. Preallocated segments are added when they are first used. */
   readonly segments: Segment[];
   private readonly reader: LogReader;
   private current: Segment;
@@ -55,28 +55,28 @@ export class Log {
   /** A moving average of the size of a write. */
   private writeBytes = 0;
 
-  /** The append under way: its entries, what is decided, how many are durable, whom to tell. */
+  /** The append in flight: its entries, the decided slot, how many are durable, its callback. */
   private entries: readonly LogEntry[] = [];
   private decidedSlot = 0;
   private durable = 0;
   private done: AppendDone | null = null;
-  /** The write under way: which entries it ends before, where it begins, what is left of it. */
+  /** The write in flight: its end index in `entries`, its file offset, and its unwritten part. */
   private upTo = 0;
   private writeAt = 0;
   private buffers: Uint8Array[] = [];
   private bytesLeft = 0;
   private headers = new Uint8Array(RECORD_HEADER_BYTES * 16);
   private headersView = viewOf(this.headers);
-  /** How what waits for a segment, or for space, goes on. */
+  /** Resumes the operation that is waiting for a segment or for disk space. */
   private goOn: (() => void) | null = null;
-  /** Counts whatever takes entries away, so that readers notice. */
+  /** Incremented whenever entries are removed, so that readers can detect it. */
   revision = 0;
-  /** Counts those of them that erase bytes of a segment or make it anew. */
+  /** Incremented by truncations and resets, which overwrite or replace segments. */
   rewrites = 0;
-  /** While it is cut or begun anew. */
+  /** True during a truncation or reset. */
   private isChanging = false;
   private removing: Promise<unknown> = Promise.resolve();
-  /** Segments that were left and are still being synced or closed. */
+  /** Resolves when earlier segments have been synced and closed. */
   private leaving: Promise<void> = Promise.resolve();
 
   constructor(options: LogOptions, content: LogContent) {
@@ -102,12 +102,12 @@ export class Log {
     return this.last;
   }
 
-  /** False while the disk is full: refuse new writes, reads go on; appends under way wait. */
+  /** False while the disk is full. Callers should reject new writes; appends in flight wait. */
   get hasRoom(): boolean {
     return this.supply.hasRoom;
   }
 
-  /** True while not even the reserve can hold what waits: an append may take for ever. */
+  /** True while even the reserve is not enough, so an append may wait indefinitely. */
   get isExhausted(): boolean {
     return this.supply.isExhausted;
   }
@@ -118,15 +118,15 @@ export class Log {
     return first === undefined ? this.last.slot + 1 : first.firstSlot;
   }
 
-  /** Where it begins, for the superblock. */
+  /** The start of the log, as the superblock records it. */
   get beginning(): LogStart {
     return { segment: (this.segments[0] as Segment).sequence, slot: this.firstSlot - 1 };
   }
 
   /**
-   * Makes the entries durable, in order. `done` runs once, never before `append` has returned. An
-   * error is final. The entries and their bodies must not change until then. That slots up to
-   * `decidedSlot` are decided is noted along with them, for the next start.
+   * Makes the entries durable, in order. `done` is called once, never synchronously, and an error
+   * is permanent. The entries must not change until then. `decidedSlot` is stored with them as a
+   * hint for recovery.
    */
   append(entries: readonly LogEntry[], decidedSlot: number, done: AppendDone): void {
     assert(this.done === null, 'an append is already in flight');
@@ -169,7 +169,7 @@ export class Log {
     this.file.write(this.buffers, this.writeAt, this.onWritten);
   }
 
-  /** Lays out as many entries as the segment has room for; false if there is none for the next. */
+  /** Prepares a write of as many entries as fit in the segment. Returns false if none fits. */
   private gather(): boolean {
     const { entries, current } = this;
     const start = headerOffset(current.end);
@@ -196,7 +196,7 @@ export class Log {
     const previousHash = index === 0 ? this.last.hash : (this.entries[index - 1] as LogEntry).hash;
     const at = (index - this.durable) * RECORD_HEADER_BYTES;
     if (at + RECORD_HEADER_BYTES > this.headers.length) {
-      // Headers laid out before keep the old buffer alive through their views.
+      // Earlier headers keep the old buffer alive through their views.
       this.headers = new Uint8Array(this.headers.length * 2);
       this.headersView = viewOf(this.headers);
     }
@@ -212,8 +212,8 @@ export class Log {
 
   private readonly onWritten = (error: Error | null, written: number): void => {
     if (error !== null && isDiskError(error, 'ENOSPC')) {
-      // Nothing behind the last durable record was reported to anyone; the same bytes are written
-      // anew, not merely synced again, so that no dropped page is taken for a durable one.
+      // These records have not been acknowledged. Write them again instead of only syncing, because
+      // the kernel may have dropped their pages.
       this.goOn = () => this.writeBuffers();
       this.supply.noteFull();
     } else if (error !== null || written === 0) {
@@ -259,7 +259,7 @@ export class Log {
     this.settle(error);
   }
 
-  /** A write under way reports for itself; one that waits for the supply would wait for ever. */
+  /** Fails an operation that is waiting for a segment. A write in flight reports its own result. */
   private onSupplyFailure(error: Error): void {
     this.failure ??= error;
     if (this.isChanging) this.resume();
@@ -278,8 +278,8 @@ export class Log {
     this.file = next.file;
     this.segments.push(next.segment);
     this.leaving = this.leave(left, this.leaving);
-    // With forceSync everything in it is durable already and closing can lose nothing; without,
-    // `sync` reports it.
+    // With forceSync the segment is already durable, so a failed close loses nothing. Without it,
+    // `sync` reports the error.
     this.leaving.catch(() => {});
   }
 
@@ -289,14 +289,14 @@ export class Log {
     await others;
   }
 
-  /** Everything appended is on the device, without forceSync too. */
+  /** Makes all appended entries durable, even without forceSync. */
   async sync(): Promise<void> {
     if (this.options.forceSync) return;
     await this.leaving;
     await this.file.sync();
   }
 
-  /** Whether the segment is part of the log, and written no more. */
+  /** Whether the segment is part of the log and no longer written to. */
   isClosed(segment: Segment): boolean {
     return segment !== this.current && this.segments.includes(segment);
   }
@@ -305,7 +305,7 @@ export class Log {
     return this.done === null && !this.isChanging;
   }
 
-  /** Whether the anchor is a place in this log's history. */
+  /** Whether the log has the anchor's entry, with the same hash. */
   async holds(anchor: Anchor): Promise<boolean> {
     if (anchor.slot > this.last.slot) return false;
     const entries = await this.read(anchor.slot, 1);
@@ -318,12 +318,12 @@ export class Log {
     return this.reader.read(fromSlot, maxBytes);
   }
 
-  /** Behind what may be read of a segment: of the one that is written only what is durable. */
+  /** The end of a segment's readable bytes. In the active segment, only durable ones count. */
   readableEnd(segment: Segment): number {
     return segment === this.current ? segment.end : segment.bytes;
   }
 
-  /** Removes the segments that hold nothing behind `upToSlot`. Appends may go on meanwhile. */
+  /** Removes the segments that have no entry after `upToSlot`. Appends may continue meanwhile. */
   async trim(upToSlot: number): Promise<void> {
     const step = async (): Promise<boolean> => {
       const oldest = takeOldest(this.segments, upToSlot);
@@ -338,16 +338,16 @@ export class Log {
     if (removed > 0) this.supply.retry();
   }
 
-  /** Where the log ends once `fromSlot` and all behind it are cut. */
+  /** The position at which the log ends if `fromSlot` and all later entries are removed. */
   async cutPlace(fromSlot: number): Promise<CutPlace> {
     if (fromSlot <= this.last.slot) return findCut(this.options, this.segments, fromSlot);
     return { segment: this.current.sequence, offset: this.current.end, tail: this.last };
   }
 
   /**
-   * Forgets everything behind the place (the tail goes back with it). In place, and so in
-   * no order: a crash may leave later records behind a hole. It must have been noted durably that
-   * the log ends there, so that `eraseBehind` repeats it.
+   * Truncates the log at `place` by erasing in place. A crash can leave later records after a hole,
+   * so the truncation must already be in the superblock, and recovery repeats it with
+   * `eraseBehind`.
    */
   async cut(place: CutPlace): Promise<void> {
     const at = this.segments.findIndex((segment) => segment.sequence === place.segment);
@@ -358,7 +358,7 @@ export class Log {
     const ends = [holder, ...freed].map((segment) => segment.end);
     forgetRecords(holder, place.offset);
     for (const segment of freed) forgetRecords(segment, SEGMENT_HEADER_BYTES);
-    // First what readers go by, then the bytes: nobody begins to read what is being erased.
+    // Update the metadata before the bytes, so that no new read starts in the erased range.
     this.current = holder;
     this.last = place.tail;
     this.rewrites++;
@@ -375,8 +375,8 @@ export class Log {
   }
 
   /**
-   * On file systems that copy on write this takes space. The cut is committed by then, so that it
-   * must not fail for want of it: it takes the reserve's, or waits, as an append does.
+   * Erasing needs disk space on copy-on-write file systems. The truncation is already committed and
+   * must not fail, so it uses the reserve or waits for space, like an append.
    */
   private async erase(emptied: OpenSegment, to: number): Promise<void> {
     const { segment, file } = emptied;
@@ -398,8 +398,8 @@ export class Log {
   }
 
   /**
-   * Begins anew behind an installed snapshot: everything before it is obsolete. Returns the
-   * sequence of the first segment.
+   * Discards the whole log and restarts it after an installed snapshot. Returns the sequence number
+   * of the first new segment.
    */
   async reset(anchor: Anchor): Promise<number> {
     assert(this.done === null, 'an append is in flight');
@@ -411,7 +411,7 @@ export class Log {
         createFreshSegments(this.options, old, segmentBytesFirst),
       );
       const [first, ...rest] = (await openSegments(this.options, fresh)) as [OpenSegment];
-      // Not before there is another one: without space for that, `close` is still to close it.
+      // Close it only now: if creating the new segments fails, `close` still has to close it.
       await this.file.close();
       this.segments.splice(0, Number.POSITIVE_INFINITY, first.segment);
       this.current = first.segment;
@@ -431,14 +431,14 @@ export class Log {
     this.reader.closeIdle();
   }
 
-  /** Trims and resets remove files: one after another. */
+  /** Serializes trims and resets, which both remove files. */
   private inTurn<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.removing.then(work);
     this.removing = turn.catch(() => {});
     return turn;
   }
 
-  /** Call it only when no append is under way. */
+  /** No append may be in flight, unless it is waiting for disk space. */
   async close(): Promise<void> {
     assert(this.done === null || this.goOn !== null, 'an append is in flight');
     this.reader.close();

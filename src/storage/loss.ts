@@ -4,7 +4,7 @@ import type { LogPlace } from './log-reading.ts';
 
 const COPY_BYTES = 1_048_576;
 
-/** Renames a file that is given up, so that an expert can still look; returns its new path. */
+/** Renames a discarded file to `*.lost`, so that it can be inspected. Returns the new path. */
 export async function setFileAside(place: LogPlace, path: string): Promise<string> {
   const name = await freeName(place, path);
   await place.disk.rename(path, `${place.directory}/${name}`);
@@ -12,7 +12,7 @@ export async function setFileAside(place: LogPlace, path: string): Promise<strin
   return `${place.directory}/${name}`;
 }
 
-/** Copies the end of a file that is given up to a file beside; returns its path. */
+/** Copies a discarded range of a file to a `*.lost` file. Returns that file's path. */
 export async function copyAside(
   place: LogPlace,
   path: string,
@@ -33,7 +33,7 @@ export async function copyAside(
   return `${place.directory}/${name}`;
 }
 
-/** Makes the range zeros again, durably, as records expect it that will be written there. */
+/** Durably fills the range with zeros, which recovery expects after the last record. */
 export async function eraseRange(
   place: LogPlace,
   path: string,

@@ -3,13 +3,13 @@ import { removeIfThere } from './files.ts';
 import type { Log } from './log.ts';
 import type { Snapshots } from './snapshots.ts';
 
-/** Fewer would leave nothing to fall back on when the newest turns out to be damaged. */
+/** Two, so that there is a fallback if the newest is corrupt. */
 export const SNAPSHOTS_KEPT_MIN = 2;
 
 /**
- * Removes snapshots beyond the newest `keep` and the log behind the oldest that is kept, so that
- * from any kept snapshot the present can be reached. Until there are two snapshots the log stays
- * whole: it is the second way.
+ * Removes all but the newest `keep` snapshots, and the log before the oldest remaining one. Every
+ * remaining snapshot can thus be replayed to the present. With fewer than two snapshots the log is
+ * not trimmed, because it is the only fallback.
  */
 export async function purge(
   disk: Disk,
@@ -21,12 +21,12 @@ export async function purge(
   const kept = Math.max(keep, SNAPSHOTS_KEPT_MIN);
   const known = snapshots.list();
   for (const old of known.slice(0, Math.max(0, known.length - kept))) {
-    // With it stays the log behind it, which its reader needs next. The next purge takes both.
+    // Its reader also needs the log that follows it. A later purge removes both.
     if (snapshots.isPinned(old)) continue;
-    // Somebody short of space may have removed it by hand.
+    // An operator may have deleted it to free space.
     await removeIfThere(disk, old.file);
-    // One by one: were the removals to reach the disk in any order, the log might be trimmed
-    // behind a snapshot that is gone.
+    // Sync each removal. If they reached the disk out of order, a crash could bring back a snapshot
+    // whose log has been trimmed.
     await disk.syncDirectory(directory);
     snapshots.forget(old);
   }

@@ -26,15 +26,15 @@ const HASHED_BYTES = RECORD_HEADER_BYTES - HASHED_AT;
 const MAGIC = 0x51524543;
 const TWO_32 = 4_294_967_296;
 
-/** What a device writes as a whole or not at all, as far as recovery relies on it. */
+/** Recovery assumes that the device writes this many bytes atomically. */
 export const SECTOR_BYTES = 512;
 
 /** The predecessor's hash of slot 1. */
 export const GENESIS_HASH: Uint8Array = new Uint8Array(32);
 
 /**
- * Where the header behind a record that ends at `end` lies. No header crosses a sector, so that
- * after a crash it is there as a whole, or its place still holds the zeros from before.
+ * The offset of the header that follows a record ending at `end`. A header never crosses a sector
+ * boundary, so after a crash it is either complete or still all zeros.
  */
 export function headerOffset(end: number): number {
   const aligned = Math.ceil(end / 8) * 8;
@@ -45,10 +45,9 @@ export function headerOffset(end: number): number {
 }
 
 /**
- * How many sectors of a body, as it lies in the file behind the header at `offset`, are all zero.
- * A sector that the header shares is not one: the header is never zero. Since a segment holds
- * zeros before it is written, more zero sectors than the writer counted are sectors that never
- * reached the device.
+ * Counts the all-zero sectors of a body whose header is at file offset `offset`. The header's
+ * sector is never zero. Segments are zeroed before use, so if recovery counts more zero sectors
+ * than the writer did, some never reached the device.
  */
 export function zeroSectors(bytes: Uint8Array, from: number, to: number, offset: number): number {
   const inSector = (offset + RECORD_HEADER_BYTES) % SECTOR_BYTES;
@@ -65,7 +64,7 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-/** Chains an entry to its predecessor; fits the `ChainHash` that the deciders take. */
+/** Returns the `ChainHash` function, which hashes an entry together with its predecessor's hash. */
 export function chainHash(
   checksums: Checksums,
 ): (
@@ -101,21 +100,21 @@ export function recordHash(
 export interface RecordPlace {
   readonly clusterId: Uint8Array;
   readonly previousHash: Uint8Array;
-  /** Where in the file the header will lie. */
+  /** The file offset of the header. */
   readonly offset: number;
-  /** Where in the file the write that it belongs to begins. */
+  /** The file offset of the write that includes this record. */
   readonly writeOffset: number;
   /** Up to here slots are known to be decided. */
   readonly decidedSlot: number;
 }
 
 /**
- * How far the decided slots reach is worth a hint in each record: it costs nothing, and after a
- * restart everything up to there can be applied before any peer was heard.
+ * Each record stores the decided slot as a hint, so that a restart can apply the log up to there
+ * without contacting a peer. This value means that there is no hint.
  */
 const UNDECIDED_UNKNOWN = 0xffffffff;
 
-/** Writes the header of `entry` at `at`; those 104 bytes may hold anything before. */
+/** Writes the header of `entry` at `at`, overwriting all 104 bytes. */
 export function encodeHeader(
   checksums: Checksums,
   view: DataView,
@@ -142,7 +141,7 @@ export function encodeHeader(
   view.setUint32(at, checksums.crc32(bytes, at + 4, at + RECORD_HEADER_BYTES, 0));
 }
 
-/** One header, reused from record to record. */
+/** A decoded header. One instance is reused for many records. */
 export class RecordHeader {
   version = 0;
   bodyLength = 0;
@@ -157,7 +156,7 @@ export class RecordHeader {
   /** Slots up to here were known to be decided when the record was written. */
   decidedSlot = 0;
 
-  /** False if there is no valid header; nothing of it is believed before its checksum. */
+  /** Returns false if there is no valid header. Verifies the checksum before using any field. */
   decode(checksums: Checksums, view: DataView, bytes: Uint8Array, at: number): boolean {
     if (view.getUint32(at + 4) !== MAGIC) return false;
     const crc = checksums.crc32(bytes, at + 4, at + RECORD_HEADER_BYTES, 0);
@@ -191,7 +190,7 @@ export function previousHashAt(bytes: Uint8Array, at: number): Uint8Array {
   return bytes.subarray(at + HASHED_AT, at + HASHED_AT + 32);
 }
 
-/** The magic as an `Int32Array` over file bytes shows it on this machine. */
+/** The magic in this machine's byte order, for searching with an `Int32Array`. */
 export const MAGIC_WORD: number = new Int32Array(
   new Uint8Array([0x51, 0x52, 0x45, 0x43]).buffer,
 )[0] as number;

@@ -23,21 +23,21 @@ import type { Anchor, LogEntry, RecoveryReport, SnapshotInfo } from './types.ts'
 
 export interface RecoveryOptions {
   readonly place: LogPlace;
-  /** Damage must be no reason to need space that nobody has. */
+  /** Lets recovery handle corruption on a full disk. */
   readonly reserve: Reserve;
   readonly paths: Paths;
   readonly acceptLoss: boolean;
-  /** Damage is set aside for peers to repair, instead of ending the start. */
+  /** Truncate at corruption and leave the repair to peers, instead of failing the start. */
   readonly repair: boolean;
   readonly segmentBytesFirst: number;
-  /** Where the log began, and whether it lacks entries, as the superblock has it. */
+  /** From the superblock: where the log starts, and whether it lacks entries. */
   readonly logStart: LogStart;
   readonly isDamaged: boolean;
   /** Reserves the segment numbers of a substitute log, and returns the first. */
   readonly reserveLog: () => Promise<number>;
-  /** Makes durable that entries are given up, before any is; and where the log begins then. */
+  /** Durably records a loss, and the log's new start. Called before any entry is discarded. */
   readonly beforeLoss: (logStart: LogStart, isLogAbsent: boolean) => Promise<void>;
-  /** Erases what stands behind the entry of `slot`, where the log ends from now on. */
+  /** Truncates the log after the entry at `slot`, by erasing the given range. */
   readonly erase: (segment: Segment, from: number, to: number, slot: number) => Promise<void>;
   readonly report: RecoveryReport;
 }
@@ -57,26 +57,26 @@ export async function reserveLog(superblock: SuperblockStore): Promise<number> {
   return logGeneration * SEGMENTS_APART;
 }
 
-/** What the log was found to be, once all entries have been read. */
+/** The state of the log after all entries have been read. */
 export interface RecoveredLog {
   readonly segments: Segment[];
   /** Index of the segment that takes the next record. */
   readonly current: number;
-  /** Where in it the last write began; its end if there is none. */
+  /** The offset of the last write in that segment, or its end if it has none. */
   readonly lastWriteOffset: number;
   readonly tail: Anchor;
-  /** The log ends before the snapshot and has to begin anew behind it. */
+  /** The log ends before the snapshot, so it must be reset. */
   readonly mustReset: boolean;
 }
 
-/** What is wrong with a log that comes back when another one has taken its place. */
+/** The error for a log that reappears after another has replaced it. */
 export const GIVEN_UP =
   'the segment belongs to an abandoned log and lacks later entries (was its disk not mounted?)';
 
 /**
- * Whether a log that ends with the segment `newest` is another one than the superblock names. While
- * entries are missing that is the one that had them all: nothing was acknowledged since, so that it
- * counts if it is found again, and so does what was begun in its place.
+ * Whether the log whose last segment is `newest` differs from the one that the superblock names.
+ * While `isDamaged` is set, the superblock still names the lost log. Nothing has been acknowledged
+ * since its loss, so both that log and its substitute are accepted.
  */
 export function isGivenUp(
   newest: number,
@@ -101,27 +101,27 @@ export async function withReturnedLog<T extends SuperblockContent>(
   return newest === undefined || isGivenUp(newest.sequence, restored) ? null : restored;
 }
 
-/** Where the log can't be read any further, and why. */
+/** The position at which the log becomes unreadable, and the reason. */
 interface Break {
   readonly index: number;
-  /** In that segment; nothing before it counts either if it lies in the header. */
+  /** The offset in that segment. An offset within the header discards the whole segment. */
   readonly offset: number;
   readonly to: number;
   readonly error: StorageError;
-  /** No file of the log is here, so none of it is cut. */
+  /** The log's files are absent, so nothing of it is truncated. */
   readonly isLogAbsent?: true;
 }
 
 /**
- * Reads the log behind a snapshot, verifies it, and leaves it so that appends can follow. Damage
- * ends it with an error, or, when loss is accepted, with a cut.
+ * Reads and verifies the log after a snapshot, and prepares it for appends. Corruption throws, or
+ * truncates the log with `acceptLoss` or `repair`.
  */
 export class LogRecovery {
   private readonly options: RecoveryOptions;
   private readonly base: SnapshotInfo | null;
   private readonly anchor: Anchor;
   private tail: Anchor;
-  /** What the snapshot and the records read so far vouch for as decided. */
+  /** The highest decided slot recorded in the snapshot and the records read so far. */
   decidedSlot: number;
   private found: FoundSegment[] = [];
   /** Index of the first segment that is read. */
@@ -129,7 +129,7 @@ export class LogRecovery {
   private lastWriteOffset = 0;
   /** Number of the first segment if nothing is left of the log. */
   private nextBeginning = 0;
-  /** The log has another entry at the snapshot's slot than the snapshot. */
+  /** Set if the log and the snapshot have different entries at the snapshot's slot. */
   private mismatch: StorageError | null = null;
 
   constructor(options: RecoveryOptions, base: SnapshotInfo | null) {
@@ -140,14 +140,14 @@ export class LogRecovery {
     this.decidedSlot = this.anchor.slot;
   }
 
-  /** The entries behind the snapshot; its result is there once they have been read to the end. */
+  /** Yields the entries after the snapshot, then returns the state of the log. */
   async *entries(): AsyncGenerator<LogEntry[], RecoveredLog, undefined> {
     this.found = await findSegments(this.options.place);
     const start = firstNeeded(this.found, this.anchor.slot);
     this.start = start;
     const begins = this.found[start]?.segment.firstSlot ?? 0;
-    // A segment that begins before the snapshot's slot is believed about what it follows; from
-    // that slot on the snapshot's hash vouches for the chain.
+    // If the segment starts at or before the snapshot's slot, trust its first predecessor hash. The
+    // snapshot's hash verifies the chain when the scan reaches that slot.
     let previous = begins > 0 && begins <= this.anchor.slot ? null : this.anchor;
     let broken = await this.absence();
     for (let index = start; broken === null && index < this.found.length; index++) {
@@ -161,7 +161,7 @@ export class LogRecovery {
         this.mismatch === null
           ? await this.judge(index, scan, isStale)
           : { index, offset: 0, to: 0, error: this.mismatch };
-      // What is left was not read: it ends anywhere before the snapshot.
+      // The remaining segments were not read, and end somewhere before the snapshot.
       const isNothingLeft = index === start && this.segmentAt(index).firstSlot === 0;
       if (broken !== null && (isNothingLeft || this.mismatch !== null)) previous = GENESIS;
     }
@@ -178,8 +178,8 @@ export class LogRecovery {
   }
 
   /**
-   * There is no log, or an abandoned one from a start with another disk mounted. That one looks
-   * intact, and lacks all that was acknowledged since.
+   * Detects a missing log, or an abandoned one from a start with another disk mounted. An abandoned
+   * log looks intact, but lacks everything acknowledged since.
    */
   private async absence(): Promise<Break | null> {
     const { place, paths } = this.options;
@@ -222,7 +222,7 @@ export class LogRecovery {
         forgetRecords(segment, SEGMENT_HEADER_BYTES);
         scan = new SegmentScan({ ...options, from, previous: null });
         yield* this.take(segment, scan);
-        // What is damaged may be a part of the last write, and can't be written again.
+        // The corrupt range may be part of the last write, and must not be rewritten.
         this.lastWriteOffset = Math.max(this.lastWriteOffset, from);
       }
     } finally {
@@ -264,13 +264,13 @@ export class LogRecovery {
     return at;
   }
 
-  /** Cuts what is torn; returns what can't be explained by a crash. */
+  /** Truncates a torn write. Returns a break for anything that a crash cannot explain. */
   private async judge(index: number, scan: SegmentScan, isStale: boolean): Promise<Break | null> {
     const end = scan.end as ScanEnd;
     if (end.kind === 'clean') return null;
     const segment = this.segmentAt(index);
     const slot = (scan.tail ?? this.anchor).slot + 1;
-    // A segment of which nothing is used goes as a whole.
+    // A segment without a valid record is discarded entirely.
     const offset = segment.firstSlot > 0 ? scan.offset : SEGMENT_HEADER_BYTES;
     const place = { index, offset, to: Math.min(end.to, segment.bytes) };
     if (isStale) return { ...place, error: this.stale(segment, slot) };
@@ -285,7 +285,7 @@ export class LogRecovery {
     return null;
   }
 
-  /** A write to a later segment begins only once everything in this one is durable. */
+  /** If so, the incomplete record had been durable: writes to a later segment start only then. */
   private async isAnyUsedBehind(index: number): Promise<boolean> {
     for (const { segment } of this.found.slice(index + 1)) {
       if (await isUsed(this.options.place, segment)) return true;
@@ -310,7 +310,7 @@ export class LogRecovery {
     return this.fileBreak(this.found.length, this.options.place.directory, end.slot + 1, what);
   }
 
-  /** A segment is written only while a newer one exists, which is empty. */
+  /** A segment is used only once its successor exists, so a used last segment means a lost one. */
   private withoutSuccessor(): Break | null {
     const newest = this.segmentAt(this.found.length - 1);
     if (newest.firstSlot === 0) return null;
@@ -320,8 +320,8 @@ export class LogRecovery {
   }
 
   /**
-   * A log without entries is as it was made, or has lost its used segments: nothing else would miss
-   * the only one. While entries are missing that says nothing new.
+   * An empty log is either new or has lost all its used segments, which only the superblock's
+   * `logStart` can show. The check is skipped if the log is already known to lack entries.
    */
   private withoutEntries(): Break | null {
     const { logStart, place, isDamaged } = this.options;
@@ -333,7 +333,7 @@ export class LogRecovery {
     return this.fileBreak(this.found.length, place.directory, this.anchor.slot + 1, what);
   }
 
-  /** Keeps beside what can't be read any more; returns how many segments stay. */
+  /** Moves the unreadable part of the log to `*.lost` files. Returns how many segments remain. */
   private async giveUp(broken: Break): Promise<number> {
     const { acceptLoss, repair, place, report, reserve } = this.options;
     if (!acceptLoss && !repair) throw broken.error;
@@ -359,8 +359,8 @@ export class LogRecovery {
   }
 
   /**
-   * Where the log begins when only the first `whole` segments stay. What the others are to bring
-   * back takes the place of what is lost once it is there (see `runAdoption`).
+   * The start of the log if only the first `whole` segments remain. For a repair, the superblock
+   * keeps the old start until the peers have restored the entries (see `runAdoption`).
    */
   private logStartWithout(whole: number): LogStart {
     const { acceptLoss, logStart } = this.options;
@@ -373,13 +373,13 @@ export class LogRecovery {
     const { place, reserve, segmentBytesFirst: bytes } = this.options;
     const { disk, checksums, directory, clusterId } = place;
     const segments = this.found.slice(0, whole).map(({ segment }) => segment);
-    // Never one that was not read: nobody knows where its records end. (The snapshot is of the last
-    // entry of a segment, and the first write to the next one was torn and cut.)
+    // Never append to a segment that was not read, because its end is unknown. That could happen if
+    // the snapshot is at a segment's last entry, and the next segment's first write was torn.
     let current = Math.min(this.start, Math.max(0, whole - 1));
     segments.forEach((segment, index) => {
       if (segment.firstSlot > 0) current = Math.max(current, index);
     });
-    // Only after an accepted loss: the successor of the last segment went with the rest.
+    // After a loss, the last segment's empty successor may have been discarded too.
     while (segments.length < current + 2) {
       const newest = segments[segments.length - 1];
       const sequence = newest === undefined ? this.nextBeginning : newest.sequence + 1;
@@ -388,7 +388,7 @@ export class LogRecovery {
     }
     const mustReset = end !== null && end.slot < this.anchor.slot;
     const { firstSlot, end: recordsEnd } = segments[current] as Segment;
-    // Where all that was read is given up, what stays has not been, and is about to go as well.
+    // If everything that was read is discarded, the remaining segments are about to be removed too.
     const hasRecords = firstSlot > 0 && current >= this.start;
     const lastWriteOffset = hasRecords ? this.lastWriteOffset : recordsEnd;
     return { segments, current, lastWriteOffset, tail: this.tail, mustReset };

@@ -14,7 +14,7 @@ import {
 
 const body = (length: number): Uint8Array => new Uint8Array(length).fill(6);
 
-/** What `work` asks of the device for such files is refused; then the process is started again. */
+/** Fails the device's operations on matching files during `work`, then restarts the process. */
 async function refuse(
   disk: SimDisk,
   operation: Operation,
@@ -31,8 +31,8 @@ async function lengthsAfterPowerCut(disk: SimDisk): Promise<number[]> {
   return entries.map((entry) => entry.body.length);
 }
 
-describe('after an error the kernel shows what the device refused, and the next start', () => {
-  test('writes the last write of the log again before anything follows it', async () => {
+describe('after an I/O error leaves data only in the page cache, the next start', () => {
+  test('repeats the last log write before any new one', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(10)]);
@@ -45,7 +45,7 @@ describe('after an error the kernel shows what the device refused, and the next 
     expect(await lengthsAfterPowerCut(machine)).toEqual([10, 700, 20, 30]);
   });
 
-  test('writes the copies of the superblock again', async () => {
+  test('rewrites the copies of the superblock', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     const saving = (): Promise<void> =>
@@ -59,7 +59,7 @@ describe('after an error the kernel shows what the device refused, and the next 
     expect((await recover(afterPowerCut)).storage.state).toEqual(body(9));
   });
 
-  test('writes over them one at a time where the disk is full: none else may be whole', async () => {
+  test('overwrites them one at a time on a full disk, so that one stays intact', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { reserveBytes: 0 });
     const save = (fill: number): Promise<void> =>
@@ -74,13 +74,13 @@ describe('after an error the kernel shows what the device refused, and the next 
       full.capacityBytes = full.usedBytes();
       hasCrashed = await runUntilCrash(full, crashAt, () => recover(full, { reserveBytes: 0 }));
       let sectors = 0;
-      // Every other sector of what was being written gets there.
+      // Only every other sector of the write in flight reaches the device.
       const { storage: found } = await recover(full.reboot(() => sectors++ % 2));
       expect([1, 2]).toContain(found.state[0]);
     }
   });
 
-  test('makes names durable, before the log behind a snapshot is removed', async () => {
+  test('syncs the directories before it trims the log', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(10)]);
@@ -91,7 +91,7 @@ describe('after an error the kernel shows what the device refused, and the next 
     expect((await recover(machine.reboot(() => 0))).snapshotSlot).toBe(1);
   });
 
-  test('makes the name of the identity durable, before anybody is told of it', async () => {
+  test('syncs the directory of the identity file before peers learn the identity', async () => {
     const disk = new SimDisk();
     const identity = (on: SimDisk, fill: number): Promise<Uint8Array> =>
       loadOrCreateIdentity(on, checksums, DATA_DIR, new Uint8Array(16).fill(fill));
@@ -105,7 +105,7 @@ describe('after an error the kernel shows what the device refused, and the next 
     ).toEqual(told);
   });
 
-  test('erases again what was cut for an adoption', async () => {
+  test('erases again what an adoption truncated', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     for (const length of [10, 500, 900]) await append(storage, [body(length)]);
@@ -114,7 +114,7 @@ describe('after an error the kernel shows what the device refused, and the next 
     expect(await lengthsAfterPowerCut(machine)).toEqual([10, 30]);
   });
 
-  test('erases again what a crash had left of a write', async () => {
+  test('erases a torn write again', async () => {
     const torn = await tornDisk();
     const machine = await refuse(torn, 'write', /qlog/, () => recover(torn));
     await append((await recover(machine)).storage, [body(700)]);
@@ -122,7 +122,7 @@ describe('after an error the kernel shows what the device refused, and the next 
   });
 });
 
-/** One whole entry, and behind it the first and other sectors of a write that was never done. */
+/** One complete entry, followed by some sectors of a torn write, including its first. */
 async function tornDisk(): Promise<SimDisk> {
   const disk = new SimDisk();
   const { storage } = await recover(disk);

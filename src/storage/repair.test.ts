@@ -65,7 +65,7 @@ function logFiles(on: SimDisk): string[] {
   return on.paths().filter((path) => path.endsWith('.qlog'));
 }
 
-/** A prefix of what was there, and whoever lost some knows it. */
+/** Recovery must find a prefix of the log, and report damage if entries are missing. */
 function expectKnown(found: Recovered): void {
   const { storage } = found;
   if (storage.log.tail.slot < entries.length) expect(storage.isDamaged).toBe(true);
@@ -74,7 +74,7 @@ function expectKnown(found: Recovered): void {
   }
 }
 
-/** A leader brings the entries back, which ends it. */
+/** An adoption from a leader restores the entries and clears the damage. */
 async function expectRepairable(damaged: SimDisk): Promise<void> {
   const { storage } = await recover(damaged, REPAIR);
   const { slot } = storage.log.tail;
@@ -91,7 +91,7 @@ async function expectRepairable(damaged: SimDisk): Promise<void> {
 }
 
 describe('a member with peers', () => {
-  test('starts in spite of a flipped bit, and knows what it lost', async () => {
+  test('starts despite a flipped bit, and reports the loss', async () => {
     const choose = random(9);
     let damages = 0;
     for (let i = 0; i < SAMPLES; i++) {
@@ -104,7 +104,7 @@ describe('a member with peers', () => {
       await found.storage.close();
       if (!found.storage.isDamaged) continue;
       damages++;
-      // Who followed that would have a voter forget what it has promised.
+      // That advice would make a voter forget its promises.
       expect(found.storage.report.warnings.join()).not.toMatch(/accept-loss|backup/);
       expect(found.storage.report.damage?.slot).toBe(found.storage.log.tail.slot + 1);
       expect(found.storage.report.lossFiles).not.toEqual([]);
@@ -119,7 +119,7 @@ describe('a member with peers', () => {
     expect(damages).toBeGreaterThan(SAMPLES / 8);
   });
 
-  test('does not forget what it lost, whenever it crashes while it starts', async () => {
+  test('remembers the loss after a crash at any point of recovery', async () => {
     const choose = random(10);
     const bases = [disk, await withSnapshot(10)];
     for (let kind = 0; kind < 12; kind++) {
@@ -146,7 +146,7 @@ describe('a member with peers', () => {
     }
   });
 
-  test('starts without files of the log, and without all of them', async () => {
+  test('starts with some or all segments missing', async () => {
     for (const lost of [[0], [1], [2], [3], [4], [0, 1, 2, 3, 4, 5, 6, 7]]) {
       const damaged = disk.copy();
       const files = logFiles(damaged);
@@ -158,7 +158,7 @@ describe('a member with peers', () => {
     }
   });
 
-  test('is refused the damage of what is not its own', async () => {
+  test('does not treat foreign files as repairable corruption', async () => {
     const other = { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) };
     const foreign = new SimDisk();
     const { storage } = await recover(foreign, { identityIfBlank: other });
@@ -170,13 +170,13 @@ describe('a member with peers', () => {
     await expect(recover(mixed, REPAIR)).rejects.toMatchObject({ kind: 'foreign' });
   });
 
-  test('leaves the log of another cluster as it is, whatever it expects of its own', async () => {
+  test('never modifies the log of another cluster', async () => {
     const other = { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) };
     const foreign = new SimDisk();
     const { storage } = await recover(foreign, { identityIfBlank: other });
     await append(storage, [new Uint8Array(10).fill(1), new Uint8Array(20).fill(2)]);
     await storage.close();
-    // One has given up all of its log once, the other one is about to cut it.
+    // One replica has already discarded its whole log, and the other is about to truncate it.
     const begunAnew = disk.copy();
     for (const file of logFiles(begunAnew)) begunAnew.loseEntry(file);
     await expectRepairable(begunAnew);
@@ -209,7 +209,7 @@ describe('a member with peers', () => {
 });
 
 describe('with snapshots', () => {
-  test('damage in entries that one covers costs nothing', async () => {
+  test('corruption in entries that a snapshot covers loses nothing', async () => {
     const whole = await withSnapshot(10);
     const choose = random(12);
     let resumed = 0;
@@ -232,7 +232,7 @@ describe('with snapshots', () => {
     expect(resumed).toBeGreaterThan(5);
   });
 
-  test('all of them damaged, what peers have is needed', async () => {
+  test("a member needs its peers' data if all snapshots are corrupt", async () => {
     const fresh = disk.copy();
     const { storage } = await recover(fresh);
     for (let i = 0; i < 3; i++) {
@@ -245,7 +245,7 @@ describe('with snapshots', () => {
     for (const path of damaged.paths()) if (path.endsWith('.qsnap')) damaged.flipBit(path, 4000);
     const found = await recover(damaged, REPAIR);
     expect([found.storage.isDamaged, found.storage.log.tail.slot]).toEqual([true, 0]);
-    // A snapshot alone does not end it: acknowledged entries may lie behind.
+    // A snapshot alone does not clear the damage: acknowledged entries may follow it.
     const peer = await recover(fresh);
     await install(peer.storage, found.storage);
     expect(found.storage.log.tail.slot).toBe(22);

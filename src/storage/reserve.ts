@@ -4,9 +4,9 @@ import { createWhole, listIfThere, writeAll, writeZeros } from './files.ts';
 const NAME = 'reserve';
 
 /**
- * Space put by for the day the disk is full: the way out, a snapshot behind which the log can be
- * trimmed, needs space itself. There is some in each directory, for the log may have a
- * disk of its own.
+ * A file of zeros that is deleted when the disk is full. Freeing space by trimming the log needs a
+ * snapshot, which itself needs space. Each directory has a reserve, because the log may be on its
+ * own volume.
  */
 export class Reserve {
   private readonly disk: Disk;
@@ -26,7 +26,7 @@ export class Reserve {
     return (await listIfThere(this.disk, directory)).includes(NAME);
   }
 
-  /** Puts the space by, unless that is done; ENOSPC when the disk is too full. */
+  /** Creates the reserve if it is missing. Throws ENOSPC if the disk is too full. */
   hold(): Promise<void> {
     return this.inTurn(async () => {
       if (this.held || this.bytes === 0) return;
@@ -37,13 +37,14 @@ export class Reserve {
     });
   }
 
-  /** Gives the space back; true if there was any. */
+  /** Deletes the reserve. Returns true if it existed. */
   async release(): Promise<boolean> {
     let had = false;
     await this.inTurn(async () => {
       this.held = false;
       for (const directory of this.directories) {
-        // Not only what this life has put by: a start may need space before it looks for it.
+        // Check the disk, not `held`: a start may need an earlier process's reserve before `hold`
+        // ran.
         if (!(await this.existsIn(directory))) continue;
         await this.disk.remove(`${directory}/${NAME}`);
         await this.disk.syncDirectory(directory);
@@ -54,12 +55,12 @@ export class Reserve {
     return had;
   }
 
-  /** Writes all of the buffers, in the space of the reserve if there is no other. */
+  /** Writes all the buffers, releasing the reserve if the disk is full. */
   write(file: DiskFile, buffers: readonly Uint8Array[], position: number): Promise<void> {
     return this.spend(() => writeAll(file, buffers, position));
   }
 
-  /** Does what can be done again, in the space of the reserve if there is no other. */
+  /** Runs `work`, which must be repeatable. On ENOSPC, releases the reserve and retries once. */
   async spend<T>(work: () => Promise<T>): Promise<T> {
     const { releases } = this;
     try {
@@ -67,7 +68,7 @@ export class Reserve {
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error;
       await this.release();
-      // Whoever else ran out of space meanwhile may have released it.
+      // Retry if this call or a concurrent one released the reserve.
       if (this.releases === releases) throw error;
       return work();
     }

@@ -21,11 +21,11 @@ export type ScanEnd =
   /** Zeros to the end of the file. */
   | { readonly kind: 'clean' }
   /**
-   * A write that a crash interrupted: sectors of it never reached the device, and no later write
-   * did. Since one write is under way at a time, nothing in it was acknowledged.
+   * A write that a crash interrupted: some of its sectors are missing, and no later write follows.
+   * Only one write is in flight at a time, so none of its records was acknowledged.
    */
   | { readonly kind: 'torn'; readonly to: number }
-  /** Anything else: it may have been acknowledged. */
+  /** Corruption. The affected records may have been acknowledged. */
   | { readonly kind: 'damage'; readonly reason: string; readonly to: number };
 
 const BLOCK_BYTES = 1_048_576;
@@ -34,7 +34,7 @@ const BLOCK_BYTES = 1_048_576;
 export interface ScannedEntry extends LogEntry {
   readonly offset: number;
   readonly end: number;
-  /** Where the write began that it was a part of. */
+  /** The offset of the write that included this record. */
   readonly writeOffset: number;
   readonly previousHash: Uint8Array;
 }
@@ -43,16 +43,16 @@ export interface ScanOptions {
   readonly file: DiskFile;
   readonly checksums: Checksums;
   readonly clusterId: Uint8Array;
-  /** Where the first header lies, and where to stop reading. */
+  /** The offset of the first header, and the offset at which to stop. */
   readonly from: number;
   readonly to: number;
-  /** What the first record must follow; null believes the first record. */
+  /** The entry that the first record must follow. Null accepts any first record. */
   readonly previous: Anchor | null;
-  /** How much is read at once, if no record is longer. */
+  /** The size of a read, unless a record is longer. */
   readonly blockBytes?: number;
 }
 
-/** Reads the records of one segment in order and judges what it finds behind the last. */
+/** Reads a segment's records in order, and classifies what follows the last valid one. */
 export class SegmentScan {
   private readonly options: ScanOptions;
   private readonly header = new RecordHeader();
@@ -63,9 +63,9 @@ export class SegmentScan {
   private blockAt = 0;
   private filled = 0;
   private previous: Anchor | null;
-  /** The highest slot that one of the records vouches for as decided. */
+  /** The highest decided slot in the records read so far. */
   decidedSlot = 0;
-  /** Behind the last good record. */
+  /** The offset after the last valid record. */
   offset: number;
   /** Set once `next` has returned null. */
   end: ScanEnd | null = null;
@@ -78,7 +78,7 @@ export class SegmentScan {
     this.previous = options.previous;
   }
 
-  /** The last good entry, or what the scan began behind. */
+  /** The last valid entry, or the predecessor that the scan started with. */
   get tail(): Anchor | null {
     return this.previous;
   }
@@ -95,7 +95,7 @@ export class SegmentScan {
     return null;
   }
 
-  /** Takes what the window holds; returns how many bytes the next record needs, or 0 at its end. */
+  /** Decodes the records in the window. Returns the size of the next one, or 0 if none is valid. */
   private take(entries: ScannedEntry[]): number {
     for (;;) {
       const at = headerOffset(this.offset);
@@ -160,7 +160,7 @@ export class SegmentScan {
   private async fill(wanted: number): Promise<void> {
     const at = headerOffset(this.offset);
     const left = this.options.to - at;
-    // A fresh block each time: the bodies handed out are views of the one before.
+    // Allocate a new block, because returned bodies are views of the previous one.
     const block = new Uint8Array(Math.min(Math.max(wanted, this.blockBytes), left));
     const kept = Math.max(0, this.blockAt + this.filled - at);
     if (kept > 0) block.set(this.block.subarray(at - this.blockAt, this.filled));
@@ -169,7 +169,7 @@ export class SegmentScan {
     this.view = viewOf(block);
     this.blockAt = at;
     this.filled = kept + read;
-    // The file got shorter than it was: what is missing is judged as what it reads as, zeros.
+    // If the file has shrunk, treat the missing bytes as zeros.
     this.filled = Math.max(this.filled, Math.min(wanted, block.length));
   }
 
@@ -186,7 +186,7 @@ export class SegmentScan {
     else this.end = { kind: 'torn', to };
   }
 
-  /** What stands where the next record should, and where to look for later ones. */
+  /** Classifies the bytes at the next record's offset, and says where to look for later records. */
   private async judgeRecord(at: number): Promise<{
     kind: 'zeros' | 'unwritten' | 'bad';
     reason: string;
@@ -221,9 +221,9 @@ export class SegmentScan {
   }
 
   /**
-   * Looks through the rest of the file: where its last byte that is not zero ends, and where a
-   * valid record lies that began in a later write than the one that `badAt` belongs to. The later
-   * write was begun only after the earlier one was durable, so it proves that one was whole.
+   * Scans the rest of the file for the end of its non-zero bytes, and for a valid record from a
+   * later write than the one at `badAt`. A write starts only after the previous one is durable, so
+   * such a record proves that the bad one was corrupted and not torn.
    */
   private async survey(from: number, badAt: number): Promise<{ end: number; laterWrite: number }> {
     let end = 0;
@@ -243,7 +243,7 @@ export class SegmentScan {
   }
 }
 
-/** Where the last byte that is not zero lies in the first `length` bytes, or -1. */
+/** The index of the last non-zero byte among the first `length`, or -1. */
 export function lastNonZero(block: Uint8Array, length: number): number {
   const words = new Int32Array(block.buffer, 0, length >> 2);
   let last = length - 1;

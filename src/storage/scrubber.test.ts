@@ -5,7 +5,7 @@ import type { ScrubbedDamage } from './types.ts';
 
 const body = (length: number, fill = 5): Uint8Array => new Uint8Array(length).fill(fill);
 
-/** Segments that are closed, two snapshots, and a clock that a test owns. */
+/** Storage with closed segments, two snapshots and a manual clock. */
 async function scrubbed(bytesPerSecond = 1_000_000): Promise<{
   disk: SimDisk;
   clock: SteppedClock;
@@ -46,7 +46,7 @@ function closedSegments(disk: SimDisk): string[] {
   return disk.paths().filter((path) => path.endsWith('.qlog'));
 }
 
-test('what is whole is read in peace, once a day', async () => {
+test('intact files are read once a day, without reports', async () => {
   const { disk, clock, storage, damages } = await scrubbed();
   await clock.pass(5);
   const operations = disk.operations;
@@ -59,7 +59,7 @@ test('what is whole is read in peace, once a day', async () => {
   await storage.close();
 });
 
-test('damage in a closed segment is reported with its slot', async () => {
+test('corruption in a closed segment is reported with its slot', async () => {
   const { disk, clock, storage, damages } = await scrubbed();
   disk.flipBit(closedSegments(disk)[0] as string, 8 * 700);
   await clock.pass(3);
@@ -67,7 +67,7 @@ test('damage in a closed segment is reported with its slot', async () => {
   expect(storage.log.tail.slot).toBe(24);
 });
 
-test('a damaged snapshot counts no more', async () => {
+test('a corrupt snapshot is no longer used', async () => {
   const { disk, clock, storage, damages } = await scrubbed();
   const newest = storage.snapshots.list()[1]?.file as string;
   disk.flipBit(newest, 8 * 3000);
@@ -78,7 +78,7 @@ test('a damaged snapshot counts no more', async () => {
   expect((await recover(disk.copy())).snapshotSlot).toBe(24);
 });
 
-test('a file that is gone is missed while a snapshot can still make up for it', async () => {
+test('a missing file is reported while a snapshot can still replace it', async () => {
   const { disk, clock, storage, damages } = await scrubbed();
   const lost = closedSegments(disk)[1] as string;
   const newest = storage.snapshots.list()[1]?.file as string;
@@ -93,19 +93,19 @@ test('a file that is gone is missed while a snapshot can still make up for it', 
   expect(await recover(disk.copy())).toMatchObject({ snapshotSlot: 24, entries: [{ slot: 25 }] });
 });
 
-test('no more is read in a second than was asked for', async () => {
+test('reads stay within the rate limit', async () => {
   const { disk, clock, damages } = await scrubbed(500);
   disk.flipBit(closedSegments(disk)[1] as string, 8 * 700);
   await clock.pass(1);
   expect(damages).toEqual([]);
-  // A segment of four records of a thousand bytes stands before it.
+  // A segment with four records of 1,000 bytes precedes it.
   await clock.pass(4);
   expect(damages).toEqual([]);
   await clock.pass(30);
   expect(damages).toHaveLength(1);
 });
 
-test('a segment that is cut and written anew between two looks is not taken for damaged', async () => {
+test('a segment that is truncated and rewritten between two reads is not reported', async () => {
   const disk = new SimDisk();
   const clock = new SteppedClock();
   const size = { segmentBytesFirst: 2_000_000, segmentBytesMax: 2_000_000 };
@@ -124,7 +124,7 @@ test('a segment that is cut and written anew between two looks is not taken for 
   await storage.close();
 });
 
-test('trims, purges and cuts meanwhile are not in its way, nor taken for damage', async () => {
+test('concurrent trims, purges and truncations neither wait nor cause reports', async () => {
   for (let turns = 0; turns < 20; turns++) {
     const { disk, clock, storage, damages } = await scrubbed();
     clock.nowMs += 1000;

@@ -24,16 +24,16 @@ const PASS_MS = 86_400_000;
 const BLOCK_BYTES = 262_144;
 
 /**
- * Reads closed segments and snapshots again, a little each second, so that damage is found while
- * peers or older snapshots can still repair it. It holds nothing that others wait for:
- * what is trimmed, cut or purged meanwhile it just stops reading.
+ * Rereads closed segments and snapshots at a limited rate, to find corruption while peers or older
+ * snapshots can still repair it. It takes no locks, and skips files that are trimmed, truncated or
+ * purged in the meantime.
  */
 export class Scrubber {
   private readonly options: ScrubberOptions;
   private readonly stopTicking: () => void;
   private pass: AsyncGenerator<number, void, undefined> | null = null;
   private nextPassMs = Number.NEGATIVE_INFINITY;
-  /** Bytes that may be read now; below zero when the last piece was long. */
+  /** Bytes that may be read now. Negative after a read that exceeded the budget. */
   private budget = 0;
   private work: Promise<void> | null = null;
   private isStopped = false;
@@ -76,7 +76,7 @@ export class Scrubber {
     }
   }
 
-  /** Yields how many bytes each piece had. */
+  /** Yields the size of each read. */
   private async *readAll(): AsyncGenerator<number, void, undefined> {
     const { log, snapshots } = this.options;
     for (const segment of [...log.segments]) {
@@ -97,7 +97,7 @@ export class Scrubber {
       file = await this.options.place.disk.open(path, 'read');
       yield* read(file);
     } catch (error) {
-      // Gone since the pass began: trimmed or purged.
+      // The file was trimmed or purged after the pass began.
       if (isDiskError(error, 'ENOENT') && !this.isMissed(path)) return;
       const slot = error instanceof StorageError ? error.slot : -1;
       this.options.onDamage({ kind, file: path, slot, message: (error as Error).message });
@@ -106,7 +106,7 @@ export class Scrubber {
     }
   }
 
-  /** Neither a trim nor a purge took it, but a disk that forgot its name, or a hand. */
+  /** Whether a missing file should exist, which points to a disk fault or a manual deletion. */
   private isMissed(path: string): boolean {
     const { log, snapshots } = this.options;
     const newest = snapshots.list().at(-1);
@@ -148,7 +148,7 @@ export class Scrubber {
         yield slice.length;
       }
     } catch (error) {
-      // It is no longer there to fall back on, and the log behind it is not trimmed by it.
+      // Stop counting it as a fallback, so that it does not allow the log to be trimmed.
       snapshots.forget(info);
       throw error;
     }

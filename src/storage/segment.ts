@@ -21,21 +21,21 @@ export const SEGMENT_EXTENSION = '.qlog';
 const MAGIC = 0x514c4f47;
 const VERSION = 1;
 
-/** A segment as the log knows it. */
+/** A segment's metadata in memory. */
 export interface Segment {
   readonly sequence: number;
   readonly path: string;
-  /** Size of the file; records lie before it. */
+  /** The size of the file. */
   readonly bytes: number;
   /** Slot of the first record; 0 while there is none. */
   firstSlot: number;
-  /** Behind the last record. */
+  /** The offset after the last record. */
   end: number;
-  /** Some records, in ascending order, so that a reader need not begin at the start. */
+  /** A sparse index of records in ascending order, so that a reader can skip ahead. */
   readonly marks: { slot: number; offset: number }[];
 }
 
-/** A record begins at most this far behind the nearest mark. */
+/** A record starts at most this many bytes after the nearest mark. */
 const MARK_EVERY_BYTES = 262_144;
 
 export function emptySegment(directory: string, sequence: number, bytes: number): Segment {
@@ -52,7 +52,7 @@ export function noteRecord(segment: Segment, slot: number, offset: number, end: 
   segment.end = end;
 }
 
-/** The log as it is known ends at `offset` of this segment; the bytes behind are another matter. */
+/** Truncates the segment's metadata at `offset`. Does not change the file. */
 export function forgetRecords(segment: Segment, offset: number): void {
   const kept = segment.marks.filter((mark) => mark.offset < offset);
   segment.marks.splice(0, Number.POSITIVE_INFINITY, ...kept);
@@ -80,8 +80,8 @@ export function encodeSegmentHeader(
 }
 
 /**
- * Null, or what is wrong. A segment gets its name only once it is complete and synced, so that no
- * crash explains a bad header: it is damage.
+ * Returns the problem with the header, or null. A segment is renamed into place only after it is
+ * synced, so a bad header is corruption and never the result of a crash.
  */
 export function checkSegmentHeader(
   checksums: Checksums,
@@ -113,9 +113,9 @@ export function checkSegmentHeader(
 }
 
 /**
- * Creates a segment full of zeros. By default they are written, not allocated: an append then
- * changes data only, no block map and no size, so that the device has less to do per fsync. Either
- * way a sector that no append has reached reads as zero.
+ * Creates a segment filled with zeros. By default they are written and not just allocated, so that
+ * an append changes no file system metadata and its fsync is cheaper. Either way, an unwritten
+ * sector reads as zeros.
  */
 export async function createSegment(
   disk: Disk,

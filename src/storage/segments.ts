@@ -49,8 +49,8 @@ function findSegment(place: LogPlace, sequence: number): Promise<FoundSegment> {
 }
 
 /**
- * Ends a start at the log of another cluster, whose disk is mounted here by mistake, or of a later
- * version: nothing of it may be removed, erased or given up for what is expected here.
+ * Fails the start if the log belongs to another cluster (the wrong disk is mounted) or to a later
+ * version. Recovery must not remove or erase any part of such a log.
  */
 export async function refuseForeignLog(place: LogPlace): Promise<void> {
   const names = await listIfThere(place.disk, place.directory);
@@ -59,7 +59,7 @@ export async function refuseForeignLog(place: LogPlace): Promise<void> {
   if (bad !== null && bad.kind !== 'damage') throw bad;
 }
 
-/** Whether anything was ever written behind the segment's header. */
+/** Whether the segment has any data after its header. */
 export function isUsed(place: LogPlace, segment: Segment): Promise<boolean> {
   const { disk, checksums, clusterId } = place;
   return withFile(disk, segment.path, async (file) => {
@@ -69,7 +69,7 @@ export function isUsed(place: LogPlace, segment: Segment): Promise<boolean> {
   });
 }
 
-/** A segment with anything behind its header, whatever cluster it belongs to, or null. */
+/** The path of a segment with data after its header, from any cluster, or null. */
 export async function findUsedSegment(
   disk: Disk,
   checksums: Checksums,

@@ -4,7 +4,7 @@ import { AUTH_ENTRIES_BYTES_MAX, JUTE_MAXBUFFER_MAX } from '../base/limits.ts';
 import { CHUNK_HEADER_BYTES, decodeChunkHeader, encodeChunkHeader } from './snapshot-file.ts';
 import { checksums } from './test-fixture.ts';
 
-/** What may lie in one slice with the longest ACL. */
+/** The size of the other ACLs that can share a slice with the longest one. */
 const OTHER_ACLS_BYTES = 270_000;
 
 test('the longest ACL that a client can make fits a chunk of a snapshot', () => {

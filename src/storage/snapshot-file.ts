@@ -9,7 +9,7 @@ import { getU64, setU64 } from './record.ts';
 import type { Anchor, SnapshotInfo } from './types.ts';
 
 /**
- * A snapshot file: header, chunks, footer, nothing behind.
+ * A snapshot file: header, chunks, footer.
  *
  * ```
  * header (96 bytes)                     chunk (16 bytes, then the slice)
@@ -59,7 +59,7 @@ export function encodeSnapshotHeader(
   return bytes;
 }
 
-/** Counts while slices are written or read, and writes or checks the footer. */
+/** Accumulates the footer's counts and checksum while slices are written or read. */
 export class SliceTally {
   private readonly checksums: Checksums;
   private readonly scratch = new Uint8Array(4);
@@ -125,8 +125,8 @@ export function snapshotDamage(path: string, offset: number, what: string): Stor
 }
 
 /**
- * The quick check: header, footer, and a size that fits. Every snapshot got its name only once it
- * was complete, verified and synced, so that whatever is wrong is damage.
+ * A quick check of the header, the footer and the file size. A snapshot is renamed into place only
+ * after it is synced and verified, so any problem is corruption.
  */
 export async function readSnapshotInfo(
   file: ReadableFile,

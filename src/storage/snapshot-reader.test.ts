@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
 import { joined, snapshotsIn, sourceOf } from './test-fixture.ts';
 
-test('slices may be kept, and what stands 20 bytes into them begins at multiples of 16', async () => {
+test('kept slices stay valid, and their byte 20 is aligned to 16 bytes', async () => {
   const disk = new SimDisk();
   const snapshots = await snapshotsIn(disk, new Uint8Array(16));
   const content = new Uint8Array(9_000_000).map((_, at) => at * 7 + (at >> 8));

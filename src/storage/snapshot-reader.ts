@@ -13,9 +13,11 @@ import {
 } from './snapshot-file.ts';
 import type { SnapshotInfo } from './types.ts';
 
-/** Also what is summed without a pause for others, when a snapshot is checked that was written. */
+/** The read size, which also bounds the checksumming between two yields to the event loop. */
 const BLOCK_BYTES = 524_288;
-/** Of what is to be kept. Each read wakes a thread, and a block lives as long as any part of it. */
+/**
+ * The read size if slices are kept. Each read wakes a thread, but any kept slice pins its block.
+ */
 const KEPT_BLOCK_BYTES = 2_097_152;
 /** Files of more than this many blocks get larger ones, so a busy loop needs no more turns. */
 const BLOCKS_MAX = 512;
@@ -25,18 +27,20 @@ const BLOCK_SCALE_MAX = 4;
  * step was. So the blocks that are kept of a large file are allocated this much at a time.
  */
 const AREA_BYTES_MAX = 268_435_456;
-/** The processor that copies them from the kernel waits for memory most of the time. */
+/** Reads in flight. The thread that copies a block from the kernel mostly waits for memory. */
 const BLOCKS_AHEAD = 2;
-/** In front of a block: room for the slice that began in the block before. */
+/** Space before a block, for the part of a slice that began in the previous block. */
 const HEADROOM_BYTES = 270_336;
-/** A tree's rows lie behind the headers of chunk and item, and may stay if they are aligned. */
+/**
+ * The offset of a tree's rows, after the chunk and item headers. Aligned rows are used in place.
+ */
 const ROWS_AT = 36;
 const ALIGNMENT_BYTES = 16;
 
 /**
- * The slices of a snapshot, checked, in order; with `keeps` for as long as anybody wants them, else
- * each valid only until the next is asked for. While one block is worked on, others are being read.
- * A function for `keeps` is asked before each slice, about that slice.
+ * Yields a snapshot's verified slices in order, reading ahead. With `keeps`, they stay valid;
+ * otherwise each is valid only until the next is requested. If `keeps` is a function, it is called
+ * for each slice.
  */
 export async function* readSlices(
   file: ReadableFile,
@@ -76,7 +80,7 @@ export async function* readSlices(
   }
 }
 
-/** Reads all of a snapshot; throws what is wrong with it. */
+/** Reads and verifies a whole snapshot. Throws if it is corrupt. */
 export async function verifySnapshot(
   file: ReadableFile,
   checksums: Checksums,
@@ -89,7 +93,7 @@ export async function verifySnapshot(
   return info;
 }
 
-/** Memory that a block is being read to, from `at` on. */
+/** A buffer that a read is filling, from offset `at`. */
 interface Block {
   readonly bytes: Uint8Array;
   readonly at: number;
@@ -101,7 +105,7 @@ class BlockStream {
   private readonly file: ReadableFile;
   private readonly to: number;
   private readonly blockBytes: number;
-  /** None where one block holds everything: most snapshots are small, and 1.5 MB is not. */
+  /** Zero if one block holds the whole file, which saves memory for the usual small snapshot. */
   private readonly headroom: number;
   /** The window; `at` is where the next byte to be used lies in it. */
   bytes: Uint8Array = new Uint8Array(0);
@@ -110,7 +114,7 @@ class BlockStream {
   /** A slice of the window stays in use, so its memory is not read into again. */
   isKept = false;
   private filled = 0;
-  /** File offsets behind the window, and behind the last block ahead. */
+  /** The file offsets after the window, and after the last block being read ahead. */
   private behind: number;
   private next: number;
   private readonly ahead: Block[] = [];
@@ -150,7 +154,7 @@ class BlockStream {
     return true;
   }
 
-  /** What is left of the window goes in front of the block. */
+  /** Copies the rest of the window into the block's headroom, and makes the block the window. */
   private moveAhead(block: Block, read: number): void {
     const at = block.at - this.left;
     block.bytes.set(this.bytes.subarray(this.at, this.filled), at);
@@ -159,7 +163,7 @@ class BlockStream {
     this.filled = block.at + read;
   }
 
-  /** For slices that are longer than Quoll makes them. */
+  /** Handles slices that exceed the headroom, which Quoll does not normally write. */
   private join(block: Block, read: number, wanted: number): void {
     const { left } = this;
     if (this.at > 0 || left + read > this.bytes.length) {
@@ -183,12 +187,12 @@ class BlockStream {
   private readAhead(): void {
     while (this.ahead.length < BLOCKS_AHEAD && this.next < this.to) {
       const count = Math.min(this.blockBytes, this.to - this.next);
-      // A tree's slices are multiples of 16 long, so that where this one lies tells for the next.
+      // A tree's slices are multiples of 16 bytes long, so aligning this one aligns the next.
       const shift = (this.next - this.position - ROWS_AT) & (ALIGNMENT_BYTES - 1);
       const at = this.headroom + shift;
       const bytes = this.memory();
       const read = readAround(this.file, bytes.subarray(at, at + count), this.next);
-      // Whoever awaits it sees the failure; unless nobody does, which must not end the process.
+      // Avoid an unhandled rejection if the block is never awaited.
       read.catch(() => {});
       this.ahead.push({ bytes, at, read });
       this.next += count;

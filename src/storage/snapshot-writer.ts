@@ -10,12 +10,12 @@ import {
 import type { SliceSource } from './types.ts';
 
 /**
- * Small enough that copying and summing one does not delay the loop, and room for all rows of a
- * chunk of the tree: the loader leaves them where they were read to.
+ * Small enough that copying and checksumming a slice does not stall the event loop. Large enough
+ * for all rows of a tree chunk, so that the loader can use them in place.
  */
 export const SLICE_BYTES = 266_240;
 const CHUNK_BYTES: number = CHUNK_HEADER_BYTES + SLICE_BYTES;
-/** Synced on the way, so that the last sync does not flood the device while appends wait. */
+/** Sync periodically, so that one large final sync does not delay log appends. */
 const SYNC_EVERY_BYTES = 8_388_608;
 /**
  * Each write takes an event loop turn, in which a busy server also appends to the log. A large

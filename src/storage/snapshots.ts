@@ -28,16 +28,16 @@ export class Snapshots {
   private readonly options: SnapshotsOptions;
   /** Oldest first. */
   private known: SnapshotInfo[] = [];
-  /** Files that are being read by peers, and how often. */
+  /** The number of open readers of each file. */
   private readonly pins = new Map<string, number>();
-  /** The newest that the device did not give, and why. */
+  /** The newest snapshot that failed with EIO, and the error. */
   private unreadable: { readonly slot: number; readonly error: Error } | null = null;
 
   constructor(options: SnapshotsOptions) {
     this.options = options;
   }
 
-  /** Those that can be used, oldest first. */
+  /** The usable snapshots, oldest first. */
   list(): readonly SnapshotInfo[] {
     return this.known;
   }
@@ -46,7 +46,7 @@ export class Snapshots {
     return this.known[this.known.length - 1]?.slot ?? 0;
   }
 
-  /** Looks at what is there; a file that fails the quick check is left alone, with a warning. */
+  /** Lists the directory. A file that fails the quick check is skipped with a warning. */
   async open(): Promise<void> {
     const { disk, checksums, directory, clusterId, onWarning } = this.options;
     this.known = [];
@@ -66,7 +66,7 @@ export class Snapshots {
     this.known.sort((a, b) => a.slot - b.slot);
   }
 
-  /** Whether what went wrong with the snapshot of `slot` concerns that one alone. */
+  /** Whether the error affects only the snapshot at `slot`, so that an older one can be used. */
   isLost(slot: number, error: unknown): error is Error {
     if (error instanceof StorageError) return error.kind !== 'version';
     if (!isDiskError(error, 'EIO')) return false;
@@ -75,20 +75,21 @@ export class Snapshots {
   }
 
   /**
-   * Why the device gave nothing of a snapshot that is newer than that of `slot`. It may be a cable:
-   * that is reason enough to do without it, and none to cut a log that does not reach back to the
-   * one before. A bad sector in it is damage like any other (see `readAround`).
+   * The I/O error of a snapshot newer than `slot` that could not be read at all. The fault may be
+   * temporary, such as a loose cable. That justifies falling back to an older snapshot, but not
+   * truncating a log that does not reach back to it. A single bad sector counts as corruption
+   * instead (see `readAround`).
    */
   whyUnreadableBehind(slot: number): Error | null {
     return this.unreadable !== null && this.unreadable.slot > slot ? this.unreadable.error : null;
   }
 
-  /** A snapshot that turned out to be damaged counts no more, and may be replaced. */
+  /** Removes a snapshot from the list, without deleting its file. */
   forget(info: SnapshotInfo): void {
     this.known = this.known.filter((other) => other.file !== info.file);
   }
 
-  /** The newest snapshot, which stays until the handle is closed; null if there is none. */
+  /** Opens the newest snapshot and pins it until the handle is closed. Null if there is none. */
   async openNewest(): Promise<SnapshotHandle | null> {
     const info = this.known[this.known.length - 1];
     if (info === undefined) return null;
@@ -105,7 +106,7 @@ export class Snapshots {
     } catch (error) {
       this.pin(info.file, -1);
       if (!isDiskError(error, 'ENOENT')) throw error;
-      // As with files of the log: the directory entry is lost, or somebody was short of space.
+      // The file was lost in a disk fault, or deleted by an operator.
       this.forget(info);
       return this.openNewest();
     }
@@ -128,12 +129,12 @@ export class Snapshots {
     else this.pins.set(file, count);
   }
 
-  /** Somebody reads it: it must not be removed. */
+  /** Whether the snapshot is being read, and so must not be removed. */
   isPinned(info: SnapshotInfo): boolean {
     return this.pins.has(info.file);
   }
 
-  /** Gives a file that is whole, checked and synced the name of a snapshot. */
+  /** Renames a complete, verified and synced file to a snapshot's name. */
   async take(temporary: string, header: SnapshotHeader): Promise<SnapshotInfo> {
     const { disk, directory } = this.options;
     await disk.rename(temporary, `${directory}/${snapshotName(header.slot)}`);
@@ -152,7 +153,7 @@ export class Snapshots {
     return info;
   }
 
-  /** Opens a snapshot for `use`; damage found while slices are read is thrown from the iteration. */
+  /** Opens a snapshot for `use`. The iteration over its slices throws on corruption. */
   read<T>(info: SnapshotInfo, use: (content: SnapshotContent) => Promise<T>): Promise<T> {
     const { disk, checksums, clusterId } = this.options;
     return withFile(disk, info.file, async (file) => {
@@ -166,16 +167,17 @@ export class Snapshots {
     });
   }
 
-  /** Throws what is wrong with the bytes of a snapshot. */
+  /** Throws if the snapshot is corrupt. */
   async verify(info: SnapshotInfo): Promise<void> {
     const { disk, checksums, clusterId } = this.options;
     await withFile(disk, info.file, (file) => verifySnapshot(file, checksums, clusterId));
   }
 
   /**
-   * Writes a snapshot, syncs it, reads it back and checks it, and only then gives it its name.
-   * The loop is free between slices. ENOSPC first takes the reserve, then is thrown,
-   * and nothing is left behind. `beforeNaming` makes durable what the snapshot must not outlive.
+   * Writes, syncs and verifies a snapshot, and then renames it into place. Yields to the event loop
+   * between slices. On ENOSPC it releases the reserve; if that is not enough, it removes the
+   * partial file and throws. `beforeNaming` syncs whatever must be durable before the snapshot
+   * exists.
    */
   async write(
     header: SnapshotHeader,

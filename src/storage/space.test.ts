@@ -17,7 +17,7 @@ async function fullDisk(extra: Partial<StorageOptions> = {}): Promise<{
   const clock = new ManualClock();
   const rooms: boolean[] = [];
   const opened = await recover(disk, { clock, onRoom: (hasRoom) => rooms.push(hasRoom), ...extra });
-  // The first second is over, in which nothing is prepared.
+  // Skip the first second, in which nothing is preallocated.
   clock.tick();
   await append(opened.storage, [body(2000)]);
   await settle();
@@ -26,10 +26,10 @@ async function fullDisk(extra: Partial<StorageOptions> = {}): Promise<{
 }
 
 describe('a full disk', () => {
-  test('is noticed before the log runs into it; appends wait, and go on once there is room', async () => {
+  test('is detected before an append fails; appends wait until there is space', async () => {
     const { disk, clock, rooms, opened } = await fullDisk();
     const { storage } = opened;
-    // Rolls into the segment that stood ready; the next one does not fit any more.
+    // Moves to the preallocated segment. There is no space for the next one.
     await append(storage, [body(2500)]);
     await settle();
     expect(rooms).toEqual([false]);
@@ -51,7 +51,7 @@ describe('a full disk', () => {
     expect((await recover(disk.copy())).entries).toHaveLength(5);
   });
 
-  test('is not looked for in the first second, so that clients need not wait behind it', async () => {
+  test('is not probed for in the first second, so that preallocation delays no client', async () => {
     const disk = new SimDisk();
     const clock = new ManualClock();
     const { storage } = await recover(disk, { clock });
@@ -64,7 +64,7 @@ describe('a full disk', () => {
     await storage.close();
   });
 
-  test('is not looked for by an entry, either, that needs a segment in that second', async () => {
+  test('is not probed for by an entry that needs a segment in that second', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { reserveBytes: 8_000_000 });
     await append(storage, [body(6000)]);
@@ -86,7 +86,7 @@ describe('a full disk', () => {
     await storage.close();
   });
 
-  test('is known at once after every later start', async () => {
+  test('is detected immediately at every later start', async () => {
     const { disk, opened } = await fullDisk();
     await append(opened.storage, [body(2500)]);
     await opened.storage.close();
@@ -97,10 +97,10 @@ describe('a full disk', () => {
     await storage.close();
   });
 
-  test('gives the reserve to appends that were accepted before anybody knew', async () => {
+  test('gives the reserve to appends that were accepted before it was detected', async () => {
     const { disk, clock, rooms, opened } = await fullDisk({ reserveBytes: 16_384 });
     const { storage } = opened;
-    // Rolls into the segment that stood ready while the disk is found full, then wants another.
+    // Moves to the preallocated segment while the full disk is detected, then needs another.
     await append(storage, [body(2500)]);
     await append(storage, [body(3000)]);
     expect(rooms).toEqual([false]);
@@ -119,7 +119,7 @@ describe('a full disk', () => {
     expect((await recover(disk.copy())).entries).toHaveLength(9);
   });
 
-  test('lets a server start: what has to be made anew takes the space of the reserve', async () => {
+  test('lets a server start, using the reserve for the files that it must recreate', async () => {
     const { disk, opened } = await fullDisk({ reserveBytes: 16_384 });
     await opened.storage.close();
     for (const copy of [1, 2]) await disk.remove(`/data/quoll/superblock.${copy}`);
@@ -131,14 +131,14 @@ describe('a full disk', () => {
     expect(disk.paths()).toContain('/data/quoll/superblock.1');
   });
 
-  test('lets a server start without a reserve: what it writes is in place', async () => {
+  test('lets a server start without a reserve, because it only writes in place', async () => {
     const { disk, opened } = await fullDisk({ reserveBytes: 0 });
     await opened.storage.close();
     disk.capacityBytes = disk.usedBytes() - 4096;
     expect((await recover(disk)).entries).toHaveLength(1);
   });
 
-  test('lets a server start without a reserve, also if it died between two copies', async () => {
+  test('lets a server start without a reserve after a crash between two superblock copies', async () => {
     const { disk, opened } = await fullDisk({ reserveBytes: 0 });
     await opened.storage.close();
     disk.flipBit('/data/quoll/superblock.1', 100);
@@ -147,7 +147,7 @@ describe('a full disk', () => {
   });
 
   test.each(['damaged', 'gone'])(
-    'lets a member start to have its log repaired where a file of that is %s',
+    'lets a member start for log repair if a segment is %s',
     async (kind) => {
       const { disk, opened } = await fullDisk({ reserveBytes: 16_384 });
       disk.capacityBytes = Number.POSITIVE_INFINITY;
@@ -163,7 +163,7 @@ describe('a full disk', () => {
     },
   );
 
-  test('lets several take the space of the reserve at once', async () => {
+  test('lets concurrent operations share the reserve', async () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/s');
     const reserve = new Reserve(disk, ['/s'], 16_384);
@@ -175,7 +175,7 @@ describe('a full disk', () => {
     await expect(reserve.write(files[0] as DiskFile, [body(20_000)], 0)).rejects.toThrow('ENOSPC');
   });
 
-  test('is left by a snapshot in the space of the reserve, which is then put by again', async () => {
+  test('is resolved by a snapshot in the space of the reserve, which is then recreated', async () => {
     const { disk, rooms, opened } = await fullDisk();
     const { storage } = opened;
     const reserve = '/data/quoll/reserve';
@@ -183,7 +183,7 @@ describe('a full disk', () => {
     await settle();
     expect(rooms).toEqual([false]);
     expect(disk.paths()).toContain(reserve);
-    // Two snapshots, so that the log behind the older one goes.
+    // Two snapshots, so that the log before the older one is trimmed.
     await snapshotAtTail(storage, body(1100));
     expect(disk.paths()).not.toContain(reserve);
     await append(storage, [body(1)]);
@@ -196,14 +196,14 @@ describe('a full disk', () => {
     expect(storage.log.hasRoom).toBe(true);
   });
 
-  test('fails a snapshot without a trace', async () => {
+  test('fails a snapshot without leaving a file', async () => {
     const { disk, opened } = await fullDisk();
     await expect(snapshotAtTail(opened.storage, body(100_000))).rejects.toThrow(/ENOSPC/);
     expect(disk.paths().filter((path) => path.includes('snapshots'))).toEqual([]);
     await append(opened.storage, [body(10)]);
   });
 
-  test('during a write of the log holds the append until it succeeds', async () => {
+  test('during a log write holds the append until it succeeds', async () => {
     const { disk, clock, rooms, opened } = await fullDisk();
     disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null);
     const waiting = append(opened.storage, [body(100), body(50)]);
@@ -216,7 +216,7 @@ describe('a full disk', () => {
     expect(found.storage.log.tail.hash).toEqual((entries[1] as LogEntry).hash);
   });
 
-  test('where files are copied on write gives the reserve to appends in place', async () => {
+  test('on a copy-on-write file system gives the reserve to in-place appends', async () => {
     const { disk, clock, rooms, opened } = await fullDisk();
     const reserve = '/data/quoll/reserve';
     expect(disk.paths()).toContain(reserve);
@@ -231,7 +231,7 @@ describe('a full disk', () => {
     await settle();
     expect(opened.storage.log.isExhausted).toBe(true);
     isFull = false;
-    // Room for the entry, and still none for the reserve.
+    // Enough space for the entry, but not for the reserve.
     disk.capacityBytes = disk.usedBytes();
     clock.tick();
     await waiting;
@@ -239,7 +239,7 @@ describe('a full disk', () => {
     expect((await recover(disk.copy())).entries).toHaveLength(3);
   });
 
-  test('of the log alone gives appends a reserve, too', async () => {
+  test('on the volume of the log alone also gives appends a reserve', async () => {
     const { disk, opened } = await fullDisk({ dataLogDir: '/fast' });
     let isFull = true;
     disk.fault = (operation, path) => {
@@ -254,7 +254,7 @@ describe('a full disk', () => {
     expect([isDone, opened.storage.log.isExhausted]).toEqual([true, false]);
   });
 
-  test('has what waits for it left alone once the log is closed', async () => {
+  test('does not resume a waiting append after the log is closed', async () => {
     const { disk, clock, opened } = await fullDisk();
     disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null);
     void append(opened.storage, [body(100)]);
@@ -266,7 +266,7 @@ describe('a full disk', () => {
     expect((await recover(disk.copy())).entries).toHaveLength(1);
   });
 
-  test('is waited for by a cut that takes space, as where files are copied on write', async () => {
+  test('delays a truncation that needs space, as on a copy-on-write file system', async () => {
     const { disk, clock, opened } = await fullDisk();
     const { storage } = opened;
     await append(storage, [body(100), body(200)]);
@@ -289,7 +289,7 @@ describe('a full disk', () => {
     expect(found.entries.map((entry) => entry.body.length)).toEqual([2000, 50]);
   });
 
-  test('at the last step of a cut, which is done again, costs nothing of what follows', async () => {
+  test('at the last step of a truncation loses no later entries after the retry', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { reserveBytes: 0 });
     await append(storage, [body(100), body(200)]);
@@ -303,7 +303,7 @@ describe('a full disk', () => {
     expect(found.entries.map((entry) => entry.body.length)).toEqual([100, 50]);
   });
 
-  test('that ends a start leaves nobody behind who writes to the log of the next one', async () => {
+  test('that fails a start leaves no writer that could corrupt the log of the next start', async () => {
     const disk = new SimDisk();
     const clock = new ManualClock();
     const { storage } = await recover(disk, { reserveBytes: 0 });
@@ -329,7 +329,7 @@ describe('a full disk', () => {
   });
 
   test.each(['superblock.0', '0000000000000000.qlog'])(
-    'that ends a start at %s leaves no file open: it is tried again each second',
+    'that fails a start at %s leaves no file open, since starts are retried each second',
     async (name) => {
       const disk = new SimDisk();
       const { storage } = await recover(disk, { reserveBytes: 0 });
@@ -346,7 +346,7 @@ describe('a full disk', () => {
     },
   );
 
-  test('that ends a start at a directory leaves no write behind: its file would be another', async () => {
+  test('that fails a start at a directory leaves no write in flight on a closed file', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(100)]);
@@ -366,7 +366,7 @@ describe('a full disk', () => {
 });
 
 describe('a failing disk', () => {
-  test('ends the log with the first failed write, for good', async () => {
+  test('fails the log permanently at the first failed write', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(10)]);
@@ -378,7 +378,7 @@ describe('a failing disk', () => {
     expect(disk.contentOf('/data/quoll/log/0000000000000000.qlog')).toEqual(written);
   });
 
-  test('ends the log when the next segment can not be synced', async () => {
+  test('fails the log if the next segment cannot be synced', async () => {
     const disk = new SimDisk();
     const clock = new ManualClock();
     const { storage } = await recover(disk, { clock });
@@ -391,7 +391,7 @@ describe('a failing disk', () => {
     await expect(append(storage, [body(3000)])).rejects.toThrow(/EIO/);
   });
 
-  test('that fails the saving of the state leaves no write behind: its file would be another', async () => {
+  test('that fails a state save leaves no write in flight on a closed file', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     const closed = new Set<string>();
@@ -409,7 +409,7 @@ describe('a failing disk', () => {
     expect(late).toEqual([]);
   });
 
-  test('fails the saving of the state and leaves the old one on the device', async () => {
+  test('fails a state save and leaves the old state on the device', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await new Promise((resolve) => storage.saveState(body(9), resolve));
@@ -450,7 +450,7 @@ test('the first copy of the superblock is durable before another is begun', asyn
   expect(await saved).toBeNull();
 });
 
-test('a state that could not be saved, and then another, never count as the same', async () => {
+test('a failed state save and a later one are never confused', async () => {
   const disk = new SimDisk();
   const { storage } = await recover(disk);
   const save = (fill: number): Promise<unknown> =>

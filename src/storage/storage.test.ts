@@ -37,8 +37,8 @@ function range(from: number, to: number): number[] {
   return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
-describe('a blank directory', () => {
-  test('becomes that of the identity it is given, for good', async () => {
+describe('an empty directory', () => {
+  test('permanently takes the identity that it is formatted with', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     expect(storage.log.tail).toMatchObject({ slot: 0, hash: new Uint8Array(32) });
@@ -53,7 +53,7 @@ describe('a blank directory', () => {
     await expect(refusal).rejects.toMatchObject({ kind: 'blank' });
   });
 
-  test('with data of ZooKeeper is left alone and the import is named', async () => {
+  test("with ZooKeeper's data is left unchanged, and the error suggests an import", async () => {
     for (const name of ['log.1', 'snapshot.0']) {
       const disk = new SimDisk();
       await disk.makeDirectory(`${DATA_DIR}/version-2`);
@@ -83,13 +83,13 @@ describe('a directory', () => {
     await (await recover(disk)).storage.close();
   });
 
-  test('frees its lock when it can not be opened', async () => {
+  test('releases its lock if it cannot be opened', async () => {
     const disk = new SimDisk();
     await expect(recover(disk, { identityIfBlank: null })).rejects.toThrow();
     await recover(disk);
   });
 
-  test('has a state of the consensus protocol, which the last saving wins', async () => {
+  test('returns the consensus state that was saved last', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     expect(storage.state).toHaveLength(0);
@@ -108,13 +108,13 @@ describe('a directory', () => {
 });
 
 describe('the log', () => {
-  test('keeps nothing of the segments that it has left, however many they were', async () => {
+  test('retains nothing in memory for each segment that it has left', async () => {
     const { storage } = await recover(new SimDisk());
     for (let i = 0; i < 20; i++) await append(storage, [body(2000)]);
     expect(await Reflect.get(storage.log, 'leaving')).toBeUndefined();
   });
 
-  test('gives back what was appended, across segments and restarts', async () => {
+  test('returns what was appended, across segments and restarts', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     for (let i = 0; i < 30; i++) await append(storage, [body(i * 90, i), body(3, i)]);
@@ -143,7 +143,7 @@ describe('the log', () => {
     expect(entries[0]).toMatchObject(hashes[2] as LogEntry);
   });
 
-  test('knows after a restart what its records vouch for as decided', async () => {
+  test('recovers the decided slot from its records', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     const first = entriesBehind(storage.log.tail, [body(1), body(2), body(3)]);
@@ -152,7 +152,7 @@ describe('the log', () => {
     await new Promise((resolve) => storage.log.append(second, 2, resolve));
     const decided = async (): Promise<number> => (await recover(disk.copy())).storage.decidedSlot;
     expect(await decided()).toBe(2);
-    // Late news of slots that lie ahead vouch for no more than what stands before the record.
+    // A record's decided hint never reaches past its predecessor.
     const third = entriesBehind(storage.log.tail, [body(6)]);
     await new Promise((resolve) => storage.log.append(third, 1000, resolve));
     expect(await decided()).toBe(5);
@@ -160,7 +160,7 @@ describe('the log', () => {
     expect(await decided()).toBe(6);
   });
 
-  test('takes a record larger than the segments that stand ready', async () => {
+  test('accepts a record larger than the preallocated segments', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(10), body(30_000), body(20)]);
@@ -186,7 +186,7 @@ describe('the log', () => {
     expect(open).toBe(0);
   });
 
-  test('refuses what can not be right', async () => {
+  test('refuses invalid appends', async () => {
     const { storage } = await recover(new SimDisk());
     const skipped = entriesBehind({ slot: 1, hash: body(32) }, [body(1)]);
     expect(() => storage.log.append(skipped, 0, () => {})).toThrow(AssertionError);
@@ -199,7 +199,7 @@ describe('the log', () => {
     expect(() => storage.log.append([huge as never], 0, () => {})).toThrow(AssertionError);
   });
 
-  test('forgets a tail for good and takes another in its place', async () => {
+  test('durably truncates its tail and accepts new entries there', async () => {
     for (const from of [1, 2, 9, 14, 15]) {
       const disk = new SimDisk();
       const { storage } = await recover(disk);
@@ -227,7 +227,7 @@ describe('the log', () => {
 });
 
 describe('snapshots', () => {
-  test('are loaded newest first, with the log behind them', async () => {
+  test('are loaded newest first, with the log after them', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     await append(storage, [body(10), body(20)]);
@@ -242,14 +242,14 @@ describe('snapshots', () => {
     expect(again.storage.bytesSinceSnapshot).toBeLessThan(1000);
   });
 
-  test('are purged beyond the number to keep, and the log behind the oldest kept', async () => {
+  test('are purged beyond the number to keep, with the log before the oldest kept', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { snapRetainCount: 2 });
     for (let i = 0; i < 12; i++) {
       await append(storage, [body(900, i), body(900, i)]);
       await snapshotAtTail(storage, body(10));
       await settle();
-      // Any snapshot that is kept must do: the log reaches back to the oldest of them.
+      // The log must reach back to the oldest snapshot that is kept.
       const kept = storage.snapshots.list().map((info) => info.slot);
       expect(kept).toEqual(i === 0 ? [2] : [2 * i, 2 * i + 2]);
       if (i > 0) expect(storage.log.firstSlot).toBeLessThanOrEqual(2 * i + 1);
@@ -261,7 +261,7 @@ describe('snapshots', () => {
     expect(await check(disk, { checksums, dataDir: DATA_DIR })).toMatchObject({ problems: [] });
   });
 
-  test('may have been removed by hand when their time comes', async () => {
+  test('are purged even if they were already deleted by hand', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { snapRetainCount: 2 });
     for (let i = 0; i < 3; i++) {
@@ -272,7 +272,7 @@ describe('snapshots', () => {
     expect(storage.snapshots.list().map((info) => info.slot)).toEqual([2, 3]);
   });
 
-  test('are purged although a segment of the log behind them is gone already', async () => {
+  test('are purged even if an old log segment is already missing', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { snapRetainCount: 2 });
     const oldest = disk.paths().find((path) => path.endsWith('.qlog')) ?? '';
@@ -285,7 +285,7 @@ describe('snapshots', () => {
     expect(storage.log.firstSlot).toBeGreaterThan(1);
   });
 
-  test('stay for ever, and all of the log with them, where nothing may be purged', async () => {
+  test('are all kept, with the whole log, if purging is off', async () => {
     const { storage } = await recover(new SimDisk(), { snapRetainCount: Number.POSITIVE_INFINITY });
     for (let i = 0; i < 12; i++) {
       await append(storage, [body(900, i), body(900, i)]);
@@ -295,7 +295,7 @@ describe('snapshots', () => {
     expect([storage.snapshots.list().length, storage.log.firstSlot]).toEqual([12, 1]);
   });
 
-  test('that are whole, and make no sense to who reads them, are no damage', async () => {
+  test('that are intact but cannot be decoded are not treated as corrupt', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk);
     for (let i = 0; i < 2; i++) {

@@ -40,8 +40,8 @@ const UNREADABLE_ADVICE =
   'Start the version that wrote it. If this version wrote it, keep a copy of the data directory and report a bug';
 
 /**
- * Opens the data directory of one replica, formatting it if it is blank. Then, in this order:
- * `loadSnapshot`, `entries` to their end, and after that `log`.
+ * Opens a replica's data directory, and formats it if it is empty. Then call `loadSnapshot`, read
+ * `entries` to the end, and only then use `log`.
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<Storage> {
   const paths = pathsOf(options.dataDir, options.dataLogDir);
@@ -101,8 +101,9 @@ async function openLocked(
 }
 
 /**
- * Brings to the device what an earlier process may have failed to, and what this one therefore may
- * have read from the kernel's memory alone: names, and the superblock. The log does so itself.
+ * Syncs the directories and rewrites the superblock. An earlier process may have failed to, in
+ * which case this one has read them from the page cache only. The log does the same when it is
+ * opened.
  */
 async function makeSure(disk: Disk, paths: Paths, store: SuperblockStore): Promise<void> {
   const directories = [paths.own, paths.log, paths.snapshots];
@@ -122,7 +123,7 @@ export class Storage {
   private readonly locks: readonly DirectoryLock[];
   private readonly superblock: SuperblockStore;
   private saving = false;
-  /** An adoption is under way, or a snapshot takes the place of the log. */
+  /** True during an adoption, or while a snapshot replaces the log. */
   private changing = false;
   private install: SnapshotInstall | null = null;
   private scrubber: Scrubber | null = null;
@@ -131,11 +132,11 @@ export class Storage {
   private retention: Retention | null = null;
   private opened: Log | null = null;
   /**
-   * Slots up to here are known to be decided. It grows while `entries` are read, and says nothing
-   * of what came after.
+   * The highest slot that the snapshot and the records show to be decided. It grows while `entries`
+   * is read, and does not follow later appends.
    */
   decidedSlot = 0;
-  /** Log bytes before the last snapshot was begun; below zero for those that recovery read. */
+  /** `log.bytesAppended` when the last snapshot began. Negative for entries replayed at startup. */
   private bytesAtSnapshot = 0;
 
   constructor(parts: StorageParts) {
@@ -162,7 +163,7 @@ export class Storage {
     const { adoption, installSlot } = this.superblock.current;
     await refuseForeignLog(this.logPlace());
     await removeStagedBut(this.logPlace(), adoption?.staged ?? null);
-    // The crash came before the snapshot had its name: what it was to replace still stands.
+    // The crash came before the snapshot was renamed into place, so the old data still applies.
     const isThere = this.snapshots.list().some(({ slot }) => slot === installSlot);
     if (installSlot > 0 && !isThere) await this.superblock.update({ installSlot: 0 });
   }
@@ -171,16 +172,16 @@ export class Storage {
     return this.superblock.current;
   }
 
-  /** What the consensus protocol saved last; empty at first. */
+  /** The consensus state that was saved last; empty in a new directory. */
   get state(): Uint8Array {
     return this.superblock.current.state;
   }
 
   /**
-   * Entries that were acknowledged may be missing: without them this replica must not vote. An
-   * adoption that says so ends it. An installed snapshot does not: it may end before the last of
-   * those entries (of A, B, C the first two hold 1 to 10, A loses 4 to 10 and installs C's
-   * snapshot of slot 5; with A's vote C would be elected, and 6 to 10 were chosen).
+   * Acknowledged entries may be missing, so this replica must not vote. An adoption with
+   * `clearsDamage` clears this. Installing a snapshot does not, because it may end before those
+   * entries. Suppose A and B hold slots 1 to 10, then A loses 4 to 10 and installs C's snapshot of
+   * slot 5. A's vote would elect C, and the decided slots 6 to 10 would be lost.
    */
   get isDamaged(): boolean {
     return this.superblock.current.isDamaged;
@@ -207,9 +208,9 @@ export class Storage {
   }
 
   /**
-   * Replaces the log from `fromSlot` on, and the state of the consensus protocol, as one: after a
-   * crash both are as before, or both as they should be. Nothing else may be appended or saved
-   * until `done` runs. ENOSPC leaves everything as it was; any other error ends the process.
+   * Atomically replaces the log from `fromSlot` on, and the consensus state. Nothing else may be
+   * appended or saved until `done` runs. After ENOSPC the call can be retried; any other error is
+   * fatal.
    */
   adopt(adoption: Adoption, done: (error: Error | null) => void): void {
     const { fromSlot, entries } = adoption;
@@ -231,10 +232,11 @@ export class Storage {
   }
 
   /**
-   * Hands the newest good snapshot to `use`. If damage shows while it is read, `use` is called
-   * again with the one before, and must begin anew. Null if there is none. One that is as
-   * it was written and still makes no sense to `use` ends the start: the others would not either,
-   * and without them the log would be taken for damaged, and be cut.
+   * Passes the newest valid snapshot to `use`, or returns null if there is none. If it turns out to
+   * be corrupt, `use` is called again with the previous one, and must start over.
+   *
+   * An intact snapshot that `use` cannot decode fails the start. The older ones would fail too, and
+   * without any snapshot the log would look corrupt and be truncated.
    */
   async loadSnapshot<T>(use: (snapshot: SnapshotContent) => Promise<T>): Promise<T | null> {
     assert(this.base === undefined, 'the snapshot is already loaded');
@@ -255,7 +257,7 @@ export class Storage {
     return null;
   }
 
-  /** Why a snapshot did not decode: what is wrong with the file, or else with who reads it. */
+  /** Why a snapshot did not decode: either the file is corrupt, or this version cannot read it. */
   private async damageOf(info: SnapshotInfo, { message }: DecodeError): Promise<unknown> {
     try {
       await this.snapshots.verify(info);
@@ -267,8 +269,8 @@ export class Storage {
   }
 
   /**
-   * The entries behind the snapshot. The bodies stay valid. `hasPeers`: as the option `repair`, for
-   * whoever learns only from the saved state that there are any.
+   * Yields the entries after the snapshot. Their bodies stay valid. `hasPeers` enables `repair`,
+   * for callers that learn only from the saved state that there are peers.
    */
   async *entries(hasPeers = false): AsyncGenerator<LogEntry[], void, undefined> {
     const { base } = this;
@@ -301,7 +303,7 @@ export class Storage {
     }
   }
 
-  /** Behind a snapshot that could not be read a log seems to lack entries, which it does not. */
+  /** If a newer snapshot was unreadable, reports that error instead of the gap that it causes. */
   private async nextOf<T, R>(entries: AsyncGenerator<T, R>): Promise<IteratorResult<T, R>> {
     try {
       return await entries.next();
@@ -329,14 +331,14 @@ export class Storage {
     return this.opened;
   }
 
-  /** Log bytes since the last snapshot was begun: whoever takes snapshots goes by it. */
+  /** Log bytes since the last snapshot began, for scheduling the next one. */
   get bytesSinceSnapshot(): number {
     return this.log.bytesAppended - this.bytesAtSnapshot;
   }
 
   /**
-   * Writes a snapshot, then removes what it makes superfluous. ENOSPC leaves everything as it was,
-   * and may be tried again; any other error ends the process.
+   * Writes a snapshot, then purges old snapshots and segments. ENOSPC changes nothing and can be
+   * retried; any other error is fatal.
    */
   async writeSnapshot(header: SnapshotHeader, source: SliceSource): Promise<SnapshotInfo> {
     const begunAt = this.log.bytesAppended;
@@ -371,16 +373,16 @@ export class Storage {
   }
 
   /**
-   * Durable entries from `fromSlot` on, decided or not: as many as fit `maxBytes`, at least one;
-   * none behind the tail; null when the log does not hold the slot any more, or is damaged there: a
-   * snapshot does as well. All of them were in the log, together, when the last was read. Cheap for
-   * whoever comes again for what follows.
+   * Reads durable entries from `fromSlot` on, decided or not: up to `maxBytes`, but at least one.
+   * Returns none after the tail. Returns null if the slot is trimmed or corrupt, and the caller
+   * then uses a snapshot. The entries were all in the log at the same time. Sequential calls are
+   * cheap.
    */
   async readLog(fromSlot: number, maxBytes: number): Promise<LogEntry[] | null> {
     try {
       return await this.log.read(fromSlot, maxBytes);
     } catch (error) {
-      // A file may go, too: a directory entry that the disk has lost, or somebody short of space.
+      // ENOENT: a segment was lost in a disk fault, or deleted by an operator.
       if (!(error instanceof StorageError) && !isDiskError(error, 'ENOENT')) throw error;
       this.options.logger.warn(
         { error },
@@ -390,12 +392,12 @@ export class Storage {
     }
   }
 
-  /** The newest snapshot, for a peer; no purge touches it before it is closed. */
+  /** Opens the newest snapshot for a peer. It is not purged until the handle is closed. */
   openNewestSnapshot(): Promise<SnapshotHandle | null> {
     return this.snapshots.openNewest();
   }
 
-  /** Begins to take over a peer's snapshot, newer than any here. One at a time. */
+  /** Starts receiving a peer's snapshot, which must be newer than all local ones. One at a time. */
   async beginInstall(announced: AnnouncedSnapshot): Promise<SnapshotInstall> {
     assert(this.install === null, 'a snapshot installation is already in progress');
     assert(announced.slot > this.snapshots.newestSlot, 'a newer snapshot exists');
@@ -415,9 +417,8 @@ export class Storage {
   }
 
   /**
-   * If the log holds the entry at the snapshot's slot it stays: what is behind may have been
-   * acknowledged. If it holds another, or none, nothing in it can have been chosen that the
-   * snapshot lacks, and it begins anew.
+   * Keeps the log if it has the snapshot's entry, because later entries may have been acknowledged.
+   * Otherwise the log has no decided entry that the snapshot lacks, so it is reset.
    */
   private async completeInstall(
     announced: AnnouncedSnapshot,
@@ -437,7 +438,7 @@ export class Storage {
       if (!staysLog) await resetLog(this.superblock, this.log, { slot, hash });
       this.bytesAtSnapshot = this.log.bytesAppended;
       this.decidedSlot = Math.max(this.decidedSlot, slot);
-      // Who falls behind again and again may never come to write one of its own.
+      // Purge here too: a replica that keeps falling behind may never write its own snapshot.
       await this.retention?.purge();
       return info;
     } finally {
@@ -446,8 +447,8 @@ export class Storage {
   }
 
   /**
-   * Begins to read closed segments and snapshots again, once a day at most, in the background and
-   * until `close`. What is damaged is reported; it is repaired at the next start.
+   * Starts the background scrubber, which rereads closed segments and snapshots at most once a day
+   * until `close`. It only reports corruption; the next start repairs it.
    */
   scrub(
     onDamage: (damage: ScrubbedDamage) => void,
@@ -478,7 +479,7 @@ export class Storage {
   }
 }
 
-/** Reports how a promise ended by a callback. */
+/** Passes a promise's result to a callback. */
 function tell(work: Promise<void>, done: (error: Error | null) => void): void {
   work.then(
     () => done(null),

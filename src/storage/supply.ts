@@ -30,7 +30,7 @@ export interface SupplyOptions {
   /** The typical size of the log's recent writes. */
   readonly writeBytes: () => number;
   readonly onReady: () => void;
-  /** A segment is left empty for ever. */
+  /** A segment was skipped, and stays empty. */
   readonly onSkipped: (segment: Segment) => void;
   readonly onRoom: (hasRoom: boolean) => void;
   /** An attempt to allocate space has ended, with or without success. */
@@ -40,7 +40,7 @@ export interface SupplyOptions {
 
 /** Each segment is this many times the one before, up to the maximum. */
 const GROWTH = 4;
-/** Synced in pieces, so that appends meanwhile wait for one of these at most. */
+/** Zeros are synced in pieces of this size, which bounds how long they delay an append. */
 const SYNC_EVERY_BYTES = 1_048_576;
 /**
  * A piece is at least this many times what the log appended during the previous one. Each disk call
@@ -54,47 +54,47 @@ const LEAD = 4;
 const LARGE_WRITE_BYTES = 65_536;
 const RETRY_MS = 1_000;
 /**
- * Nothing is prepared for so long after the first start, unless the log gets there before: else the
- * first clients wait for the disk behind megabytes of zeros. Later starts have it, or a full disk.
+ * A new log preallocates nothing for this long, unless it needs a segment. Otherwise the first
+ * clients would wait behind megabytes of zeros. Later starts find the space allocated, or a full
+ * disk.
  */
 const REST_MS = 1_000;
 /**
- * A busy log can fill a small volume in that time. So the reserve is made as soon as the log has
- * appended this share of its size.
+ * A busy log can fill a small volume in that time, so the reserve is created as soon as the log has
+ * appended this fraction of the reserve's size.
  */
 const REST_SHARE_OF_RESERVE = 1 / 4;
 
 /**
- * Segments that stand empty behind the one that is written. Two, for a segment is entered only when
- * its successor is there: the newest segment on the disk is never a used one, so that a used one
- * that gets lost is always missed, the last included.
+ * The number of empty segments after the active one. A segment is used only once its successor
+ * exists, so the newest segment is always empty, and the loss of any used segment is detectable.
  */
 const READY_COUNT = 2;
 
 /**
- * Keeps the next segments ready, so that the log never waits for one while there is space. It is
- * also the one that notices a full disk, before the log runs into it.
+ * Preallocates segments, so that the log does not wait for one while there is disk space. It
+ * therefore also detects a full disk before an append does.
  */
 export class SegmentSupply {
   private readonly options: SupplyOptions;
   private readonly ready: OpenSegment[] = [];
   private nextSequence = 0;
-  /** The longest record that a caller waits to place. */
+  /** The size of the record that is waiting for a segment, or 0. */
   private wantedBytes = 0;
   private work: Promise<void> | null = null;
   private releasing: Promise<void> = Promise.resolve();
   private stopRetrying: (() => void) | null = null;
   /** Null unless this is the first second of a new log. */
   private stopResting: (() => void) | null = null;
-  /** Segments were made in that second, and the reserve was not. */
+  /** The log is new, and its reserve has not been created yet. */
   private owesReserve: boolean;
   private closed = false;
   private draining = false;
   hasRoom = true;
-  /** Not even the reserve could hold what waits in the log. */
+  /** Even the reserve is too small for the waiting append. */
   isExhausted = false;
 
-  /** `ready` are the segments behind the one that is written, at least one. */
+  /** `ready` are the empty segments after the active one; at least one. */
   constructor(options: SupplyOptions, ready: readonly OpenSegment[]) {
     this.options = options;
     this.add(ready);
@@ -103,7 +103,7 @@ export class SegmentSupply {
     else this.prepare();
   }
 
-  /** The next segment, if one that holds a record with `bodyBytes` is ready; else `onReady` comes. */
+  /** The next segment that fits a body of `bodyBytes`, or null. After null, `onReady` is called. */
   take(bodyBytes: number): OpenSegment | null {
     const needed = headerOffset(SEGMENT_HEADER_BYTES) + RECORD_HEADER_BYTES + bodyBytes;
     let next: OpenSegment | null = null;
@@ -117,7 +117,7 @@ export class SegmentSupply {
     return next;
   }
 
-  /** Too small for the next record: it stays behind, empty, which the chain of slots allows. */
+  /** Leaves a segment empty because the next record does not fit. Recovery allows that. */
   private skip(small: OpenSegment): void {
     this.options.onSkipped(small.segment);
     void small.file.close().catch(() => {});
@@ -128,7 +128,7 @@ export class SegmentSupply {
     this.prepare();
   }
 
-  /** Begins to make a segment unless enough are ready or one is being made. */
+  /** Starts creating a segment, unless enough are ready or one is being created. */
   prepare(): void {
     const isBusy = this.work !== null || this.closed || this.draining;
     const isOwing = this.owesReserve && this.stopResting === null;
@@ -140,7 +140,7 @@ export class SegmentSupply {
     this.work = work.then(
       () => {
         this.work = null;
-        // Whoever waits would go on to write to a file that is being closed.
+        // Do not resume a waiting append, which would write to a file that is being closed.
         if (this.closed) return;
         if (isRescue) this.isExhausted = false;
         else this.setRoom(true);
@@ -158,9 +158,9 @@ export class SegmentSupply {
   }
 
   /**
-   * What waits in the log was accepted while there seemed to be space: it gets the reserve's. Else
-   * whoever fills the log faster than the next segment is filled with zeros would wait for an
-   * answer until somebody makes space, and each read behind it, pings included.
+   * A waiting append was accepted before the disk was known to be full, so it gets the reserve's
+   * space. Otherwise a client that outruns preallocation would wait until space is freed, and so
+   * would all its later requests, including pings.
    */
   private onFull(isRescue: boolean): void {
     this.setRoom(false);
@@ -168,7 +168,7 @@ export class SegmentSupply {
     if (isRescue) this.isExhausted = true;
     else if (this.wantedBytes > 0) this.run(this.makeInReserve(), true);
     else {
-      // A write that waits may need less than a segment, or the reserve, which were tried.
+      // Let a waiting write retry: it may need less space than a segment or the reserve.
       this.isExhausted = false;
       this.options.onReady();
     }
@@ -180,8 +180,8 @@ export class SegmentSupply {
   }
 
   /**
-   * A write in place found the disk full, as happens where files are copied on write: it gets the
-   * reserve's space. `onReady` comes then, or when there may be space again.
+   * Called when an in-place write hits ENOSPC, as on copy-on-write file systems. Releases the
+   * reserve. `onReady` is called then, or whenever space may be available again.
    */
   noteFull(): void {
     this.setRoom(false);
@@ -257,19 +257,21 @@ export class SegmentSupply {
     this.options.onRoom(hasRoom);
   }
 
-  /** Space may be back: after a removal, or simply after a while. */
+  /** Checks whether there is disk space again. Called after a trim, and periodically. */
   retry(): void {
     if (this.hasRoom || this.work !== null || this.closed) return;
     if (this.ready.length < READY_COUNT) this.prepare();
     else this.run(this.options.reserve.hold());
   }
 
-  /** Segments that stand empty again, before the others; opened for appends. */
+  /**
+   * Returns segments that a truncation emptied, to be used first. They must be open for appends.
+   */
   giveBack(emptied: readonly OpenSegment[]): void {
     this.ready.unshift(...emptied);
   }
 
-  /** Takes all segments out, for a change of the whole log; `refill` ends it. */
+  /** Removes all ready segments and pauses preallocation until `refill`, for a log reset. */
   async drain(): Promise<Segment[]> {
     this.draining = true;
     await this.work;

@@ -9,7 +9,7 @@ import { Snapshots } from './snapshots.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { Adoption, LogEntry, SliceSource, StorageOptions } from './types.ts';
 
-/** What the tests of this folder share. */
+/** Fixtures for the tests of this folder. */
 export const checksums: NodeChecksums = new NodeChecksums();
 export const chain: ReturnType<typeof chainHash> = chainHash(checksums);
 export const DATA_DIR = '/data';
@@ -112,7 +112,7 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** Entries behind `tail`, one for each body. */
+/** Entries that follow `tail`, one for each body. */
 export function entriesBehind(
   tail: { readonly slot: number; readonly hash: Uint8Array },
   bodies: readonly Uint8Array[],
@@ -141,13 +141,13 @@ export function adopt(storage: Storage, adoption: Adoption): Promise<void> {
   });
 }
 
-/** Cuts the log before `fromSlot`. */
+/** Truncates the log from `fromSlot` on. */
 export function cutTail(storage: Storage, fromSlot: number): Promise<void> {
   const { state } = storage;
   return adopt(storage, { fromSlot, entries: [], state, decidedSlot: 0 });
 }
 
-/** Copies the newest snapshot of one to another, in pieces. */
+/** Copies the newest snapshot of `from` to `to`, in pieces. */
 export async function install(from: Storage, to: Storage, pieceBytes = 700): Promise<void> {
   const handle = await from.openNewestSnapshot();
   if (handle === null) throw new Error('there is no snapshot');
@@ -175,7 +175,7 @@ export function sourceOf(bytes: Uint8Array): SliceSource {
   };
 }
 
-/** Snapshots in a directory of their own, which nothing may be wrong with. */
+/** Snapshots in their own directory. Any warning fails the test. */
 export async function snapshotsIn(disk: SimDisk, clusterId: Uint8Array): Promise<Snapshots> {
   const directory = '/s';
   await disk.makeDirectory(directory);
@@ -191,12 +191,12 @@ export function snapshotAtTail(storage: Storage, bytes: Uint8Array): Promise<unk
   return storage.writeSnapshot({ slot, hash, zxid: slot }, sourceOf(bytes));
 }
 
-/** Lets everything that is ready run; the simulated disk answers by microtasks. */
+/** Runs all pending work. The simulated disk completes operations in microtasks. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Runs the scenario until it ends or the crash comes; true if it came. */
+/** Runs the scenario until it ends or crashes. Returns true if it crashed. */
 export async function runUntilCrash(
   disk: SimDisk,
   crashAt: number,
@@ -212,8 +212,8 @@ export async function runUntilCrash(
 }
 
 /**
- * Runs the scenario until the device refuses an operation, or its end; true if that came. The
- * process ends by it, without another operation, and the machine goes on.
+ * Runs the scenario until it ends or the device fails an operation, and returns true on failure.
+ * The process then exits without further I/O, but the machine keeps its page cache.
  */
 export async function runUntilError(
   disk: SimDisk,
@@ -233,8 +233,8 @@ export async function runUntilError(
 }
 
 /**
- * Crashes at every `stride`th operation, until the scenario ends before the crash comes: returns
- * how many operations that took.
+ * Crashes at every `stride`th operation, until the scenario finishes before the crash point.
+ * Returns that crash point.
  */
 export async function crashEach(
   stride: number,

@@ -8,26 +8,26 @@ export interface LogEntry {
   /** The ballot (round, replica) of the leader that proposed the entry first. */
   readonly round: number;
   readonly replica: number;
-  /** What the body is, to whoever decides: 32 bits, opaque here. */
+  /** The entry's kind: 32 bits, opaque to storage. */
   readonly kind: number;
   readonly body: Uint8Array;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
   readonly hash: Uint8Array;
 }
 
-/** A place in the history: a slot and the hash of its entry. Slot 0 is before everything. */
+/** A position in the log: a slot and its entry's hash. Slot 0 precedes the first entry. */
 export interface Anchor {
   readonly slot: number;
   readonly hash: Uint8Array;
 }
 
-/** Who this data belongs to; 16 bytes each. Written once, when the directory is formatted. */
+/** The owner of the data; 16 bytes each. Written when the directory is formatted. */
 export interface Identity {
   readonly clusterId: Uint8Array;
   readonly replicaId: Uint8Array;
 }
 
-/** What an image is written from: slices until null. */
+/** The content of a snapshot: slices, then null. */
 export interface SliceSource {
   next(maxBytes: number): Uint8Array | null;
   /** An estimate of the total, which sets the size of writes. */
@@ -44,19 +44,19 @@ export interface SnapshotInfo extends Anchor {
 }
 
 export interface SnapshotContent extends SnapshotInfo {
-  /** As they were written, in order. Their memory is not used again. */
+  /** The slices as they were written. They stay valid unless `reuseMemory` is called. */
   readonly slices: AsyncIterable<Uint8Array>;
   /** Makes each later slice valid only until the next, which saves allocating memory for it. */
   reuseMemory(): void;
 }
 
-/** What recovery had to do, for the log of the process and for `quoll check`. */
+/** What recovery did, for the server's log messages and for `quoll check`. */
 export interface RecoveryReport {
-  /** Unacknowledged bytes of a torn last append that were cut. */
+  /** The size of the torn, unacknowledged write that was truncated. */
   tornBytes: number;
-  /** What was found missing and left to the peers, with `repair`. */
+  /** With `repair`: the corruption that peers must repair. */
   damage: { readonly slot: number; readonly message: string } | null;
-  /** Files that hold what `acceptLoss` or `repair` cut off. */
+  /** Files with the data that `acceptLoss` or `repair` discarded. */
   readonly lossFiles: string[];
   /** One sentence each; they name the file. */
   readonly warnings: string[];
@@ -69,15 +69,15 @@ export interface StorageOptions {
   readonly checksums: Checksums;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Whose a blank directory becomes; null refuses a blank one. */
+  /** The identity for formatting an empty directory. Null refuses an empty one. */
   readonly identityIfBlank: Identity | null;
   /** False: appends are reported before they are on the device (ZooKeeper's forceSync=no). */
   readonly forceSync?: boolean;
-  /** Cut at damage, after the cut bytes were kept in a file beside. */
+  /** Truncate the log at corruption, after copying the discarded bytes to `*.lost` files. */
   readonly acceptLoss?: boolean;
   /**
-   * There are peers to repair damage of the log from: the start goes on with what stands
-   * before it, and `isDamaged` says that this replica must not vote.
+   * Peers can repair the log. Recovery keeps the entries before the corruption, and sets
+   * `isDamaged` so that this replica does not vote.
    */
   readonly repair?: boolean;
   /** Snapshots that are kept, at least 2; Infinity keeps them all, and all of the log. */
@@ -85,45 +85,45 @@ export interface StorageOptions {
   readonly segmentBytesFirst?: number;
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;
-  /** Told when space for appends runs out (false) and when it is back (true). */
+  /** Called with false when the disk becomes full, and with true when it has space again. */
   readonly onRoom?: (hasRoom: boolean) => void;
 }
 
 /** A change of the log's tail and of the consensus protocol's state, in one step. */
 export interface Adoption {
-  /** This slot and all behind it go; it is above the newest snapshot and at most the tail's + 1. */
+  /** The first slot to replace. It is after the newest snapshot, and at most the tail + 1. */
   readonly fromSlot: number;
-  /** What stands there then, from `fromSlot` on. The bodies must not change until it is done. */
+  /** The new entries, from `fromSlot` on. Their bodies must not change until completion. */
   readonly entries: readonly LogEntry[];
   readonly state: Uint8Array;
   /** Slots up to here are decided. */
   readonly decidedSlot: number;
-  /** Everything that was lost is back: `isDamaged` turns false in the same step. */
+  /** The lost entries are restored, so clear `isDamaged` in the same step. */
   readonly clearsDamage?: boolean;
 }
 
-/** What a peer says of the snapshot that it sends. */
+/** A peer's description of the snapshot that it sends. */
 export interface AnnouncedSnapshot extends Anchor {
   readonly zxid: number;
   /** Size of the file. */
   readonly bytes: number;
 }
 
-/** A snapshot that stays while a peer reads it. */
+/** A snapshot that is protected from purging while a peer reads it. */
 export interface SnapshotHandle extends AnnouncedSnapshot {
   /** Fills `target` from byte `at` of the file on; fewer bytes only at its end. */
   read(target: Uint8Array, at: number): Promise<number>;
-  /** Reads all of it. If it is damaged it counts no more, and should be replaced soon. */
+  /** Verifies the whole file. A corrupt snapshot is no longer used, and should be replaced. */
   isWhole(): Promise<boolean>;
   close(): Promise<void>;
 }
 
 /** What a scrubber found. */
 export interface ScrubbedDamage {
-  /** A damaged snapshot counts no more from now on: another should be written soon. */
+  /** A corrupt snapshot is no longer used, so another should be written soon. */
   readonly kind: 'log' | 'snapshot';
   readonly file: string;
-  /** The first slot of the log that is concerned; -1 when it is not known. */
+  /** The first affected slot of the log, or -1 if unknown. */
   readonly slot: number;
   readonly message: string;
 }

@@ -6,7 +6,7 @@ import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 
 const NAME = 'unfinished';
 
-/** Says of a directory that is still to get its data that it is not merely empty. */
+/** Marks a directory that `command` is filling, so that it is not mistaken for an empty one. */
 export async function markUnfinished(disk: Disk, dataDir: string, command: string): Promise<void> {
   const { own } = pathsOf(dataDir);
   await disk.makeDirectory(own);
@@ -32,7 +32,7 @@ export async function unfinishedCommand(disk: Disk, dataDir: string): Promise<st
   return command === null ? 'import|restore|rescue' : 'rescue';
 }
 
-/** A server would start there with an empty tree. */
+/** Refuses a partly written directory, in which a server would start with an empty tree. */
 export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<void> {
   const command = await unfinishedCommand(disk, dataDir);
   if (command === null) return;
