@@ -50,6 +50,7 @@ function startServer(args: readonly string[]): ServerProcess {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
   return {
+    pid: child.pid,
     onOutput: (callback) => eachLine(child.stdout, callback),
     onLog: (callback) => eachLine(child.stderr, callback),
     onExit: (callback) => watchExit(child, callback),

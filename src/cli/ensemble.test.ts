@@ -5,7 +5,10 @@ import { type EnsembleHost, runEnsemble, type ServerProcess } from './ensemble.t
 import { InvocationError } from './exit-code.ts';
 import { Kept } from './terminal.test-helper.ts';
 
+const PIDS = 'Process ids: server.1 4241, server.2 4242, server.3 4243\n';
+
 class FakeServer implements ServerProcess {
+  pid = 0;
   stops = 0;
   output: (line: string) => void = () => {};
   log: (line: string) => void = () => {};
@@ -44,6 +47,7 @@ class Stage extends Kept {
     startServer: (configFile) => {
       const server = new FakeServer();
       this.servers.set(configFile, server);
+      server.pid = 4240 + this.servers.size;
       return server;
     },
     onSignal: (callback) => {
@@ -117,6 +121,7 @@ describe('quoll ensemble', () => {
     expect(stage.out).toBe(
       `3 servers serve ${CONNECT}. Press Ctrl-C to stop.\nConnect: zkCli.sh -server ${CONNECT}\n`,
     );
+    expect(stage.err).toBe(PIDS);
   });
 
   it('puts the name of the server before each line of a log', () => {
@@ -135,7 +140,7 @@ describe('quoll ensemble', () => {
     expect(await stage.settled()).toBeNull();
     stage.server(3).exit(0);
     expect(await stage.settled()).toBe(0);
-    expect(stage.err).toBe('');
+    expect(stage.err).toBe(PIDS);
   });
 
   it('passes a second signal on, and says that not all ended well', async () => {
@@ -155,7 +160,7 @@ describe('quoll ensemble', () => {
     stage.allServe();
     stage.server(2).exit(null);
     expect(stage.err).toBe(
-      'error: server.2 was killed; restart it with: quoll serve e/server-2/zoo.cfg\n',
+      `${PIDS}error: server.2 was killed; restart it with: quoll serve e/server-2/zoo.cfg\n`,
     );
     expect([await stage.settled(), stage.server(1).stops]).toEqual([null, 0]);
     stage.signal('SIGTERM');

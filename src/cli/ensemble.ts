@@ -11,6 +11,8 @@ import { type Colour, paint, printFailure, type Terminal } from './terminal.ts';
 
 /** A server in a process of its own. */
 export interface ServerProcess {
+  /** Undefined if the process could not be started. */
+  readonly pid: number | undefined;
   /** `quoll serve` prints a line on its standard output once it serves. */
   onOutput(callback: (line: string) => void): void;
   onLog(callback: (line: string) => void): void;
@@ -90,6 +92,8 @@ class Runner {
     const tls = certsDir ? ` -client-configuration ${certsDir}/client-admin.properties` : '';
     terminal.out(`Connect: zkCli.sh -server ${connectString}${tls}\n`);
     if (certsDir) terminal.out(`Other clients need ca.pem and client-admin.pem from ${certsDir}\n`);
+    const pids = [...this.running].map(([id, { pid }]) => `server.${id} ${pid}`);
+    terminal.err(`Process ids: ${pids.join(', ')}\n`);
   }
 
   /**
