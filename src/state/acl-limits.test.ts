@@ -28,7 +28,7 @@ function codesOf(c: Client, ops: readonly Write[]): number[] {
   return decodeMultiReply(new Reader(body)).map(({ err }) => err);
 }
 
-it('who has a long name does not make an ACL of megabytes with a few letters', () => {
+it('a long identity cannot expand a short auth ACL to megabytes', () => {
   const { h, c } = start(60_000);
   expect(c.create('/a', '', 0, auths(280)).error).toBe(Err.invalidACL);
   expect(c.create('/a', '', 0, auths(2)).error).toBe(Err.ok);
@@ -36,7 +36,7 @@ it('who has a long name does not make an ACL of megabytes with a few letters', (
   expect(h.state.acls.bytesUsed).toBeLessThan(1_000_000);
 });
 
-it('nor many different ones in one multi', () => {
+it('nor can it expand many different ACLs in one multi', () => {
   const { h, c } = start(60_000);
   const ops = [2, 3, 2, 4].map((count, i) => {
     return { opcode: Op.create, path: `/m${i}`, acl: auths(count) };
@@ -45,7 +45,7 @@ it('nor many different ones in one multi', () => {
   expect(h.stat('/m0')).toBeNull();
 });
 
-it('who has a usual name may have all znodes of a long multi', () => {
+it('an ordinary identity can own all znodes of a long multi', () => {
   const { c } = start(200);
   const ops = Array.from({ length: 5_000 }, (_, i) => {
     return { opcode: Op.create, path: `/m${i}`, acl: auths(1 + (i % 5)) };
@@ -53,7 +53,7 @@ it('who has a usual name may have all znodes of a long multi', () => {
   expect(new Set(codesOf(c, ops))).toEqual(new Set([Err.ok]));
 });
 
-it('a multi reads an ACL and who asks once, however often it comes to them', () => {
+it('a multi decodes each ACL and the identities only once', () => {
   const { h, c } = start(10_000);
   c.create('/a', '', 0, [{ perms: 31, scheme: 'ip', id: '10.0.0.1' }, ...auths(1)]);
   const acl = h.state.acls.get(h.state.tree.acl(h.state.find(utf8Encode('/a'), 0, 2)));
@@ -68,7 +68,7 @@ it('a multi reads an ACL and who asks once, however often it comes to them', () 
   expect(decoded).toHaveBeenCalledTimes(1);
 });
 
-it('when ACLs have taken their share of the heap, only those that are there can be given', () => {
+it('at the ACL memory limit, only existing ACLs can be used', () => {
   const { h, c } = start(10);
   const ip = (id: string): Entry[] => [{ perms: 31, scheme: 'ip', id }];
   c.create('/a', '', 0, ip('10.0.0.1'));

@@ -28,13 +28,15 @@ interface KnownAcl {
   readonly acl: Acl;
 }
 
-/** The ACLs that creates and setACLs ask for; the last few are remembered by their bytes. */
+/**
+ * Validates and expands the ACLs of create and setACL requests, caching recent ones by their bytes.
+ */
 export class AclRequests {
   private readonly lasting: KnownAcl[] = [];
   private lastingNext = 0;
-  /** Those with `auth`, which stands for who asks: forgotten with the command. */
+  /** ACLs with `auth`, which depend on the caller and so are cached for one command only. */
   private readonly own: KnownAcl[] = [];
-  /** What `auth` stood for in them, written out. */
+  /** The total size of what `auth` has expanded to in this command. */
   private ownBytes = 0;
 
   begin(): void {
@@ -42,7 +44,7 @@ export class AclRequests {
     this.ownBytes = 0;
   }
 
-  /** The ACL that the request of `c` asks for, validated and expanded; null: InvalidACL. */
+  /** The requested ACL, validated and expanded. Null means InvalidACL. */
   read(c: AclSource): Acl | null {
     const { bytes, acls } = c;
     const { aclFrom: from, aclTo: to } = c.request;
@@ -59,13 +61,14 @@ export class AclRequests {
     const { aclFrom: from, aclTo: to } = c.request;
     const claims = decodeAcl(c.bytes, from, to);
     const auths = claims.filter(({ scheme }) => scheme === 'auth').length;
-    // A few letters may stand for all that a client calls itself, and again in each entry.
+    // Each short `auth` entry can expand to all of the client's identities.
     this.ownBytes += auths * c.header.identitiesLength;
     if (this.ownBytes > AUTH_ENTRIES_BYTES_MAX) return null;
     const entries = expandAcl(claims, c.identities(), flags);
     if (entries === null) return null;
     const acl = c.acls.intern(entries);
-    // Of its own the first ones, whatever came before: what is counted must be the same everywhere.
+    // Cache a command's first `auth` ACLs without eviction. Cache hits are not counted in
+    // `ownBytes`, so they must be the same on every replica.
     const isKept = auths > 0 ? this.own.length < OWN_MAX : to - from <= LASTING_BYTES_MAX;
     if (isKept) this.remember({ raw: c.bytes.slice(from, to), flags, acl }, auths > 0);
     return acl;

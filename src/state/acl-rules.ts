@@ -13,9 +13,9 @@ export interface AclClaim {
   readonly id: string | null;
 }
 
-/** What a scheme means in an ACL. `world`, `auth` and `super` are not here: they are built in. */
+/** The rules of an ACL scheme. `world`, `auth` and `super` are built in. */
 interface Scheme {
-  /** Whether `auth` stands for identities of this scheme. */
+  /** Whether `auth` expands to identities of this scheme. */
   readonly authenticated: boolean;
   accepts(id: string): boolean;
   matches(entryId: string, ownId: string): boolean;
@@ -30,7 +30,7 @@ const schemes: ReadonlyMap<string, Scheme> = new Map([
   ['sasl', { authenticated: true, accepts: isSaslId, matches: matchesSasl }],
 ]);
 
-/** The rules of a scheme, or undefined if there is none such or its provider is switched off. */
+/** The rules of a scheme, or undefined if it is unknown or its provider is disabled. */
 function schemeNamed(name: string, flags: number): Scheme | undefined {
   return isOn(name, flags) ? schemes.get(name) : undefined;
 }
@@ -49,8 +49,8 @@ function isOn(name: string, flags: number): boolean {
 }
 
 /**
- * Checks the list of a create or setACL and replaces `auth` by who asks (protocol document 10.6).
- * Null: InvalidACL.
+ * Validates the ACL of a create or setACL, and replaces `auth` with the caller's identities, like
+ * ZooKeeper's `fixupACL`. Null means InvalidACL.
  */
 export function expandAcl(
   claims: readonly AclClaim[],
@@ -86,7 +86,7 @@ function authenticated(identities: Identities, flags: number): readonly Identity
   return identities.list.filter((own) => schemeNamed(own.scheme, flags)?.authenticated === true);
 }
 
-/** The access check (protocol document 10.7). With several bits in `perm`, any one suffices. */
+/** Like ZooKeeper's `checkACL`. If `perm` has several bits, any one suffices. */
 export function permits(acl: Acl, perm: number, identities: Identities, flags: number): boolean {
   if (permitsAnyone(acl, perm, flags) || identities.isSuper) return true;
   return acl.entries.some(
@@ -94,7 +94,9 @@ export function permits(acl: Acl, perm: number, identities: Identities, flags: n
   );
 }
 
-/** All that the ACL's entries grant to these identities; what `permits` says besides is not in it. */
+/**
+ * The permissions that entries grant to these identities, ignoring `world`, `super` and skipACL.
+ */
 export function grantedPerms(acl: Acl, identities: Identities, flags: number): number {
   let perms = 0;
   for (const entry of acl.entries) {
@@ -103,7 +105,7 @@ export function grantedPerms(acl: Acl, identities: Identities, flags: number): n
   return perms;
 }
 
-/** The part of the check that does not ask who it is: nearly always all of it. */
+/** The part of the check that needs no identities. It settles nearly every request. */
 export function permitsAnyone(acl: Acl, perm: number, flags: number): boolean {
   if ((acl.anyonePerms & perm) !== 0) return true;
   return (flags & CommandFlag.skipACL) !== 0 || acl.entries.length === 0;
@@ -114,12 +116,12 @@ function matchesAny(entry: AclEntry, identities: Identities, flags: number): boo
   if (scheme === undefined) return false;
   return identities.list.some((own) => {
     if (own.scheme === ANY_SASL_USER) return entry.scheme === 'sasl' && entry.id === own.id;
-    // An identity that lacks a part is nobody: it must not equal an entry that lacks it too.
+    // An empty identity must not match an entry with an empty id.
     return own.scheme === entry.scheme && own.id !== '' && scheme.matches(entry.id, own.id);
   });
 }
 
-/** What getACL shows: password hashes only to those who may change the ACL. */
+/** The entries that getACL returns. Password hashes are hidden without the admin permission. */
 export function visibleEntries(
   acl: Acl,
   identities: Identities,
@@ -131,7 +133,7 @@ export function visibleEntries(
   );
 }
 
-/** `user:hash`, as Java's split sees it: empty parts at the end do not count, others do. */
+/** `user:hash`, split as in Java, which drops trailing empty parts. */
 function isDigestId(id: string): boolean {
   const parts = id.split(':');
   while (parts.at(-1) === '') parts.pop();

@@ -77,7 +77,7 @@ describe('the ACL of a create or setACL', () => {
     expect(expand([...entry, ...read, ...entry])).toEqual([...entry, ...read]);
   });
 
-  it('puts every authenticated identity in the place of auth, with its permissions', () => {
+  it('expands auth to every authenticated identity, with its permissions', () => {
     const who = new Identities([IP, ALICE, { scheme: 'sasl', id: 'bob' }]);
     expect(expand([...one('auth', 'whatever', 7), ...one('world', 'anyone')], who)).toEqual([
       { perms: 7, ...ALICE },
@@ -86,12 +86,12 @@ describe('the ACL of a create or setACL', () => {
     ]);
   });
 
-  it('refuses auth from somebody who has only an address, or super', () => {
+  it('refuses auth from a client that has only an address, or only super', () => {
     expect(expand(one('auth', ''), stranger)).toBeNull();
     expect(expand(one('auth', ''), root)).toBeNull();
   });
 
-  it('knows no digest where that scheme is switched off', () => {
+  it('refuses digest if that scheme is disabled', () => {
     const off = CommandFlag.digestDisabled;
     expect(expand(one('digest', 'a:b'), alice, off)).toBeNull();
     expect(expand(one('auth', ''), alice, off)).toBeNull();
@@ -149,7 +149,7 @@ describe('access', () => {
     expect(permits(acl('sasl', ''), Perm.read, nameless, ALL_ON)).toBe(false);
   });
 
-  it('by digest ends where that scheme is switched off', () => {
+  it('by digest is denied if that scheme is disabled', () => {
     const own = acl('digest', 'alice:hash');
     expect(permits(own, Perm.read, alice, CommandFlag.digestDisabled)).toBe(false);
   });
@@ -188,7 +188,7 @@ describe('the digest of a state', () => {
 });
 
 describe('the table of ACLs', () => {
-  it('holds one copy of equal ACLs, until the last znode lets go of it', () => {
+  it('holds one copy of equal ACLs, until the last znode releases it', () => {
     const table = new AclTable();
     const first = table.use(acl('digest', 'a:b'));
     const second = table.use(acl('digest', 'a:b'));
@@ -201,7 +201,7 @@ describe('the table of ACLs', () => {
     expect(() => table.get(first)).toThrow('not in the table');
   });
 
-  it('takes an ACL object back after its id was given to another', () => {
+  it('accepts an ACL object again after its id was reused', () => {
     const table = new AclTable();
     const one = acl('digest', 'a:b');
     table.release(table.use(one));
@@ -212,7 +212,7 @@ describe('the table of ACLs', () => {
     expect(table.get(id).entries[0]?.id).toBe('c:d');
   });
 
-  it('brings back after a rollback what was released, and forgets what was added', () => {
+  it('restores released ACLs and drops added ones on rollback', () => {
     const table = new AclTable();
     const kept = table.use(acl('digest', 'a:b'));
     const digest = [table.digest.high, table.digest.low];
@@ -256,7 +256,7 @@ describe('the table of ACLs', () => {
     expect(restored.capture()).toEqual(a.capture());
   });
 
-  it('refuses an image that lists an ACL twice, unused, or under a wrong id', () => {
+  it('refuses a snapshot that lists an ACL twice, unused, or under a wrong id', () => {
     const own = acl('digest', 'a:b');
     const { open } = new AclTable();
     const lies = [

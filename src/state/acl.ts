@@ -6,9 +6,9 @@ import { Writer } from '../base/writer.ts';
 import { Perm } from '../protocol/constants.ts';
 import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
 
-/** An ACL takes about as much on the heap beside its bytes, which are there three times. */
+/** Approximate heap overhead of an ACL, besides three copies of its content. */
 const ACL_OVERHEAD_BYTES = 512;
-/** More distinct ACLs than memory can hold: an image that claims a larger id lies. */
+/** More distinct ACLs than fit in memory, so a snapshot with a larger id is invalid. */
 const ACL_IDS_MAX = 67_108_864;
 
 export interface AclEntry {
@@ -17,16 +17,16 @@ export interface AclEntry {
   readonly id: string;
 }
 
-/** A list of who may do what. Immutable, but for `id`, which the table owns. */
+/** An access control list. Immutable except for `id`, which the table sets. */
 export class Acl {
-  /** What znodes store; 0 while none does. */
+  /** The id that znodes store; 0 while no znode uses this ACL. */
   id = 0;
   readonly entries: readonly AclEntry[];
   /** As a jute vector<ACL>, ready to be copied into replies. */
   readonly encoded: Uint8Array;
-  /** What the table finds it by: a string, so that V8's keyed hash guards the map from floods. */
+  /** The table's key. It is a string, so that V8's seeded hash prevents hash flooding. */
   readonly key: string;
-  /** The permissions of (world, anyone): whoever asks has them. */
+  /** The permissions of world:anyone, which every caller has. */
   readonly anyonePerms: number;
   /** Exactly world:anyone with all permissions, which nearly every znode has. */
   readonly open: boolean;
@@ -89,7 +89,7 @@ export function decodeStoredAcl(encoded: Uint8Array): Acl {
   return new Acl(entries);
 }
 
-/** What an image needs of one ACL: at the moment of `capture`, `uses` znodes had it. */
+/** An ACL and its reference count at the time of `capture`, for a snapshot. */
 export interface AclUse {
   readonly acl: Acl;
   readonly id: number;
@@ -97,9 +97,9 @@ export interface AclUse {
 }
 
 /**
- * Every ACL that some znode has, once, with the number of znodes that have it. `begin`, `commit`
- * and `rollback` follow those of the tree: within a transaction an ACL that loses its last znode
- * keeps its id, since a rollback may bring that znode back.
+ * Interns the ACLs of all znodes, with reference counts. `begin`, `commit` and `rollback` accompany
+ * the tree's. Within a transaction, an ACL keeps its id after it loses its last znode, because a
+ * rollback may restore that znode.
  */
 export class AclTable {
   /** world:anyone with all permissions. Always in the table, so that its id never changes. */
@@ -119,7 +119,7 @@ export class AclTable {
     this.register(this.open);
   }
 
-  /** About what the table takes on the heap. */
+  /** Approximate heap use of the table. */
   bytesUsed = 0;
 
   /** Distinct ACLs. */
@@ -133,18 +133,18 @@ export class AclTable {
     return acl;
   }
 
-  /** Whether a znode may get this ACL: one that none has yet needs room on the heap. */
+  /** Whether a znode may get this ACL. A new ACL must fit within the table's memory limit. */
   hasRoomFor(acl: Acl): boolean {
     return this.bytesUsed < ACLS_BYTES_MAX || this.byKey.has(acl.key);
   }
 
-  /** The table's ACL of this content if some znode has it, else a new one for `use`. */
+  /** The table's ACL with these entries, or else a new one that `use` adds. */
   intern(entries: readonly AclEntry[]): Acl {
     const acl = new Acl(entries);
     return this.byKey.get(acl.key) ?? acl;
   }
 
-  /** One more znode has `acl`; returns the id that this znode stores. */
+  /** Adds a reference to `acl`, and returns the id for the znode to store. */
   use(acl: Acl): number {
     const stored = acl.id !== 0 ? acl : (this.byKey.get(acl.key) ?? this.register(acl));
     this.uses[stored.id] = (this.uses[stored.id] as number) + 1;
@@ -153,7 +153,7 @@ export class AclTable {
     return stored.id;
   }
 
-  /** One znode fewer has the ACL of this id. */
+  /** Drops a reference to the ACL with this id. */
   release(id: number): void {
     const acl = this.get(id);
     const uses = (this.uses[id] as number) - 1;
@@ -186,7 +186,7 @@ export class AclTable {
     this.commit();
   }
 
-  /** Forgets the ACLs of the journal that nobody has any more. */
+  /** Removes the journal's ACLs that have no references left. */
   private settle(): void {
     for (const entry of this.journal) {
       const id = Math.abs(entry);
@@ -203,7 +203,7 @@ export class AclTable {
     return captured;
   }
 
-  /** Puts an ACL of an image back under its id. The open one is known already. */
+  /** Restores a snapshot's ACL under its id. The open ACL is already in the table. */
   restore({ acl, id, uses }: AclUse): void {
     if (id <= 0 || id > ACL_IDS_MAX || uses < 0 || (uses === 0 && !acl.open))
       throw new DecodeError('stored ACL is unused');
@@ -220,7 +220,7 @@ export class AclTable {
     this.digest.addTimes(stored.hashHigh, stored.hashLow, uses);
   }
 
-  /** After the last `restore`: the ids in between are free. */
+  /** Call after the last `restore`. Marks the unused ids as free. */
   finishRestore(): void {
     for (let id = this.byId.length - 1; id > 0; id--) {
       if (this.byId[id] !== null) continue;
@@ -259,8 +259,8 @@ export function heapBytesOf(acl: Acl): number {
 }
 
 /**
- * With the lengths ahead no two lists have one key. All texts have come out of UTF-8, so that equal
- * keys are equal bytes. Made of bytes, one by one, it took forty bytes of heap for each.
+ * The lengths make the key unambiguous. All strings were decoded from UTF-8, so equal keys mean
+ * equal bytes. Building the key from the encoded bytes would take 40 bytes of heap for each.
  */
 function keyOf({ perms, scheme, id }: AclEntry): string {
   return `${perms},${scheme.length},${id.length},${scheme}${id}`;

@@ -19,9 +19,9 @@ import { attachSession, closeSession, openSession } from './session-commands.ts'
 import type { Session } from './sessions.ts';
 
 /**
- * Applies one command: reads the state and the command, nothing else, so that all replicas agree.
- * A body that does not decode is the client's fault and answered; a header that does not decode,
- * or a kind unknown here, means that this replica can't follow the log, and stops it.
+ * Applies one command. The result depends only on the state and the command, so all replicas agree.
+ * A malformed body is the client's fault and gets an error reply. A malformed header or an unknown
+ * kind throws, because this replica cannot follow the log.
  */
 export function applyCommand(c: Context, command: Reader): Outcome {
   c.begin(command);
@@ -66,7 +66,7 @@ export function applyCommand(c: Context, command: Reader): Outcome {
   return c.outcome;
 }
 
-/** Exactly once: repeats have no effect, and what follows a gap is not run before the gap is. */
+/** Applies a write exactly once: a duplicate has no effect, and a write after a gap is refused. */
 function applyWrite(c: Context, body: Reader): void {
   const { header, outcome, sessions } = c;
   const session = sessions.get(header.sessionHigh, header.sessionLow);
@@ -111,7 +111,7 @@ function executeWrite(c: Context, session: Session, body: Reader): number {
   }
 }
 
-/** The leader names the generation that was silent; whoever has attached since lives on. */
+/** Expires the generation that the leader saw idle. A session that has attached since is kept. */
 function expireSession(c: Context): void {
   const { header, outcome } = c;
   const session = c.sessions.get(header.sessionHigh, header.sessionLow);

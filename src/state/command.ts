@@ -2,8 +2,8 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 
 /**
- * A command is what the log replicates: a client's request as it came, with everything that apply
- * may not look up for itself (who asks, what the clock said, which configuration holds).
+ * A command is the unit that the log replicates: a client's request as it was received, plus
+ * everything that apply must not look up itself (identities, time and configuration flags).
  *
  * ```
  * command := kind:u8 reserved:u8 flags:u16 opcode:i32 sessionHigh:i32 sessionLow:i32 generation:i32
@@ -17,34 +17,33 @@ export const CommandKind = {
   /** body: timeoutMs:i32, passwordHash:buffer. Takes a zxid. Opens generation 1. */
   openSession: 1,
   /**
-   * body: timeoutMs:i32, passwordHash:buffer. Takes no zxid. Opens the generation after
-   * `generation`, if that is the present one: sent again, it must not open two.
+   * body: timeoutMs:i32, passwordHash:buffer. Takes no zxid. Opens the next generation only if
+   * `generation` is the current one, so that a duplicate does not open a second.
    */
   attachSession: 2,
   /**
-   * body: the client's request record; `opcode` says which (closeSession: empty). Takes a zxid.
-   * Behind the record of a reconfig the leader puts the identities of those who join: see
-   * `withIdentities`.
+   * body: the client's request record for `opcode` (empty for closeSession). Takes a zxid. For a
+   * reconfig, the leader appends the identities of the joining servers; see `withIdentities`.
    */
   write: 3,
-  /** The leader closes a silent session. No effect when `generation` is no longer the session's. */
+  /** The leader closes an idle session. No effect unless `generation` is still current. */
   expireSession: 4,
-  /** body: path:ustring. The leader removes an empty container or an outlived TTL node. */
+  /** body: path:ustring. The leader removes an empty container or an expired TTL znode. */
   reapNode: 5,
-  /** body: code:i32. A write that the leader refuses for a reason only it knows. Takes a zxid. */
+  /** body: code:i32. A write rejected for a reason outside the replicated state. Takes a zxid. */
   reject: 6,
-  /** body: clusterId:16, membership. Founds the ensemble. See `genesis` for its zxid. */
+  /** body: clusterId:16, membership. Bootstraps the ensemble. See `genesis` for its zxid. */
   genesis: 7,
-  /** body: flags:i32, level:i32 (0: stays). A leader's first entry. */
+  /** body: flags:i32, level:i32 (0: unchanged). A leader's first entry. */
   openEpoch: 8,
   /**
-   * No body, no effect: the outcome tells the server `sessionHigh` that all it had sent up to its
-   * chunk `sequence` has been applied.
+   * A chunk marker, with no body and no effect. It tells the server `sessionHigh` that its chunks
+   * up to number `sequence` have been applied.
    */
   mark: 9,
   /**
-   * body: count:i32, (high:i32 low:i32 generation:i32 age:u8)*. For how many quarters of its
-   * time-out, 0 to 3, each session has been silent.
+   * body: count:i32, (high:i32 low:i32 generation:i32 age:u8)*. Each session's idle time, in
+   * quarters of its timeout (0 to 3).
    */
   sessionAges: 10,
   /** body: membership. The leader's own reconfiguration, in a stop-sign. Takes a zxid. Level 2. */
@@ -62,7 +61,7 @@ export const CommandFlag = {
   x509Enabled: 32,
   /** ACLs may name scheme sasl: its provider is configured. */
   saslEnabled: 64,
-  /** Reconfig must leave two voters at least. */
+  /** A reconfig must leave at least two voters. */
   standaloneEnabled: 128,
 } as const;
 
@@ -73,7 +72,7 @@ export class CommandHeader {
   opcode = 0;
   sessionHigh = 0;
   sessionLow = 0;
-  /** The attachment that the write belongs to; 0 where no session asks. */
+  /** The session's generation; 0 for a command without a session. */
   generation = 0;
   /** The client's xid, kept for logs that ZooKeeper's tools read. */
   cxid = 0;

@@ -19,15 +19,15 @@ const TWO_32 = 4_294_967_296;
 /** A number holds a zxid exactly as long as its epoch stays below this. */
 const EPOCHS_MAX = 2_097_152;
 
-/** The tree's lists of nodes that may have to be reaped. */
+/** The tree's lists of containers and TTL znodes, which the leader removes when they expire. */
 export interface ReapLists {
   readonly containers: number;
   readonly ttls: number;
 }
 
 /**
- * What one command is applied with: the parts of the state, the command's header, and the one
- * outcome that is reused. Operations are functions of it.
+ * Everything that an operation needs to apply a command: the parts of the state, the command's
+ * header, and the reused outcome.
  */
 export class Context {
   readonly tree: Tree;
@@ -39,9 +39,9 @@ export class Context {
   readonly outcome: Outcome = new Outcome();
   readonly header: CommandHeader = new CommandHeader();
   readonly request: WriteRequest = new WriteRequest();
-  /** For paths that are not in the command as they are. */
+  /** Scratch space for paths that are not literally in the command, such as sequential ones. */
   readonly path: Writer = new Writer(256);
-  /** Last processed. */
+  /** The last zxid applied. */
   zxid = 0;
   timeMs = 0;
   /** The command being applied. */
@@ -52,9 +52,9 @@ export class Context {
   failedIndex = -1;
   private readonly identitiesCache = new IdentitiesCache();
   private readonly aclRequests = new AclRequests();
-  /** Who asks, once that has mattered. */
+  /** The caller's identities, decoded on first use. */
   private asker: Identities | null = null;
-  /** What the asker may do, by ACLs that the command has met. */
+  /** Caches the caller's permissions by ACL, for the current command. */
   private readonly grants = new Map<Acl, number>();
 
   constructor(
@@ -77,7 +77,7 @@ export class Context {
     const { header, outcome } = this;
     header.decode(command);
     this.bytes = command.bytes;
-    // Taken back, too: otherwise one wrong clock would stop the tree's time until it comes true.
+    // Time may go backwards. Otherwise one clock that is far ahead would freeze the tree's time.
     if (Number.isSafeInteger(header.timeMs) && header.timeMs >= 0) this.timeMs = header.timeMs;
     this.aclRequests.begin();
     this.asker = null;
@@ -100,13 +100,13 @@ export class Context {
 
   takeZxid(): void {
     const counter = this.zxid % TWO_32;
-    // An exhausted counter opens the next epoch here, without an election; its counter 0 is the
-    // opening itself, as it is for a new leader.
+    // An exhausted counter starts the next epoch without an election. Counter 0 is skipped, as it
+    // is for a new leader.
     this.zxid += counter === COUNTER_MAX ? 2 : 1;
     this.outcome.zxid = this.zxid;
   }
 
-  /** The next zxid is counter 1 of the next epoch. With none left the present one goes on. */
+  /** Starts the next epoch, whose first zxid has counter 1. Does nothing if no epochs are left. */
   openEpoch(): void {
     if (!this.hasEpochsLeft) return;
     this.zxid = (Math.floor(this.zxid / TWO_32) + 1) * TWO_32;
@@ -127,14 +127,14 @@ export class Context {
     return this.asker;
   }
 
-  /** Whether the asker has a permission on a node; decodes who asks only if that matters. */
+  /** Whether the caller has a permission on a znode. Decodes the identities only if needed. */
   allows(row: Row, perm: number): boolean {
     const acl = this.acls.get(this.tree.acl(row));
     if (permitsAnyone(acl, perm, this.header.flags)) return true;
     return this.identities().isSuper || (this.granted(acl) & perm) !== 0;
   }
 
-  /** An ACL may be long, and a multi may ask for it fifty thousand times. */
+  /** Cached, because an ACL can be long and one multi can check it 50,000 times. */
   private granted(acl: Acl): number {
     const known = this.grants.get(acl);
     if (known !== undefined) return known;
@@ -147,7 +147,7 @@ export class Context {
     return this.acls.get(this.tree.acl(row));
   }
 
-  /** The ACL that the request asks for, validated and expanded; null: InvalidACL. */
+  /** The requested ACL, validated and expanded. Null means InvalidACL. */
   requestedAcl(): Acl | null {
     return this.aclRequests.read(this);
   }

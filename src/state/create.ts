@@ -60,13 +60,13 @@ function checkMode(c: Context): number {
   }
   const withTTL = flags >= CreateMode.persistentWithTTL;
   if (withTTL && !c.hasFlag(CommandFlag.extendedTypes)) return Err.unimplemented;
-  // ZooKeeper lets createTTL with other flags and ttl -1 through, and breaks when applying it.
+  // ZooKeeper accepts createTTL with other flags and ttl -1, and then fails to apply it.
   if (withTTL !== (opcode === Op.createTTL)) return Err.badArguments;
   if (withTTL && (ttlMs <= 0 || ttlMs > TTL_MS_MAX)) return Err.badArguments;
   return Err.ok;
 }
 
-/** The client's path is the literal prefix; the suffix counts the parent's creations so far. */
+/** Appends the sequence number, which counts the parent's creates so far, to the client's path. */
 function writeSequentialPath(c: Context, parent: Row): void {
   c.path.clear();
   c.path.raw(c.bytes, c.request.pathFrom, c.request.pathTo);
@@ -78,7 +78,7 @@ function isEphemeral(c: Context): boolean {
   return flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential;
 }
 
-/** The opcode decides the kind: flags 4 in a plain create make a plain znode. */
+/** The opcode decides the kind: a plain create with the container flag makes a persistent znode. */
 function ownerHigh(c: Context): number {
   switch (c.request.opcode) {
     case Op.createContainer:

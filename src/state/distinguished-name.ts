@@ -16,7 +16,7 @@ export function isDistinguishedName(text: string): boolean {
 
 const TYPE = /[ ]*(?:[A-Za-z][A-Za-z0-9-]*|(?:OID\.)?[0-9]+(?:\.[0-9]+)*)[ ]*=[ ]*/y;
 
-/** The offset behind `type =`, or -1. */
+/** The offset after `type =`, or -1. */
 function afterType(text: string, at: number): number {
   TYPE.lastIndex = at;
   return TYPE.test(text) ? TYPE.lastIndex : -1;

@@ -21,19 +21,19 @@ import {
 } from './reconfig.ts';
 import type { Row } from './tree/layout.ts';
 
-/** Of 2 million that there are in all. */
+/** Epochs that `disband` skips, out of about 2 million in total. */
 const EPOCHS_MISSED_MAX = 1_000;
 /** Flags in the body of openEpoch. */
 export const OpenEpoch = { opensEpoch: 1 } as const;
 
-/** In quarters of the session's time-out. */
+/** In quarters of the session timeout. */
 const AGE_MAX = 3;
 const AGE_BYTES = 13;
 const CONFIG_PATH = utf8Encode('/zookeeper/config');
-/** ZooKeeper writes it with this version each time, and never counts. */
+/** ZooKeeper always writes /zookeeper/config with this version, and never increments it. */
 const CONFIG_NODE_VERSION = -1;
 
-/** The ensemble's first command. Only the first one counts. */
+/** The ensemble's first command. Later ones are ignored. */
 export function genesis(c: Context, body: Reader): void {
   const { outcome, ensemble } = c;
   if (ensemble.membership !== null) {
@@ -54,9 +54,8 @@ export function genesis(c: Context, body: Reader): void {
 }
 
 /**
- * A leader's first entry. Where the configuration has no version yet it gets the zxid that the
- * epoch begins with, as ZooKeeper's first leader gives it: whoever brings a configuration file of
- * his own can be told from a member by it.
+ * A leader's first entry. A configuration without a version gets the epoch's first zxid, as from
+ * ZooKeeper's first leader. That distinguishes it from one that only comes from a server's file.
  */
 export function openEpoch(c: Context, body: Reader): void {
   const { ensemble, outcome } = c;
@@ -70,7 +69,7 @@ export function openEpoch(c: Context, body: Reader): void {
   changeMembership(c, { ...membership, version: c.zxid });
 }
 
-/** Ages of sessions, told by the leader so that its successor does not start them all anew. */
+/** Logs the sessions' idle times, so that the next leader does not restart every timer. */
 export function sessionAges(c: Context, body: Reader): void {
   c.outcome.verdict = Verdict.applied;
   const count = body.i32();
@@ -80,7 +79,7 @@ export function sessionAges(c: Context, body: Reader): void {
     const session = c.sessions.get(body.i32(), body.i32());
     const generation = body.i32();
     const age = Math.min(body.u8(), AGE_MAX);
-    // Whoever has attached since has been heard of since.
+    // A session that has attached since is no longer idle.
     if (session?.generation === generation) c.sessions.setAge(session, age);
   }
 }
@@ -93,7 +92,7 @@ export function setMembership(c: Context, body: Reader): void {
   changeMembership(c, { ...membership, version: c.zxid });
 }
 
-/** A client's reconfig; the identities of those who join come from the leader. */
+/** Applies a client's reconfig. The leader has appended the joining servers' identities. */
 export function reconfig(c: Context, body: Reader): number {
   const { tree, ensemble, outcome } = c;
   const request = decodeReconfig(body);
@@ -109,7 +108,7 @@ export function reconfig(c: Context, body: Reader): number {
   return Err.ok;
 }
 
-/** All checks of `reconfig` but that of the identities, which the leader has yet to gather. */
+/** Runs all checks of `reconfig` except that of the identities, which the leader collects later. */
 export function planReconfig(c: Context, command: Reader): ReconfigPlan | number {
   const header = new CommandHeader();
   header.decode(command);
@@ -143,8 +142,9 @@ function readReconfig(body: Reader): ReconfigRequest | null {
 }
 
 /**
- * Whoever may write the configuration node. To replace a member takes the super user, or somebody
- * on the machine of a member: an ensemble without a super user must be able to become whole again.
+ * A reconfig needs write permission on /zookeeper/config. A replacement needs the super user or
+ * local access on a member's machine, so that an ensemble without a super user can still be
+ * repaired.
  */
 function mayReconfigure(
   c: Context,
@@ -158,8 +158,8 @@ function mayReconfigure(
 }
 
 /**
- * The body of a reconfig with the identities of those who join. What a client has put behind its
- * own request is cut off: it must not say which replica a server is.
+ * Appends the joining servers' identities to a reconfig's body. Any bytes after the client's
+ * request are dropped, so that a client cannot choose a server's identity.
  */
 export function withIdentities(
   body: Uint8Array,
@@ -187,10 +187,11 @@ function changeMembership(c: Context, membership: Membership): void {
 }
 
 /**
- * Makes the state that of a server alone. No command does that: it is for what is left of an
- * ensemble. As with a new leader, zxids go on above all that clients may have seen: also where this
- * is a backup, or of a member that was away, and the others have had many leaders since. Clients
- * that had seen more would be turned away for ever, and fencing tokens would come twice.
+ * Converts the state to a standalone server's, for a rescue or restore. No command does this.
+ *
+ * It skips many epochs, so that zxids exceed all that clients may have seen, even if this state
+ * comes from a backup or a lagging member and the ensemble has had many leaders since. Otherwise
+ * those clients would be rejected forever, and fencing tokens would repeat.
  */
 export function disband(c: Context): void {
   c.ensemble.disband();
@@ -203,7 +204,7 @@ export function mayBeRestored(zxid: number): boolean {
   return zxid >= EPOCHS_MISSED_MAX * 2 ** 32;
 }
 
-/** Writes /zookeeper/config, and tells its watchers. */
+/** Writes /zookeeper/config, and triggers its watches. */
 function showMembership(c: Context, membership: Membership): void {
   showConfig(c, utf8Encode(membershipText(membership)), membership.version);
 }
@@ -222,7 +223,7 @@ function showConfig(c: Context, text: Uint8Array, version: number): void {
   quota.add(CONFIG_PATH, 0, length, 0, growth);
 }
 
-/** Runs what reads a leader's body; one that does not decode has no effect but this code. */
+/** Runs a leader's command. A malformed body has no effect and gives MarshallingError. */
 export function leaderCommand(
   c: Context,
   body: Reader,

@@ -29,7 +29,7 @@ function openEpoch(h: Harness, opensEpoch = true, level = 0): Result {
 }
 
 describe('genesis', () => {
-  it('founds the ensemble and shows it, without a zxid', () => {
+  it('bootstraps the ensemble and writes /zookeeper/config, without a zxid', () => {
     const h = new Harness();
     expect(found(h)).toMatchObject({
       verdict: Verdict.applied,
@@ -43,7 +43,7 @@ describe('genesis', () => {
     expect(h.state.clusterId).toEqual(new Uint8Array(16).fill(0xc1));
   });
 
-  it('counts once', () => {
+  it('is applied only once', () => {
     const h = new Harness();
     found(h);
     openEpoch(h);
@@ -52,7 +52,7 @@ describe('genesis', () => {
     expect(h.digest).toBe(before);
   });
 
-  it('never comes to a server alone', () => {
+  it('is absent on a standalone server', () => {
     const { state } = new Harness();
     expect([state.membership, state.clusterId]).toEqual([null, null]);
   });
@@ -71,7 +71,7 @@ describe('genesis', () => {
   });
 });
 
-it('what is left of an ensemble counts on above what clients saw of leaders that it never had', () => {
+it('a disbanded state continues above the zxids of leaders that it never saw', () => {
   const [left, lost] = [new Harness(), new Harness()];
   for (const h of [left, lost]) {
     found(h);
@@ -83,7 +83,7 @@ it('what is left of an ensemble counts on above what clients saw of leaders that
 });
 
 describe('a leader’s first entry', () => {
-  it('opens an epoch if it says so; the first one is the version of the configuration', () => {
+  it('opens an epoch if flagged, and the first one versions the configuration', () => {
     const h = new Harness();
     found(h);
     expect(openEpoch(h, false)).toMatchObject({ zxid: 0, changes: [] });
@@ -95,7 +95,7 @@ describe('a leader’s first entry', () => {
     expect(h.open().create('/a').zxid).toBe(2 * EPOCH + 2);
   });
 
-  it('opens one on a server alone too, which has no configuration to show', () => {
+  it('opens an epoch on a standalone server too, without writing a configuration', () => {
     const h = new Harness();
     expect(openEpoch(h)).toMatchObject({ zxid: EPOCH, changes: [] });
     expect(h.data(CONFIG)).toBe('');
@@ -112,7 +112,7 @@ describe('a leader’s first entry', () => {
   });
 });
 
-it('an image of a level that is not known here is refused, too', () => {
+it('a snapshot with an unsupported level is refused too', () => {
   const head = new Harness().state.beginImage().next(4_096)?.slice();
   const level = 51;
   expect(head?.[level]).toBe(1);
@@ -133,8 +133,8 @@ it('the configuration node counts for a quota, as any other', () => {
   expect(h.data(`${quota}/zookeeper_stats`)).toContain(`bytes=${before + growth}`);
 });
 
-describe('a mark', () => {
-  it('tells a server how far its chunks have come, and changes nothing', () => {
+describe('a chunk marker', () => {
+  it("reports which of a server's chunks are applied, and changes nothing", () => {
     const h = new Harness();
     h.open();
     const before = h.digest;
@@ -145,7 +145,7 @@ describe('a mark', () => {
 });
 
 describe('ages of sessions', () => {
-  it('are kept until the session is heard of by a write or an attachment', () => {
+  it('are kept until the session writes or attaches', () => {
     const h = new Harness();
     const [a, b] = [h.open(), h.open()];
     const age = (c: typeof a): number | undefined => h.state.sessions.get(c.high, c.low)?.age;
@@ -164,7 +164,7 @@ describe('ages of sessions', () => {
     expect([age(a), age(b)]).toEqual([1, 3]);
   });
 
-  it('of an older attachment, or of nobody, mean nothing', () => {
+  it('of an older generation or an unknown session are ignored', () => {
     const h = new Harness();
     const c = h.open();
     c.attach();
@@ -177,7 +177,7 @@ describe('ages of sessions', () => {
     expect(h.digest).toBe(before);
   });
 
-  it('that end early mean nothing at all', () => {
+  it('in a truncated command are all ignored', () => {
     const h = new Harness();
     const c = h.open();
     const body = agesBody([
@@ -189,7 +189,7 @@ describe('ages of sessions', () => {
     expect(h.state.sessions.get(c.high, c.low)?.age).toBe(0);
   });
 
-  it('are part of the digest and of an image', () => {
+  it('are part of the digest and of a snapshot', () => {
     const h = new Harness();
     const c = h.open();
     const before = h.digest;
@@ -203,7 +203,7 @@ describe('ages of sessions', () => {
 });
 
 describe('a membership', () => {
-  it('survives its encoding, and an image of the state', () => {
+  it('survives its encoding, and a snapshot of the state', () => {
     const membership = {
       ...genesisMembership(),
       version: 7 * EPOCH,
@@ -233,7 +233,7 @@ describe('a membership', () => {
     expect(digestWith(2)).not.toBe(digestWith(9));
   });
 
-  it('lets its voters decide, and no observer', () => {
+  it('has quorums of voters only', () => {
     const spec = membershipToQuorumSpec({ ...genesisMembership(), electionSize: 3, writeSize: 1 });
     expect(spec).toEqual({
       voters: [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 })),

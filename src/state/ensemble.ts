@@ -3,8 +3,8 @@ import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
 import { encodeMembership, type Membership } from './membership.ts';
 
 /**
- * What apply of this version can do. Any change of an outcome gets the next number and is gated by
- * `level`: a log means the same to every version that may run it.
+ * The highest feature level that this version supports. Any change to an outcome needs the next
+ * level and must check `level`, so that every version applies a log in the same way.
  */
 export const LEVEL_SUPPORTED = 2;
 
@@ -20,7 +20,7 @@ export const Level = {
   importedSessions: 2,
 } as const;
 
-/** The ensemble has agreed on behaviour that this version does not have. */
+/** The ensemble uses a feature level that this version does not support. */
 export class BehaviourLevelError extends Error {
   override readonly name = 'BehaviourLevelError';
 
@@ -32,9 +32,9 @@ export class BehaviourLevelError extends Error {
   }
 }
 
-/** What the log has made of the ensemble itself. */
+/** The replicated state of the ensemble itself: cluster id, membership and feature level. */
 export class Ensemble {
-  /** Its part of the state digest. A server alone, at level 1, adds nothing. */
+  /** Its part of the state digest. Zero for a standalone server at level 1. */
   readonly digest: Sum64 = new Sum64();
   private ownClusterId: Uint8Array | null = null;
   private ownMembership: Membership | null = null;
@@ -49,12 +49,12 @@ export class Ensemble {
     return this.ownClusterId;
   }
 
-  /** Null until genesis has been applied, and for ever on a server alone. */
+  /** Null until genesis is applied, which never happens on a standalone server. */
   get membership(): Membership | null {
     return this.ownMembership;
   }
 
-  /** The behaviour level: raised by the log, never lowered. */
+  /** The feature level. The log raises it, and never lowers it. */
   get level(): number {
     return this.ownLevel;
   }
@@ -64,7 +64,7 @@ export class Ensemble {
     this.become(membership);
   }
 
-  /** As on a server alone, whatever it was before. */
+  /** Drops the cluster id and the membership, as on a standalone server. */
   disband(): void {
     this.ownClusterId = null;
     this.ownMembership = null;
@@ -76,7 +76,7 @@ export class Ensemble {
     this.rehash();
   }
 
-  /** Throws if this version can't follow. */
+  /** Throws if this version does not support the level. */
   raiseLevel(level: number): void {
     if (level > this.levelSupported) throw new BehaviourLevelError(level, this.levelSupported);
     if (level <= this.ownLevel) return;

@@ -13,9 +13,9 @@ function fileOf(level: number): string {
 }
 
 /**
- * What a level's log came to, it comes to for ever: an ensemble replays old logs, and replicas of
- * two versions apply the same one. A log is written once, when its level is new, by
- * `QUOLL_GOLDEN_LEVEL=<level> npx vitest run src/state/golden`; one that exists is never touched.
+ * A level's log must give the same results forever, because ensembles replay old logs and run mixed
+ * versions. Record the log once, when its level is new, with `QUOLL_GOLDEN_LEVEL=<level> npx vitest
+ * run src/state/golden`. Existing logs are never overwritten.
  */
 const { QUOLL_GOLDEN_LEVEL: wanted } = process.env;
 if (wanted !== undefined && !existsSync(fileOf(Number(wanted)))) {
@@ -42,7 +42,7 @@ describe.each(LEVELS)('the golden log of level %i', (level) => {
     expect(lines.length).toBeGreaterThan(300);
   });
 
-  it('comes to the same outcomes and digests as ever', () => {
+  it('replays to the recorded outcomes and digests', () => {
     const harness = new Harness();
     commands.forEach((bytes, i) => {
       expect(goldenLine(harness, bytes), `command ${i + 1}`).toBe(lines[i]);

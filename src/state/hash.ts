@@ -1,7 +1,6 @@
 /**
- * Mixing for the state digest, which tells replicas that have diverged from those that have not.
- * It protects from accidents, not from an adversary: nobody but the replicas ever sees it. Each
- * contribution has two 32-bit lanes that differ in their start.
+ * Hashing for the state digest, which detects diverged replicas. It guards against accidents and is
+ * not cryptographic. Each contribution has two 32-bit lanes with different seeds.
  */
 export const LANE_HIGH = 0x2545f491;
 export const LANE_LOW = 0x6c078965;

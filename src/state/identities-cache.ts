@@ -5,7 +5,7 @@ import { Identities } from './identities.ts';
 const ENTRIES = 16;
 const ENTRY_BYTES_MAX = 4_096;
 
-/** The last few identities that commands carried: most connections have one set for life. */
+/** Caches recently decoded identities, since a connection rarely changes its own. */
 export class IdentitiesCache {
   private readonly encoded: Uint8Array[] = [];
   private readonly decoded: Identities[] = [];
@@ -28,7 +28,7 @@ export class IdentitiesCache {
   }
 }
 
-/** What can't be read names nobody. */
+/** Malformed identities count as none. */
 function decode(encoded: Uint8Array): Identities {
   try {
     return Identities.decode(encoded);

@@ -12,14 +12,14 @@ export interface Identity {
  */
 export const ANY_SASL_USER = 'sasl-any';
 
-/** Who asks: the ids of one connection, as ACL checks see them. Immutable. */
+/** The authenticated ids of one connection, for ACL checks. Immutable. */
 export class Identities {
   readonly list: readonly Identity[];
   /** As a jute vector<Id>, ready to be copied into commands. */
   readonly encoded: Uint8Array;
   /** An identity of scheme `super` passes every check. */
   readonly isSuper: boolean;
-  /** Somebody on the machine of a member, who may read its data (`runtime/local-access.ts`). */
+  /** The client has proved read access to a member's data directory (`runtime/local-access.ts`). */
   readonly isLocal: boolean;
 
   constructor(list: readonly Identity[]) {

@@ -22,7 +22,7 @@ function fill(h: Harness): Client[] {
   return clients;
 }
 
-/** One change of some kind, so that every part of the state changes under an image. */
+/** Makes one change, varied by `i`, so that every part of the state changes during a snapshot. */
 function disturb(h: Harness, clients: Client[], i: number): void {
   const c = clients[i % clients.length] as Client;
   h.flags = 4;
@@ -51,8 +51,8 @@ function load(slices: readonly Uint8Array[]): State {
   return loader.finish();
 }
 
-describe('an image of many slices', () => {
-  it('holds the moment at which it began, whatever happens while it is written', () => {
+describe('a snapshot of many slices', () => {
+  it('holds the state from when it began, whatever changes while it is written', () => {
     const h = new Harness();
     const clients = fill(h);
     const expected = dumpState(h.state);
@@ -85,7 +85,7 @@ describe('an image of many slices', () => {
     expect(dumpState(load(slicesOf(h.state)))).toEqual(dumpState(h.state));
   });
 
-  it('of an image of an image is the same', () => {
+  it('of a loaded snapshot is the same', () => {
     const h = new Harness();
     fill(h);
     const twice = copyByImage(copyByImage(h.state));
@@ -100,7 +100,7 @@ describe('an image of many slices', () => {
 });
 
 describe('a loader', () => {
-  it('refuses an image that lacks a slice, or has two in the wrong order', () => {
+  it('refuses a snapshot that lacks a slice, or has two in the wrong order', () => {
     const h = new Harness();
     fill(h);
     const slices = slicesOf(h.state);

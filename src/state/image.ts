@@ -9,8 +9,8 @@ export const MAGIC = 0x514c5354;
 export const FORMAT = 2;
 
 /**
- * The state of one moment, exact although commands go on being applied while it is written.
- * Slices, each whole, in this order:
+ * A point-in-time snapshot of the state, which stays exact while further commands are applied. It
+ * consists of these slices, in order:
  * ```
  * head     := magic:i32 format:i32 zxid:f64 timeMs:f64 slot:f64 containers:i32 ttls:i32
  *             acls:i32 sessions:i32 level:i32 ensemble
@@ -35,7 +35,7 @@ export class StateImage {
     this.head = encodeHead(c, slot, this.acls.length, this.sessions.count);
   }
 
-  /** The next slice, of about `maxBytes`; null at the end, which also ends the image. */
+  /** The next slice, of about `maxBytes`. Returns null, and ends the snapshot, after the last. */
   next(maxBytes: number): Uint8Array | null {
     const { head } = this;
     if (head !== null) {
@@ -51,7 +51,7 @@ export class StateImage {
     return slice;
   }
 
-  /** Also to abandon it: until then changes keep old values for the image. */
+  /** Ends or abandons the snapshot. Until then, writes preserve old values for it. */
   end(): void {
     this.head = null;
     this.aclAt = this.acls.length;

@@ -31,17 +31,17 @@ describe('an address', () => {
     'g::',
     '1.2.3.4::',
     'localhost',
-  ])('%j is none', (text) => expect(parseAddress(text)).toBeNull());
+  ])('%j is invalid', (text) => expect(parseAddress(text)).toBeNull());
 });
 
-describe('a block', () => {
+describe('a CIDR block', () => {
   it.each(['10.0.0.0/8', '10.1.2.3', '10.1.2.3/0', '10.1.2.3/32', '::1/128', '2001:db8::/32'])(
-    '%s is one',
+    '%s is valid',
     (text) => expect(isCidr(text)).toBe(true),
   );
 
   it.each(['10.0.0.0/33', '10.0.0.0/', '10.0.0.0/-1', '10.0.0.0/8/8', '::/129', '/8', '10/8'])(
-    '%s is none',
+    '%s is invalid',
     (text) => expect(isCidr(text)).toBe(false),
   );
 

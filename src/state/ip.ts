@@ -12,7 +12,7 @@ export function isCidr(text: string): boolean {
 /** True if `address` lies in the block `cidr` and is of its family. */
 export function inCidr(cidr: string, address: string): boolean {
   const block = parseCidr(cidr);
-  // A zone names the interface that the connection came by; it is no part of the address.
+  // Ignore the zone, which names a network interface and is not part of the address.
   const own = parseAddress(address.split('%', 1)[0] as string);
   if (block === null || own === null || own.length !== block.bytes.length) return false;
   let bits = block.bits;

@@ -16,7 +16,7 @@ interface Head {
   readonly ttls: number;
 }
 
-/** Makes a state from the slices of an image, in their order. */
+/** Builds a state from a snapshot's slices, which must arrive in order. */
 export class StateLoader {
   private readonly options: StateOptions;
   private readonly tree: TreeLoader;
@@ -35,8 +35,8 @@ export class StateLoader {
   }
 
   /**
-   * Throws DecodeError if the slice is none of an image, or out of its turn; BehaviourLevelError
-   * if the state needs a newer version.
+   * Throws DecodeError if the slice is invalid or out of order, and BehaviourLevelError if the
+   * state needs a newer version.
    */
   accept(slice: Uint8Array): void {
     if (this.head !== null && this.aclsLeft === 0 && this.sessionsLeft === 0) {
@@ -104,7 +104,7 @@ export class StateLoader {
     }
   }
 
-  /** Throws DecodeError if the image is not whole. */
+  /** Throws DecodeError if the snapshot is incomplete or inconsistent. */
   finish(): State {
     const { head } = this;
     if (head === null || this.aclsLeft > 0 || this.sessionsLeft > 0) {

@@ -20,13 +20,13 @@ export interface Member extends NamedServer {
   readonly identity: Uint8Array;
 }
 
-/** Who belongs to the ensemble and who of them decides. Never changed in place. */
+/** The ensemble's servers and quorum rules. Immutable. */
 export interface Membership {
-  /** Counts configurations from 1, as the consensus counts them. */
+  /** The configuration's id in Paxos, counted from 1. */
   readonly number: number;
-  /** The zxid of the command that made it; 0: as the configuration files had it. */
+  /** The zxid of the command that made it, or 0 if it still comes from the configuration files. */
   readonly version: number;
-  /** By id. */
+  /** Sorted by id. */
   readonly members: readonly Member[];
   readonly hierarchical: boolean;
   /** Sizes of quorums; 0: a majority. */

@@ -85,7 +85,7 @@ class Pair {
 const intents = fc.array(intent, { minLength: 1, maxLength: 60, size: 'max' });
 
 describe('apply against the model', () => {
-  it('agrees on every outcome and on all that is left', () => {
+  it('agrees on every outcome and on the final state', () => {
     const seen = new Set<number>();
     fc.assert(
       fc.property(intents, (sequence) => {
@@ -112,8 +112,8 @@ describe('apply against the model', () => {
   });
 });
 
-describe('an image', () => {
-  it('taken while commands go on, with the later commands, is the state itself', () => {
+describe('a snapshot', () => {
+  it('taken during writes, plus the later commands, equals the state', () => {
     fc.assert(
       fc.property(intents, intents, intents, (before, during, after) => {
         const pair = new Pair();
@@ -148,7 +148,7 @@ describe('an image', () => {
 });
 
 describe('a multi that fails', () => {
-  it('leaves nothing behind but its zxid and its number', () => {
+  it('changes nothing but the zxid and the sequence number', () => {
     fc.assert(
       fc.property(intents, intents, (before, attempts) => {
         const pair = new Pair();

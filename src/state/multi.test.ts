@@ -38,7 +38,7 @@ describe('a multi', () => {
     ]);
   });
 
-  it('tells watches of a node that it creates and deletes', () => {
+  it('reports changes for a znode that it creates and deletes', () => {
     const { c } = start();
     const { changes } = c.multi(create('/a'), remove('/a'));
     expect(changes).toEqual(['created /a', 'deleted /a']);

@@ -9,8 +9,8 @@ import { execute } from './operations.ts';
 import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
 
 /**
- * All or nothing under one zxid (protocol document 6.3). A failed multi is answered with ok and
- * one result an operation, and leaves not one byte of the state changed.
+ * Applies all operations under one zxid, or none. As in ZooKeeper, a failed multi is answered with
+ * ok and one result per operation. It leaves the state unchanged.
  */
 export function multi(c: Context, body: Reader): number {
   const count = countMulti(body, c.request);
@@ -47,13 +47,13 @@ function executeAll(c: Context, body: Reader): number {
   return Err.ok;
 }
 
-/** Quota checks go by what was in use before the first operation. */
+/** Quota checks use the usage from before the first operation. */
 function reserveRooms(c: Context, body: Reader): void {
   const { request, quota } = c;
   const from = body.at;
   for (let index = 0; request.decodeOfMulti(body); index++) {
     const { pathFrom, pathTo } = request;
-    // With a suffix, /a becomes a sibling of /a: only the parent's quota can be its own.
+    // With its suffix, /a becomes a sibling of /a, so only the parent's quota applies.
     const to = request.isSequential
       ? Math.max(lastSlash(c.bytes, pathFrom, pathTo), pathFrom)
       : pathTo;

@@ -1,4 +1,4 @@
-/** What a znode's stored owner says it is (protocol document 7.1). */
+/** A znode's kind. As in ZooKeeper's `EphemeralType`, it is encoded in the stored owner. */
 export const NodeKind = { persistent: 0, ephemeral: 1, container: 2, ttl: 3 } as const;
 
 /** The high half of 0x8000000000000000; the low half is 0. */
@@ -9,7 +9,7 @@ const TTL_HIGH = 0xff00_0000 | 0;
 const TTL_TOP_BYTE = 0xff;
 const TWO_32 = 4_294_967_296;
 
-/** No session has an id of the top byte 0xFF, so that a TTL can always be told from one. */
+/** No session id has the top byte 0xFF, so a TTL is never mistaken for one. */
 export function kindOf(ownerHigh: number, ownerLow: number): number {
   if (ownerHigh === 0 && ownerLow === 0) return NodeKind.persistent;
   if (ownerHigh === CONTAINER_HIGH && ownerLow === 0) return NodeKind.container;

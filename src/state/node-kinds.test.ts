@@ -43,7 +43,7 @@ describe('a container', () => {
     expect(h.reap('/c').error).toBe(Err.noNode);
   });
 
-  it('that never had a child goes by its age, if there is a limit to that', () => {
+  it('that never had a child is reaped by age, if a limit is set', () => {
     const { h, c } = start();
     createContainer(c, '/c');
     h.timeMs += 101;
@@ -80,7 +80,7 @@ describe('a TTL node', () => {
     expect(h.reap('/t')).toMatchObject({ error: 0, changes: ['deleted /t'] });
   });
 
-  it('lives on when it is written, also after the leader proposed to reap it', () => {
+  it('is kept if it is written, even after the leader proposed to reap it', () => {
     const { h, c } = start();
     createTTL(c, '/t', 100);
     h.timeMs += 101;
@@ -141,7 +141,7 @@ describe('reaping', () => {
     }
   });
 
-  it('stops visiting when the visitor has enough', () => {
+  it('stops when the visitor returns false', () => {
     const { h, c } = start();
     for (const path of ['/t1', '/t2', '/t3']) createTTL(c, path, 1);
     h.timeMs += 10;

@@ -5,9 +5,8 @@ import { ChangeKind } from './outcome.ts';
 import type { Row } from './tree/layout.ts';
 
 /**
- * Puts a znode in, with everything that hangs on it but the reply: the parent's counters, the list
- * of its session or kind, and the change for the watches. `nameFrom` is where the path's last name
- * begins; the data lies in the command.
+ * Inserts a znode, and updates the parent's counters, the list of its session or kind, and the
+ * changes for watches. The path's last name starts at `nameFrom`. The data comes from the command.
  */
 export function insertNode(
   c: Context,
@@ -46,8 +45,8 @@ export function insertNode(
 }
 
 /**
- * The parent's counter of creations only ever rises: at 2147483647 it stays, and with it pzxid,
- * as ZooKeeper's apply step has it (protocol document 5.4, 5.6).
+ * The parent's create counter never wraps. As in ZooKeeper's `DataTree`, it stops at 2147483647,
+ * and pzxid then stops changing on creates too.
  */
 function countCreation(c: Context, parent: Row): void {
   const before = c.tree.cversion(parent);
@@ -71,7 +70,7 @@ function noteChange(
   else changes.addCopy(kind, path, from, to, acl, parentAcl);
 }
 
-/** Takes a leaf out, with everything that hangs on it. */
+/** Removes a leaf, and updates its list, its ACL, its quota and the changes for watches. */
 export function removeNode(c: Context, row: Row, path: Uint8Array, from: number, to: number): void {
   const { tree, acls } = c;
   const parent = tree.parent(row);

@@ -227,7 +227,7 @@ describe('setData', () => {
     expect(c.setData('/zookeeper/config', '').error).toBe(Err.noAuth);
   });
 
-  it('wraps the version behind 2147483647', () => {
+  it('wraps the version after 2147483647', () => {
     const { h, c } = start();
     c.create('/a');
     h.state.tree.setVersion(h.state.find(new TextEncoder().encode('/a'), 0, 2), INT_MAX);
@@ -274,7 +274,7 @@ describe('setACL', () => {
     expect(c.setACL('/open', READ_ONLY, 7).error).toBe(Err.badVersion);
   });
 
-  it('lets go of the ACL before it, so that the table does not grow', () => {
+  it('releases the previous ACL, so that the table does not grow', () => {
     const { h, c } = start();
     c.create('/a');
     for (let i = 0; i < 5; i++) c.setACL('/a', [{ perms: 31, scheme: 'digest', id: `u:${i}` }]);
@@ -282,7 +282,7 @@ describe('setACL', () => {
     expect(h.state.acls.size).toBe(3);
   });
 
-  it('with auth closes the znode to everyone but those who asked', () => {
+  it('with auth restricts the znode to the caller', () => {
     const { h, c } = start();
     c.create('/a');
     c.identities = new Identities([{ scheme: 'digest', id: 'bob:x' }]);
@@ -290,7 +290,7 @@ describe('setACL', () => {
     expect(c.setData('/a', 'by bob').error).toBe(Err.ok);
     const other = h.open();
     expect(other.setData('/a', 'by nobody').error).toBe(Err.noAuth);
-    // Remembered by its bytes, `auth` would now stand for bob.
+    // If the ACL were cached by its bytes, `auth` would still mean bob.
     other.identities = new Identities([{ scheme: 'digest', id: 'eve:y' }]);
     other.create('/b', '', 0, [{ perms: 31, scheme: 'auth', id: '' }]);
     expect(c.setData('/b', 'by bob').error).toBe(Err.noAuth);

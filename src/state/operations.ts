@@ -11,8 +11,8 @@ import { isSystemPath } from './system-nodes.ts';
 const ANY_VERSION = -1;
 
 /**
- * Executes the decoded request of `c` and writes the body of its reply. Each operation makes all
- * its checks, in the order of protocol document 5.5, before it changes anything.
+ * Executes the decoded request and writes its reply's body. Each operation makes all its checks, in
+ * the order of ZooKeeper's `PrepRequestProcessor`, before it changes anything.
  */
 export function execute(c: Context): number {
   switch (c.request.opcode) {
@@ -34,7 +34,7 @@ export function execute(c: Context): number {
   }
 }
 
-/** DELETE is asked of the parent; the node's own ACL does not matter. */
+/** Needs the DELETE permission on the parent. The znode's own ACL does not matter. */
 function remove(c: Context): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, version } = request;

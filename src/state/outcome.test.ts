@@ -4,7 +4,7 @@ import { ChangeKind, Changes } from './outcome.ts';
 
 const acl = new Acl([]);
 
-test('changes that were told hold no entry of the log, and no ACL', () => {
+test('cleared changes refer to no log entry and no ACL', () => {
   const changes = new Changes();
   const entry = new Uint8Array(1_000);
   const own = new Acl([{ perms: 31, scheme: 'digest', id: 'a:b' }]);
@@ -15,7 +15,7 @@ test('changes that were told hold no entry of the log, and no ACL', () => {
   expect([...changes.acl, ...changes.parentAcl]).not.toContain(own);
 });
 
-test('the changes of a session that had very many ephemerals take no memory once they were told', () => {
+test('clearing releases the memory for the changes of a session with many ephemerals', () => {
   const changes = new Changes();
   const path = new Uint8Array(100);
   for (let i = 0; i < 5_000; i++) changes.addCopy(ChangeKind.deleted, path, 0, 100, acl, acl);

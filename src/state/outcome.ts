@@ -3,7 +3,7 @@ import { Acl } from './acl.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_ACL = new Acl([]);
-/** More than nearly every command makes; what took memory for more is made anew. */
+/** Buffers that one command grew beyond these sizes are released afterwards. */
 const CHANGES_KEPT = 1_024;
 const PATHS_KEPT_BYTES = 65_536;
 
@@ -11,8 +11,8 @@ const PATHS_KEPT_BYTES = 65_536;
 export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 
 /**
- * The changes of one command in the order they happened, kept in parallel arrays that are reused:
- * a write that nobody watches leaves no garbage.
+ * The changes of one command, in order. The parallel arrays are reused, so that an unwatched write
+ * allocates nothing.
  */
 export class Changes {
   count = 0;
@@ -34,7 +34,7 @@ export class Changes {
 
   clear(): void {
     if (this.deferred.size > 0) this.deferred.clear();
-    // What they hold would stay in memory for as long as no command has as many changes.
+    // Drop the references, which would otherwise keep log entries and ACLs alive.
     for (let i = 0; i < this.count; i++) {
       this.bytes[i] = NO_BYTES;
       this.acl[i] = NO_ACL;
@@ -51,7 +51,7 @@ export class Changes {
     for (const column of [kind, bytes, pathFrom, pathTo, acl, parentAcl]) column.length = 0;
   }
 
-  /** For a path in the command itself, which stays as it is until the next one. */
+  /** For a path inside the command, which stays valid until the next command. */
   add(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
     const i = this.count++;
     this.kind[i] = kind;
@@ -62,7 +62,7 @@ export class Changes {
     this.parentAcl[i] = parent;
   }
 
-  /** For a path in a buffer that is used again. */
+  /** For a path in a scratch buffer. */
   addCopy(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
     const { paths } = this;
     const at = paths.at;
@@ -82,9 +82,9 @@ export class Changes {
   }
 }
 
-/** What became of a command with a session: its sequence number makes it apply at most once. */
+/** Whether a command was applied. A write's sequence number makes it apply at most once. */
 export const Verdict = {
-  /** Applied here for the first time; `error` tells success or failure. */
+  /** Applied for the first time. `error` says whether it succeeded. */
   applied: 1,
   /** A write of this generation that was applied before: no effect, no reply. */
   repeat: 2,
@@ -92,14 +92,14 @@ export const Verdict = {
   refused: 3,
 } as const;
 
-/** A soft limit that a write goes beyond: the write passes, and an operator should hear of it. */
+/** A soft quota that a write exceeded. The write succeeds, and the server logs a warning. */
 export class ExceededQuota {
-  /** What there is too much of; empty: nothing. */
+  /** The exceeded limit, or empty if there is none. */
   what: '' | 'count' | 'bytes' = '';
   limit = 0;
-  /** With the write. */
+  /** The usage including the write. */
   use = 0;
-  /** Of the znode that has the quota, UTF-8. */
+  /** The path of the znode that has the quota, in UTF-8. */
   readonly path: Writer = new Writer(64);
 }
 
@@ -116,11 +116,11 @@ export class Outcome {
   sessionLow = 0;
   generation = 0;
   sequence = 0;
-  /** The session's time-out after openSession and attachSession. */
+  /** The session timeout, after openSession and attachSession. */
   timeoutMs = 0;
   /** True if this command ended its session (closed by the client, or expired). */
   closedSession = false;
-  /** The reply's body behind the ReplyHeader; empty on error. */
+  /** The reply's body, after the ReplyHeader; empty on error. */
   readonly body: Writer = new Writer(1024);
   readonly changes: Changes = new Changes();
   readonly exceeded: ExceededQuota = new ExceededQuota();

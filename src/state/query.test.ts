@@ -138,7 +138,7 @@ describe('each read', () => {
     expect(ids('/both', Identities.none)).toEqual(['alice:x', 'anyone']);
   });
 
-  it('getEphemerals goes by plain prefix, and gives all for none, blanks or /', () => {
+  it('getEphemerals matches a plain prefix, and returns all for none, blanks or /', () => {
     const { h, c } = start();
     c.create('/a');
     for (const path of ['/ab', '/a/b', '/b']) c.create(path, '', 1);

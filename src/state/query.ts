@@ -13,7 +13,9 @@ import type { Row } from './tree/layout.ts';
 const BLANK_MAX = 0x20;
 const SLASH = 0x2f;
 
-/** Who asks, and under which flags: a read is not in the log, so it comes with each call. */
+/**
+ * The caller's identities and the server's flags. Reads are not logged, so each call passes them.
+ */
 export interface Asker {
   readonly identities: Identities;
   /** CommandFlag bits. */
@@ -150,9 +152,9 @@ export class Query {
   }
 
   /**
-   * Each read on its own; a failed one is an error result. What can't be decoded as a whole is
-   * answered MarshallingError with an empty multi as its body (protocol document 3.3), and so is
-   * what asks for too much.
+   * Runs each read independently, with an error result for one that fails. As in ZooKeeper, a
+   * malformed request gets MarshallingError with an empty multi as its body. So does one whose
+   * reply would be too large.
    */
   multiRead(body: Reader, asker: Asker, out: Writer): number {
     const from = out.at;

@@ -1,6 +1,6 @@
 import type { Writer } from '../base/writer.ts';
 
-/** The text of quota nodes (protocol document 8.2): `count=5,bytes=-1=;byteHardLimit=-1`. */
+/** The data of a quota znode, as in ZooKeeper: `count=5,bytes=-1=;byteHardLimit=-1`. */
 export interface QuotaFields {
   count: number;
   bytes: number;
@@ -17,7 +17,7 @@ const ZERO = 0x30;
 
 const UNSET = -1;
 
-/** Reads the text into `fields`. What is missing, empty or no number is -1: no limit. */
+/** Parses the text into `fields`. A missing, empty or non-numeric field is -1: no limit. */
 export function parseQuota(bytes: Uint8Array, from: number, to: number, fields: QuotaFields): void {
   fields.count = UNSET;
   fields.bytes = UNSET;

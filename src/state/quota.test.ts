@@ -40,7 +40,7 @@ describe('the usage of a quota', () => {
     expect(usage(h)).toBe('count=3,bytes=6');
   });
 
-  it('is computed without a look at what is below, however much that is', () => {
+  it('is computed without traversing the subtree', () => {
     const { h, c } = start();
     c.create('/q/a', 'xx');
     const looks = vi.spyOn(h.state.tree, 'firstChild');
@@ -80,7 +80,7 @@ describe('the usage of a quota', () => {
     expect(h.stat(path)).toEqual(before);
   });
 
-  it('goes to the nearest quota only', () => {
+  it('is charged to the nearest quota only', () => {
     const { h, c } = start();
     c.create('/q/in');
     setQuota(c, '/q/in', '');
@@ -103,13 +103,13 @@ describe('the usage of a quota', () => {
     expect(usage(h)).toBe('count=1,bytes=4');
   });
 
-  it('comes back when a multi fails', () => {
+  it('is restored when a multi fails', () => {
     const { h, c } = start();
     c.multi({ opcode: Op.create, path: '/q/a', data: 'x' }, { opcode: Op.delete, path: '/none' });
     expect(usage(h)).toBe('count=1,bytes=4');
   });
 
-  it('is exact in an image, not counted anew', () => {
+  it('is stored in a snapshot, not recomputed', () => {
     const { h, c } = start();
     c.setData('/zookeeper/quota/q/zookeeper_stats', 'count=7,bytes=7');
     const copy = new Harness(copyByImage(h.state));
@@ -146,8 +146,8 @@ describe('the limits of a quota', () => {
     expect(c.setData('/q', '1234567890').error).toBe(Err.ok);
   });
 
-  /** As 3.9.5 does: found by the differential test, seeds 787135 and 782076. */
-  it('above the limit stop what shrinks but stays above, and never what removes or keeps its size', () => {
+  /** ZooKeeper 3.9.5 does the same. */
+  it('when exceeded, refuse a write that shrinks too little, but no delete or same-size write', () => {
     const { c } = start(HARD);
     c.create('/q/a', '123456');
     c.setData('/zookeeper/quota/q/zookeeper_limits', '=;byteHardLimit=5;countHardLimit=1');
@@ -168,7 +168,7 @@ describe('the limits of a quota', () => {
     expect(c.create('/q/a', 'far more').error).toBe(Err.ok);
   });
 
-  it('inside a multi go by what was in use before it', () => {
+  it('inside a multi apply to the usage from before it', () => {
     const { h, c } = start(HARD);
     const ops = ['/q/a', '/q/b', '/q/c'].map((path) => ({ opcode: Op.create, path, data: '123' }));
     expect(c.multi(...ops).changes.length).toBe(3);
@@ -211,7 +211,7 @@ describe('the text of a quota', () => {
     ['other=5,=6,count', {}],
   ])('%j is understood', (text, fields) => expect(parse(text)).toEqual({ ...UNSET, ...fields }));
 
-  it('may be anything: what makes no sense sets no limit', () => {
+  it('may be malformed, and then sets no limit', () => {
     const part = fc.constantFrom('count', 'bytes', '=', ',', ';', '-', '1', '99999999999', 'x');
     fc.assert(
       fc.property(fc.array(part), (parts) => {

@@ -13,10 +13,10 @@ const STATS = utf8Encode('/zookeeper_stats');
 const SLASH = 0x2f;
 
 /**
- * Quotas (protocol document 8). There is no registry beside the tree: the quota of `/a/b` is found
- * by walking `/zookeeper/quota/a/b` down, which usually ends at the first step. So a rollback, an
- * image or a load has nothing to restore, and a usage is what the stats node says, even after a
- * client has written that node.
+ * Quotas, stored only in the tree. The quota of `/a/b` is found by descending
+ * `/zookeeper/quota/a/b`, which usually ends at the first step. Rollbacks and snapshots therefore
+ * have nothing extra to restore, and the usage is whatever the stats znode says, even if a client
+ * wrote it.
  */
 export class Quota {
   private readonly tree: Tree;
@@ -31,7 +31,7 @@ export class Quota {
   private readonly text = new Writer(256);
   private readonly limits: QuotaFields = noFields();
   private readonly usage: QuotaFields = noFields();
-  /** Rooms of the operations of a multi, by their number. */
+  /** The remaining allowance for each operation of a multi, by index. */
   private readonly rooms: Room[] = [];
   private readonly exceeded: ExceededQuota;
 
@@ -57,10 +57,10 @@ export class Quota {
   }
 
   /**
-   * True if the path has no room for so much more. Inside a multi the room is the one that
-   * `reserveRoom` saw before its first operation: checks go by committed usage. What is above a hard
-   * limit already may shrink only below it, as in ZooKeeper 3.9.5. A soft limit counts where there
-   * is no hard one, and refuses nothing.
+   * Whether the growth exceeds a hard limit. Inside a multi, this uses the usage that `reserveRoom`
+   * saw before the first operation. As in ZooKeeper 3.9.5, data above a hard limit may shrink only
+   * to within it. A soft limit applies only without a hard one, and is noted but never refuses a
+   * write.
    */
   exceeds(
     path: Uint8Array,
@@ -85,7 +85,7 @@ export class Quota {
     to: number,
     growth: number,
   ): void {
-    // Operations ahead in the same multi may have removed it.
+    // An earlier operation of the same multi may have removed the quota.
     if (!this.nearest(path, from, to) || this.statsRow === 0) return;
     this.parse(this.limitsRow, this.limits);
     this.parse(this.statsRow, this.usage);
@@ -110,7 +110,7 @@ export class Quota {
     else if (limits.bytes > -1) room.softBytes = limits.bytes - usage.bytes;
   }
 
-  /** Without any limit so far. */
+  /** Resets the allowance at `index` to unlimited, and returns it. */
   private roomOf(index: number): Room {
     let room = this.rooms[index];
     if (room === undefined) {
@@ -121,8 +121,8 @@ export class Quota {
   }
 
   /**
-   * After a znode was created: if it is the stats node of a quota, it gets the present usage of
-   * the subtree that it stands for.
+   * Call after a create. If the new znode is a quota's stats znode, stores its subtree's current
+   * usage in it.
    */
   computeIfStats(row: Row, path: Uint8Array, from: number, to: number): void {
     const subtreeFrom = from + ROOT_OF_QUOTAS.length;

@@ -8,8 +8,8 @@ import type { Row } from './tree/layout.ts';
 import type { Tree } from './tree/tree.ts';
 
 /**
- * Removes an empty container or an outlived TTL node. Between the leader's look and now a client
- * may have written, or deleted and created again as something else: everything is checked again.
+ * Removes an empty container or an expired TTL znode. All conditions are checked again, because a
+ * client may have written or recreated the znode since the leader proposed this.
  */
 export function reapNode(c: Context, body: Reader): number {
   const { tree } = c;
@@ -42,9 +42,9 @@ function spanOfPath(body: Reader): number {
 export type ReapVisitor = (row: Row, path: Uint8Array, from: number, to: number) => boolean;
 
 /**
- * Visits what the leader may propose to reap (protocol document 7.2, 7.3): containers without
- * children that once had some, or that never had any for `maxNeverUsedMs` (0: for ever), and TTL
- * nodes without children that nobody has written for longer than their TTL.
+ * Visits the childless znodes that the leader may propose to remove, as ZooKeeper's
+ * `ContainerManager` does: containers that once had children, containers unused for
+ * `maxNeverUsedMs` (0 disables this), and TTL znodes not written for longer than their TTL.
  */
 export function forEachReapable(
   c: Context,

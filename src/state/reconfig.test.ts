@@ -80,7 +80,7 @@ const FIVE = 'server.5=zk5:2888:3888:participant;2181';
 const LINES = GENESIS_TEXT.split('\n');
 
 describe('reconfig', () => {
-  it('adds a server: the configuration node, its watchers and the reply tell', () => {
+  it('adds a server, and reports it in /zookeeper/config, its watches and the reply', () => {
     const e = new Ensemble();
     const before = e.h.state.zxid;
     const { error, zxid, changes, body } = e.reconfig({ joining: FIVE, identities: [5] });
@@ -120,14 +120,14 @@ describe('reconfig', () => {
     expect(e.reconfig({ leaving: '3' }).error).toBe(Err.badArguments);
   });
 
-  it('compares the version that it means to change', () => {
+  it('checks the expected version', () => {
     const e = new Ensemble();
     expect(e.reconfig({ leaving: '4', version: EPOCH + 1 }).error).toBe(Err.badVersion);
     expect(e.reconfig({ leaving: '4', version: EPOCH }).error).toBe(Err.ok);
     expect(e.reconfig({ leaving: '3', version: EPOCH }).error).toBe(Err.badVersion);
   });
 
-  it('is for whom the ACL of the configuration node lets write, and checks that behind the request', () => {
+  it('needs write permission on /zookeeper/config, checked after the request', () => {
     const e = new Ensemble();
     e.client.identities = Identities.none;
     const before = e.h.data(CONFIG);
@@ -148,7 +148,7 @@ describe('reconfig', () => {
     expect(alone.open().send({ opcode: Op.reconfig }).error).toBe(Err.unimplemented);
   });
 
-  it('needs the identity of whoever joins, which a client can’t give', () => {
+  it("needs a joining server's identity, which a client cannot supply", () => {
     const e = new Ensemble();
     expect(e.reconfig({ joining: FIVE }).error).toBe(Err.newConfigNoQuorum);
     expect(e.reconfig({ joining: FIVE, identities: [6] }).error).toBe(Err.newConfigNoQuorum);
@@ -159,7 +159,7 @@ describe('reconfig', () => {
     );
   });
 
-  it('keeps identities apart from addresses: who leaves and comes back is somebody new', () => {
+  it('treats a server that leaves and rejoins as a new replica', () => {
     const e = new Ensemble();
     e.reconfig({ leaving: '4' });
     const back = LINES[3] as string;
@@ -167,7 +167,7 @@ describe('reconfig', () => {
     expect(e.reconfig({ joining: back, identities: [4] }).error).toBe(Err.ok);
   });
 
-  it('leaves two voters, or one where no server ever stands alone', () => {
+  it('must leave two voters, or one if standalone mode is disabled', () => {
     expect(errorOf({ leaving: '2,3' })).toBe(Err.badArguments);
     expect(errorOf({ newMembers: LINES[0] as string })).toBe(Err.badArguments);
     const e = new Ensemble();
@@ -200,7 +200,7 @@ describe('reconfig', () => {
     expect(errorOf({ joining, identities: [5] })).toBe(Err.badArguments);
   });
 
-  it('finds no clash in addresses that name no machine', () => {
+  it('ignores clashes between wildcard or loopback addresses', () => {
     const local = 'server.5=localhost:1:2;h5:9,server.6=localhost:1:2;h6:9';
     expect(errorOf({ joining: local, identities: [5, 6] })).toBe(Err.ok);
     const same = 'server.5=zk5:1:2;h:9,server.6=zk6:1:2;h:9';
@@ -216,7 +216,7 @@ describe('reconfig', () => {
     [{ newMembers: 'server.1=a:1:2:observer' }],
     [{ newMembers: 'server.1=a:1:2,server.2=b:1:2:observer' }],
     [{ newMembers: 'server.1=\\u12' }],
-  ])('answers as for what it can’t read: %j', (asked) => {
+  ])('answers MarshallingError to %j', (asked) => {
     expect(errorOf(asked)).toBe(Err.marshallingError);
   });
 
@@ -229,7 +229,7 @@ describe('reconfig', () => {
     expect(errorOf(asked)).toBe(Err.badArguments);
   });
 
-  it('asks which replica an observer is that gets a vote, whichever it was before', () => {
+  it('requests the identity of an observer that becomes a voter, even a former voter', () => {
     const present = genesisMembership();
     const observed = (identity: Uint8Array) => ({
       ...present,
@@ -300,12 +300,12 @@ describe('a replacement', () => {
     expect(e.reconfig({ joining, identities: [2] }).error).toBe(Err.ok);
   });
 
-  it('may be asked for by who is on the machine of a member, who may change nothing else', () => {
+  it('is allowed with local access, which permits no other change', () => {
     const e = new Ensemble();
     e.client.identities = new Identities([{ scheme: 'local', id: 'operator' }]);
     expect(e.reconfig({ leaving: '4' }).error).toBe(Err.noAuth);
     expect(e.reconfig({ joining: FIVE, identities: [5] }).error).toBe(Err.noAuth);
-    // As the leader proposes it, which looks up no identity for who may not ask.
+    // The leader looks up no identity for an unauthorized caller.
     expect(e.reconfig({ joining: FIVE }).error).toBe(Err.noAuth);
     expect(e.reconfig({ joining, identities: [2] }).error).toBe(Err.ok);
   });

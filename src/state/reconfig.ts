@@ -29,19 +29,19 @@ export interface ReconfigRequest {
   readonly joining: string | null;
   /** Comma list of ids. */
   readonly leaving: string | null;
-  /** The whole new configuration; its commas count as ends of lines. */
+  /** The whole new configuration, with commas or newlines between its lines. */
   readonly newMembers: string | null;
-  /** The version that the client means to change; -1: whatever is there. */
+  /** The expected configuration version, or -1 for any. */
   readonly version: number;
 }
 
-/** What a sound request comes to; identities are still to be had for those who join. */
+/** The result of a valid request, still without the joining servers' identities. */
 export interface ReconfigPlan extends EnsembleText {
-  /** Ids whose identity the leader has to supply: of newcomers, or of the one that is replaced. */
+  /** The servers whose identity the leader must supply: new ones, or the replaced one. */
   readonly joiners: readonly number[];
-  /** A member comes back as another replica. For the super user only. */
+  /** A member is readmitted as a new replica (`quoll replace`). */
   readonly isReplacement: boolean;
-  /** Of which the leader has to find one connected and in sync. */
+  /** The leader must have one of these quorums connected and in sync. */
   readonly quorums: QuorumSpec;
 }
 
@@ -52,7 +52,7 @@ export function decodeReconfig(body: Reader): ReconfigRequest {
   return { joining, leaving, newMembers, version: body.i64() };
 }
 
-/** What the leader puts behind the request: identityCount:i32 (serverId:i32 identity:16)*. */
+/** What the leader appends to the request: identityCount:i32 (serverId:i32 identity:16)*. */
 export function decodeIdentities(body: Reader): Map<number, Uint8Array> {
   const identities = new Map<number, Uint8Array>();
   if (body.remaining === 0) return identities;
@@ -63,9 +63,9 @@ export function decodeIdentities(body: Reader): Map<number, Uint8Array> {
 }
 
 /**
- * Judges a request as ZooKeeper does, check by check in its order (protocol document 5.9), up to
- * those that only the leader can make and the one of the ACL. A number is the error. The leader
- * asks before it proposes and apply asks again: the same code, so the same answer.
+ * Validates a request in ZooKeeper's order, and returns a plan or an error code. It omits the ACL
+ * check and the checks that only the leader can make. The leader calls this before it proposes and
+ * apply calls it again, so both get the same result.
  */
 export function evaluateReconfig(
   present: Membership | null,
@@ -91,16 +91,16 @@ export function evaluateReconfig(
   if (voters.length < (standaloneEnabled ? 2 : 1)) return Err.badArguments;
   const { electionSize, writeSize } = present;
   const quorums = { voters, electionSize, writeSize, hierarchical: next.hierarchical };
-  // Beyond ZooKeeper: sizes that were given for other voters, or groups of no weight.
+  // Beyond ZooKeeper's checks: quorum sizes that do not fit the new voters, or zero-weight groups.
   if (new Quorums(quorums).check() !== null) return Err.badArguments;
   const joiners = next.servers.filter((server) => isNewcomer(present, server)).map(({ id }) => id);
   return { ...next, joiners, isReplacement: false, quorums };
 }
 
 /**
- * Of whom it has to be asked which replica it is: a server that is no member, and an observer that
- * gets a vote. Nobody asks observers. One that had a vote before may have lost its disk since; were
- * it given the vote of the replica that it was, the others would refuse it as another one.
+ * Whether the server's identity must be requested: it is not a member, or it is an observer that
+ * becomes a voter. Observers' identities are not checked, so a former voter may have lost its disk
+ * since. Under its old identity, its peers would reject it.
  */
 function isNewcomer(present: Membership, server: NamedServer): boolean {
   const known = present.members.find((member) => member.id === server.id);
@@ -109,9 +109,9 @@ function isNewcomer(present: Membership, server: NamedServer): boolean {
 }
 
 /**
- * `joining` is `replace.N`: not among ZooKeeper's requests, which all have an equals sign there. It
- * changes nobody's addresses or vote, so it works with reconfig disabled: without it an ensemble
- * that lost a disk could never be whole again.
+ * The id N if `joining` is `replace.N`, otherwise null. ZooKeeper's requests always have an equals
+ * sign there. A replacement changes no address or role, and works with reconfig disabled, because
+ * the ensemble could not otherwise recover from a lost disk.
  */
 export function replacedServer(
   { joining, leaving, newMembers }: ReconfigRequest,
@@ -138,7 +138,7 @@ function toVoter({ id, weight, group }: NamedServer): Voter {
   return { id, weight, group };
 }
 
-/** Null: somebody joins of whom nobody knows which replica it is. */
+/** The new membership, or null if a joining server's identity is unknown. */
 export function membershipOf(
   plan: ReconfigPlan,
   present: Membership,
@@ -162,14 +162,14 @@ export function membershipOf(
 }
 
 /**
- * Logs of before tell no identity of who had a vote, lost it and gets it again: there it stays the
- * replica that it was. An observer of the first hour has none.
+ * Older logs have no identity for a former voter that becomes a voter again, so it keeps its
+ * previous one. A server that has always been an observer has none.
  */
 function toldBefore(known: Uint8Array | undefined): Uint8Array | undefined {
   return known !== undefined && isBound(known) ? known : undefined;
 }
 
-/** Removes and adds servers: for majorities only, because nobody says which group is joined. */
+/** An incremental reconfig. Hierarchical quorums refuse it, because a joiner names no group. */
 function changeServers(
   present: Membership,
   request: ReconfigRequest,
@@ -194,7 +194,7 @@ function changeServers(
   return { servers: inOrder, hierarchical: false };
 }
 
-/** Whoever joins this way names all three ports. */
+/** A joining server's line must have all three ports. */
 function parseJoiner(text: string, ids: ServerIdRange): NamedServer | number {
   const [name = '', value = '', ...more] = pieces(text, '=');
   if (value === '' || more.length > 0) return Err.badArguments;
@@ -227,7 +227,7 @@ function parseNewMembers(
   if ('key' in parsed) return parsed.notANumber ? Err.marshallingError : Err.badArguments;
   const voters = parsed.servers.filter(isVoter).length;
   const observers = parsed.servers.length - voters;
-  // ZooKeeper has no code of its own for these, and answers as for what it can't read.
+  // ZooKeeper has no specific code for these cases, and reports them as MarshallingError.
   if (voters === 0 && !standaloneEnabled) return Err.marshallingError;
   if (voters < (standaloneEnabled ? 2 : 1) && observers > 0) return Err.marshallingError;
   return parsed;
@@ -242,8 +242,8 @@ function pieces(text: string | null, separator: string): string[] {
 }
 
 /**
- * ZooKeeper compares resolved addresses; a name that resolves differently on every replica can't
- * decide an outcome, so texts are compared here.
+ * Compares addresses as text. ZooKeeper resolves them, but a name can resolve differently on each
+ * replica, which would make apply nondeterministic.
  */
 function sharesAddress(a: ServerLine, b: ServerLine): boolean {
   const taken = new Set(endpointsOf(a));

@@ -31,20 +31,20 @@ function decodeOpening(body: Reader): Opening | null {
 }
 
 /**
- * The command asks for a session, and gets one under an id that no other has ever had: the top byte
- * says who asked, the rest is the zxid. So an opening that comes twice makes a second session,
- * which nobody knows and which expires.
+ * Opens a session under an id that has never been used: the requested top byte, which identifies
+ * the server, followed by the zxid. A duplicate command therefore opens a second, unused session,
+ * which expires.
  *
- * Were the id the sender's choice, a session could come back. An observer sends the opening of S
- * and what follows through a voter that is stopped, and again through another one; S opens, writes
- * and is closed; now the first voter goes on, S opens anew, and its writes run again. To refuse
- * that, all ids that were ever closed would have to be remembered.
+ * If the sender chose the id, a closed session could return. Suppose an observer sends the opening
+ * of S and its writes through a voter that stalls, and then again through another. S opens, writes
+ * and closes. When the first voter resumes, S would reopen and its writes would run again.
+ * Preventing that would mean remembering every closed id.
  */
 export function openSession(c: Context, body: Reader): void {
   const { outcome, header, sessions, tree } = c;
   const opening = decodeOpening(body);
   const server = header.sessionHigh & SERVER_BYTE;
-  // The owner of a znode has to tell a session from a TTL.
+  // A znode's owner field must distinguish a session from a TTL.
   if (opening === null || kindOf(server, 1) !== NodeKind.ephemeral) {
     outcome.verdict = Verdict.refused;
     outcome.error = Err.sessionExpired;
@@ -64,9 +64,9 @@ export function openSession(c: Context, body: Reader): void {
 }
 
 /**
- * Compares and sets: the sender names the generation that it knows. A new leader may get an attach
- * that the old one has proposed already; were it to open a second generation, the connection that
- * asked would be told the first and have all its writes refused.
+ * A compare-and-set on the generation, because a new leader may receive an attach that the old one
+ * already proposed. If the duplicate opened a second generation, the connection would hold the
+ * first, and all its writes would be refused.
  */
 export function attachSession(c: Context, body: Reader): void {
   const opening = decodeOpening(body);
@@ -121,8 +121,9 @@ export function closeSession(c: Context, session: Session): void {
 }
 
 /**
- * The tree stores a long parent path once, but a copy for each ephemeral could take gigabytes on
- * every replica. The parent is no ephemeral, so it exists until the next command.
+ * Builds the path of a change only on demand. The tree stores a long parent path once, but a copy
+ * for each ephemeral could take gigabytes on every replica. The parent is not ephemeral, so it
+ * exists until the next command.
  */
 function deferPath({ tree, outcome }: Context, parent: Row, tail: Uint8Array): void {
   outcome.changes.deferLast(() => {
@@ -133,7 +134,7 @@ function deferPath({ tree, outcome }: Context, parent: Row, tail: Uint8Array): v
   });
 }
 
-/** Takes as long for a near miss as for a far one. */
+/** Compares in constant time, to prevent timing attacks. */
 function equalConstantTime(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length;
   for (let i = 0; i < a.length; i++) difference |= (a[i] as number) ^ (b[i] ?? 0);

@@ -22,7 +22,7 @@ function start(): { h: Harness; c: Client } {
 }
 
 describe('a session', () => {
-  it('opens with a zxid, generation 1 and an id of its own, below the byte of who asked', () => {
+  it('opens with a zxid, generation 1 and a unique id under the requested top byte', () => {
     const h = new Harness();
     h.state.zxid = 5 * EPOCH + 6;
     const opening = { ...OPENING, sequence: 77 };
@@ -53,12 +53,12 @@ describe('a session', () => {
     expect(h.state.sessions.get(high, low)).toBeUndefined();
   });
 
-  it('is not opened for the byte 0xFF, by which a TTL is told from a session', () => {
+  it('is not opened for the top byte 0xFF, which marks a TTL', () => {
     const refused = { verdict: Verdict.refused, error: Err.sessionExpired, zxid: 0 };
     expect(new Harness().command({ ...OPENING, high: 0xff00_0000 | 0 })).toMatchObject(refused);
   });
 
-  it('is attached with its password: next generation, new time-out, no zxid', () => {
+  it('is attached with its password: next generation, new timeout, no zxid', () => {
     const { h, c } = start();
     c.create('/a');
     const zxid = h.state.zxid;
@@ -99,7 +99,7 @@ describe('a session', () => {
     expect(h.command({ ...attach, generation: 2 })).toMatchObject({ generation: 3 });
   });
 
-  it('does not tell its generation to whoever lacks the password', () => {
+  it('does not reveal its generation without the password', () => {
     const { c } = start();
     c.generation = 0;
     expect(c.attach(1, utf8Encode('other'))).toMatchObject({
@@ -233,7 +233,7 @@ describe('writes run exactly once', () => {
     expect(c.create('/a').error).toBe(Err.ok);
   });
 
-  it('a command that can’t be a command stops the replica', () => {
+  it('a malformed command header stops the replica', () => {
     const { h } = start();
     expect(() => h.command({ kind: 99 })).toThrow('unknown command kind');
     expect(() => h.apply(new Uint8Array(10))).toThrow('truncated input');
@@ -258,11 +258,11 @@ describe('zxids and times', () => {
     expect(h.state.hasEpochsLeft).toBe(true);
     h.state.zxid = 2 ** 53 - EPOCH;
     expect(h.state.hasEpochsLeft).toBe(false);
-    // The present epoch goes on: a zxid beyond 2^53 would not be told from its neighbour.
+    // The current epoch continues, because zxids above 2^53 are not exact.
     expect(h.command({ kind: CommandKind.openEpoch, body }).zxid).toBe(2 ** 53 - EPOCH);
   });
 
-  it('time is what the leader says, also when its clock was ahead and has been put right', () => {
+  it("time follows the leader's clock, even when that is set back", () => {
     const { h, c } = start();
     const rightMs = h.timeMs;
     h.timeMs += 10 * 365 * 86_400_000;
@@ -272,7 +272,7 @@ describe('zxids and times', () => {
     expect(h.stat('/b')?.ctime).toBe(rightMs + 1);
   });
 
-  it('time stays where it is while a command names none that a clock could show', () => {
+  it('time is unchanged by a command with an invalid timestamp', () => {
     const { h, c } = start();
     const beforeMs = h.timeMs;
     for (const timeMs of [Number.POSITIVE_INFINITY, Number.NaN, -1, 0.5]) {
@@ -291,7 +291,7 @@ describe('zxids and times', () => {
     expect(one.digest).not.toBe(two.digest);
   });
 
-  it('survive an image together with the slot', () => {
+  it('survive a snapshot together with the slot', () => {
     const { h, c } = start();
     c.create('/a');
     h.state.applied(41);

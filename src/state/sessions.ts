@@ -6,10 +6,10 @@ import { finish, hashBytes, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
 
 const GENERATION_MAX = 0x7fff_ffff;
 const TWO_32 = 4_294_967_296;
-/** So many sessions wait to be counted at most, those among them that are closed by now. */
+/** The most sessions, including closed ones, that may wait to be added to the digest. */
 const UNCOUNTED_MAX = 1024;
 
-/** What all replicas know of a session. When it was last heard of is the leader's concern. */
+/** A session's replicated state. Only the leader tracks the time of its last activity. */
 export interface Session {
   readonly high: number;
   readonly low: number;
@@ -21,7 +21,7 @@ export interface Session {
   readonly sequence: number;
   /** The tree's list of its ephemerals. */
   readonly list: number;
-  /** Quarters of its time-out, 0 to 3, for which it had been silent when last told. */
+  /** Its logged idle time, in quarters of its timeout (0 to 3). */
   readonly age: number;
 }
 
@@ -34,9 +34,9 @@ class StoredSession implements Session {
   generation = 1;
   sequence = 0;
   age = 0;
-  /** The image that knows this session's old values already. */
+  /** The number of the last snapshot that does not need this session's values any more. */
   image = 0;
-  /** Whether the digest counts it as it is now. */
+  /** Whether the digest includes its current values. */
   isCounted = false;
   isClosed = false;
   private readonly seedHigh: number;
@@ -68,12 +68,12 @@ class StoredSession implements Session {
 }
 
 /**
- * The sessions of the ensemble. Outcomes never depend on the order of iteration: a map restored
- * from an image iterates differently from one that was replayed.
+ * The ensemble's sessions. Outcomes must not depend on iteration order, which differs between a map
+ * loaded from a snapshot and one built by replay.
  */
 export class Sessions {
   private readonly sum: Sum64 = new Sum64();
-  /** Those that `sum` lacks: each write changes its session, and few changes are ever looked at. */
+  /** Sessions missing from `sum`. Hashing is deferred, because every write changes its session. */
   private uncounted: StoredSession[] = [];
   private readonly byId = new PairMap<StoredSession>();
   private image: SessionsImage | null = null;
@@ -131,7 +131,7 @@ export class Sessions {
     this.byId.delete(session.high, session.low);
   }
 
-  /** One at a time; its slices hold the sessions as they are now. */
+  /** Starts a snapshot of the sessions as they are now. Only one may be in progress. */
   beginImage(): SessionsImage {
     assert(this.image === null, 'a session snapshot is already in progress');
     this.images++;
@@ -160,7 +160,7 @@ export class Sessions {
     this.enter(session);
   }
 
-  /** Puts off counting a session, which is not counted now. */
+  /** Queues a session that is not in the digest, to be added later. */
   private enter(session: StoredSession): void {
     session.isCounted = false;
     this.uncounted.push(session);
@@ -176,7 +176,9 @@ export class Sessions {
     this.uncounted = [];
   }
 
-  /** To be called before any change: the image must see the old values, the digest loses them. */
+  /**
+   * Call before any change. Saves the old values for a snapshot, and removes them from the digest.
+   */
   private leave(session: Session): StoredSession {
     const stored = session as StoredSession;
     this.image?.keep(stored);
@@ -189,8 +191,8 @@ export class Sessions {
 }
 
 /**
- * The sessions of one moment, written in slices while they go on changing: a session is encoded
- * either in its turn or, before that, at its first change. Their order means nothing.
+ * A point-in-time snapshot of the sessions, written in slices while they change. A session is
+ * encoded when the iteration reaches it, or just before its first change. The order is arbitrary.
  */
 export class SessionsImage {
   private readonly number: number;

@@ -22,15 +22,15 @@ export { takesMemory, wellFormedWrite } from './write-request.ts';
 
 const TWO_32 = 4_294_967_296;
 
-/** Object, hash and place in the map of one session, on the heap. */
+/** Approximate heap use of one session: its object, password hash and map entry. */
 const SESSION_BYTES = 384;
 
 export interface StateOptions extends TreeOptions {
-  /** What apply can do; absent: all that this version can. */
+  /** The highest feature level to support. Defaults to this version's. */
   readonly levelSupported?: number;
 }
 
-/** What all replicas agree on: znodes, ACLs, sessions, quotas. `README.md` tells the rules. */
+/** The replicated state: znodes, ACLs, sessions and quotas. See `README.md` for its rules. */
 export class State {
   readonly tree: Tree;
   readonly sessions: Sessions;
@@ -41,7 +41,7 @@ export class State {
   slot = 0;
   private readonly context: Context;
 
-  /** As a fresh server has it, or, for the loader, around what an image held. */
+  /** Creates a new server's state, or wraps the context that the loader built from a snapshot. */
   constructor(options: StateOptions, loaded?: Context) {
     this.context = loaded ?? freshContext(options);
     this.tree = this.context.tree;
@@ -50,7 +50,7 @@ export class State {
     this.query = new Query(this.context);
   }
 
-  /** Last processed. */
+  /** The last zxid applied. */
   get zxid(): number {
     return this.context.zxid;
   }
@@ -59,7 +59,7 @@ export class State {
     this.context.zxid = zxid;
   }
 
-  /** The time that the last command named. */
+  /** The timestamp of the last command. */
   get timeMs(): number {
     return this.context.timeMs;
   }
@@ -68,7 +68,7 @@ export class State {
     this.context.timeMs = timeMs;
   }
 
-  /** Who belongs to the ensemble; null before genesis, and on a server alone. */
+  /** Null before genesis, and on a standalone server. */
   get membership(): Membership | null {
     return this.context.ensemble.membership;
   }
@@ -77,28 +77,28 @@ export class State {
     return this.context.ensemble.clusterId;
   }
 
-  /** The behaviour level that the log has agreed on. */
+  /** The feature level that the log has reached. */
   get level(): number {
     return this.context.ensemble.level;
   }
 
-  /** The highest one that this replica can follow. */
+  /** The highest feature level that this replica supports. */
   get levelSupported(): number {
     return this.context.ensemble.levelSupported;
   }
 
-  /** False when the next epoch could no longer be told exactly: about 2 million elections. */
+  /** False once the next epoch's zxids would exceed 2^53, after about 2 million elections. */
   get hasEpochsLeft(): boolean {
     return this.context.hasEpochsLeft;
   }
 
-  /** About what the state takes in memory, on the heap and off it. */
+  /** Approximate memory use, on and off the heap. */
   get bytesUsed(): number {
     const { tree, acls, sessions } = this;
     return tree.bytesUsed + acls.bytesUsed + sessions.size * SESSION_BYTES;
   }
 
-  /** Whoever has the say refuses what takes memory from here on; apply itself never does. */
+  /** Callers then reject writes that need memory. Apply does not, since replicas differ in this. */
   get isFull(): boolean {
     return this.bytesUsed >= this.tree.maxBytes;
   }
@@ -113,14 +113,14 @@ export class State {
   }
 
   /**
-   * What would come of a reconfig, as far as the state alone can tell: the leader asks before it
-   * proposes. `command` is the whole command; a number is the error that apply would answer.
+   * Plans a reconfig from the state alone, for the leader to check before it proposes. `command` is
+   * the whole command. A number is the error that apply would return.
    */
   planReconfig(command: Reader): ReconfigPlan | number {
     return planReconfig(this.context, command);
   }
 
-  /** Forgets the ensemble that it belongs to. */
+  /** Converts the state to a standalone server's. */
   disband(): void {
     disband(this.context);
   }

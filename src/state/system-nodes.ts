@@ -7,7 +7,7 @@ import type { Tree } from './tree/tree.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Paths that delete refuses (protocol document 5.2). */
+/** Paths that cannot be deleted, as in ZooKeeper. */
 const SYSTEM_PATHS: readonly Uint8Array[] = [
   '/',
   '/zookeeper',
@@ -22,7 +22,7 @@ export function isSystemPath(bytes: Uint8Array, from: number, to: number): boole
   return false;
 }
 
-/** Makes the znodes of a fresh server (protocol document 8.1): all of zxid 0 and time 0. */
+/** Creates the znodes that a new ZooKeeper server has, all with zxid 0 and time 0. */
 export function plantSystemNodes(tree: Tree, acls: AclTable): void {
   tree.setData(tree.root, NO_BYTES, 0, 0);
   tree.setAcl(tree.root, acls.use(acls.open));

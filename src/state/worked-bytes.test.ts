@@ -12,8 +12,8 @@ import { type Client, Harness, type Result, resultOf } from './testing/harness.t
 const ANYONE: Asker = { identities: Identities.none, flags: 0 };
 
 /**
- * The frames of a ZooKeeper 3.9.5 (protocol document 13), request by request against one state
- * that is brought to the zxid and the time of each.
+ * Replays frames captured from ZooKeeper 3.9.5 against one state, which is set to each request's
+ * zxid and time.
  */
 const frames = new Map<string, Uint8Array>();
 const file = new URL('../protocol/testdata/worked-bytes.txt', import.meta.url);

@@ -25,15 +25,18 @@ function isWellFormed(opcode: number, body: Uint8Array): boolean {
   return formed;
 }
 
-describe('the check at the edge', () => {
-  it.each(WRITES)('accepts $opcode whole, with bytes behind it, and never cut short', (write) => {
-    const body = encodeWrite(write);
-    expect(isWellFormed(write.opcode, body)).toBe(true);
-    expect(isWellFormed(write.opcode, Uint8Array.of(...body, 1, 2, 3))).toBe(true);
-    for (let length = 0; length < body.length; length++) {
-      expect(isWellFormed(write.opcode, body.subarray(0, length)), `${length}`).toBe(false);
-    }
-  });
+describe('the check before submission', () => {
+  it.each(WRITES)(
+    'accepts $opcode complete or with trailing bytes, but never truncated',
+    (write) => {
+      const body = encodeWrite(write);
+      expect(isWellFormed(write.opcode, body)).toBe(true);
+      expect(isWellFormed(write.opcode, Uint8Array.of(...body, 1, 2, 3))).toBe(true);
+      for (let length = 0; length < body.length; length++) {
+        expect(isWellFormed(write.opcode, body.subarray(0, length)), `${length}`).toBe(false);
+      }
+    },
+  );
 
   it('refuses a null path', () => {
     for (const { opcode } of WRITES.slice(0, 7)) {
@@ -41,7 +44,7 @@ describe('the check at the edge', () => {
     }
   });
 
-  it('refuses what is no write, or only one inside a multi', () => {
+  it('refuses reads, and operations that are valid only inside a multi', () => {
     const body = encodeWrite({ opcode: Op.delete, path: '/a' });
     for (const opcode of [Op.check, Op.getData, Op.deleteContainer, Op.sync, 0, 99, -1]) {
       expect(isWellFormed(opcode, body)).toBe(false);
@@ -59,7 +62,7 @@ describe('the check at the edge', () => {
     );
   });
 
-  it('does not believe a count of ACL entries that the bytes can’t hold', () => {
+  it('refuses an ACL count that exceeds the remaining bytes', () => {
     const body = encodeWrite({ opcode: Op.setACL, path: '/a', acl: [] });
     new DataView(body.buffer).setInt32(6, 0x7fff_ffff);
     expect(isWellFormed(Op.setACL, body)).toBe(false);

@@ -9,7 +9,7 @@ export const MULTI_HEADER_BYTES = 9;
  * for all commands, so nothing is allocated per field.
  */
 export class WriteRequest {
-  /** What is to be done; inside a multi it may differ from the opcode that was sent. */
+  /** The effective opcode. Inside a multi, it may differ from the one that was sent. */
   opcode = 0;
   pathFrom = 0;
   pathTo = 0;
@@ -55,7 +55,7 @@ export class WriteRequest {
     }
   }
 
-  /** Reads a MultiHeader and, unless it ends the multi, the request behind it. */
+  /** Reads a MultiHeader and, unless it ends the multi, the request after it. */
   decodeOfMulti(reader: Reader): boolean {
     const { view, at } = reader;
     reader.skip(MULTI_HEADER_BYTES);
@@ -72,7 +72,7 @@ export class WriteRequest {
     if (type !== Op.createTTL && flags >= CreateMode.persistentWithTTL) {
       throw new DecodeError(`create flags ${flags} without a TTL inside a multi`);
     }
-    // Inside a multi the flags decide what is created, not the opcode (protocol document 6.1).
+    // As in ZooKeeper, inside a multi the flags decide what is created, not the opcode.
     if (flags === CreateMode.container) this.opcode = Op.createContainer;
     else if (type === Op.createContainer) this.opcode = Op.create2;
     return true;
@@ -168,12 +168,13 @@ export function hasNullAcl(body: Reader): boolean {
   }
 }
 
-/** Holds nothing between two calls. */
+/** Scratch space that keeps no state between calls. */
 const structure = new WriteRequest();
 
 /**
- * Whether `body` decodes as the request record of `opcode`. The edge asks before it submits: what
- * does not decode is answered MarshallingError without a zxid. A multi is submitted all the same.
+ * Whether `body` decodes as the request record of `opcode`. The server checks this before it
+ * submits a write, and answers a malformed one with MarshallingError and no zxid. A malformed multi
+ * is still submitted.
  */
 export function wellFormedWrite(opcode: number, body: Reader): boolean {
   const from = body.at;

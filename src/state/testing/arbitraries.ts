@@ -17,8 +17,8 @@ import type { Model } from './model.ts';
 import type { PlainCommand, PlainWrite } from './model-parts.ts';
 
 /**
- * Random commands over few paths, sessions and versions, so that they meet: most are sound, some
- * repeat, skip, come from an older attachment, or break a rule.
+ * Random commands over a few paths, sessions and versions, so that they interact. Most are valid;
+ * some repeat or skip a sequence number, use an older generation, or break a rule.
  */
 
 const PATHS = [
@@ -168,7 +168,7 @@ const write: fc.Arbitrary<PlainWrite> = fc.oneof(
   { weight: 1, arbitrary: fc.constant<PlainWrite>({ opcode: Op.reconfig }) },
 );
 
-/** A command whose generation and sequence are still to be found. */
+/** A command whose generation and sequence number are not yet assigned. */
 export interface Intent {
   readonly kind: number;
   readonly session: number;
@@ -177,7 +177,7 @@ export interface Intent {
   readonly identities: readonly Identity[];
   readonly write: PlainWrite;
   readonly path: string;
-  /** Added to the sequence that is due: 0 is sound, -1 repeats, 1 leaves a gap. */
+  /** Added to the next sequence number: 0 is valid, -1 repeats, 1 leaves a gap. */
   readonly skew: number;
   /** Added to the session's generation. */
   readonly age: number;
@@ -221,7 +221,7 @@ export const intent: fc.Arbitrary<Intent> = fc.record({
 
 const HIGH = 0x0200_0000;
 
-/** Completes an intent with what the sessions of the model say is due. */
+/** Completes an intent with the generation and sequence number that the model expects. */
 export function commandOf(intended: Intent, model: Model): PlainCommand {
   const { kind: ofKind, session, flags: ofFlags, identities, path: ofPath } = intended;
   const asked = [HIGH, -session] as const;

@@ -17,7 +17,7 @@ const SEED = 20_261_125;
 const COMMANDS = 400;
 const EVERY = 40;
 
-/** Commands of every kind and the odd one that is refused, from one seed, for a new golden log. */
+/** Seeded commands of every kind, including some that are refused, for a new golden log. */
 export function goldenCommands(): Uint8Array[] {
   const model = new Model();
   const log = [
@@ -55,7 +55,7 @@ function setMembershipAfter(log: readonly Uint8Array[]): Uint8Array {
   return encodeCommand({ kind: CommandKind.setMembership, body: body.written() });
 }
 
-/** Under a session of their own, so that the others' numbers stay what the model says. */
+/** These use their own session, so that the others' sequence numbers still match the model. */
 function membershipCommands(zxid: number): Uint8Array[] {
   const session = { high: 0x0100_0000 | Math.floor(zxid / 2 ** 32), low: zxid | 0 };
   const opening = openingBody(10_000, utf8Encode('hash'));
@@ -81,7 +81,7 @@ function reconfigBody(joining: string, leaving: string | null, id: number): Uint
   return withIdentities(request.written(), new Map([[id, identityOf(id + 100)]]));
 }
 
-/** One line a command: the command in hex, the digest behind it, a hash of the outcome. */
+/** One line per command: the command in hex, the digest after it, and a hash of the outcome. */
 export function goldenLine(harness: Harness, bytes: Uint8Array): string {
   const result = harness.apply(bytes);
   return `${toHex(bytes)} ${harness.digest} ${outcomeHash(result)}`;

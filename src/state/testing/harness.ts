@@ -22,7 +22,7 @@ import {
   type Write,
 } from './commands.ts';
 
-/** No ACL is looked at. */
+/** Skips ACL checks. */
 const ANYONE: Asker = { identities: Identities.none, flags: CommandFlag.skipACL };
 
 const SEED = [0x1234, 0x5678] as const;
@@ -66,7 +66,7 @@ export function resultOf(outcome: Outcome): Result {
   };
 }
 
-/** One session as its connection sees it: who it is, and how many writes it has sent. */
+/** A session as its connection sees it: its identities and its last sequence number. */
 export class Client {
   high = 0x0100_0001;
   low: number;
@@ -153,7 +153,7 @@ export class Harness {
   state: State;
   flags = 0;
   timeMs = 1_000;
-  /** Whom the last command was about, by its outcome. */
+  /** The session id in the last command's outcome. */
   session: readonly [high: number, low: number] = [0, 0];
   private clients = 0;
   private readonly reader = new Reader();
@@ -219,7 +219,7 @@ export function decode<N extends RecordName>(bytes: Uint8Array, name: N): Record
   return decodeRecord(new Reader(bytes), name);
 }
 
-/** A copy of the state by way of an image in slices of about `sliceBytes`. */
+/** Copies the state through a snapshot, in slices of about `sliceBytes`. */
 export function copyByImage(state: State, sliceBytes = 4_096): State {
   const image = state.beginImage();
   const loader = new StateLoader({ seed: SEED });

@@ -41,7 +41,7 @@ export interface ModelNode {
   aversion: number;
   owner: bigint;
   acl: readonly Entry[];
-  /** Their paths: looking for them among all paths took most of some runs of the simulator. */
+  /** The children's paths. Searching all paths instead would dominate some simulator runs. */
   readonly children: Set<string>;
 }
 

@@ -2,8 +2,7 @@ import type { Identity } from '../identities.ts';
 import type { Entry } from './commands.ts';
 
 /**
- * The rules that need no state, written a second time from the protocol document: slow, on plain
- * strings, and without a look at the code that they are compared with.
+ * A second, independent implementation of ZooKeeper's stateless rules: slow, and on plain strings.
  */
 
 export function modelPathIsValid(path: string): boolean {
@@ -40,7 +39,7 @@ function providers(flags: number): string[] {
   return PROVIDERS.filter((scheme) => on[scheme]);
 }
 
-/** 10.6; null is InvalidACL. */
+/** Validates an ACL and expands `auth`. Null means InvalidACL. */
 export function modelExpandAcl(
   acl: readonly Entry[] | null,
   identities: readonly Identity[],
@@ -93,7 +92,7 @@ export interface Asker {
   readonly flags: number;
 }
 
-/** 10.7. */
+/** The access check. */
 export function modelPermits(acl: readonly Entry[], mask: number, asker: Asker): boolean {
   if (asker.skipACL || acl.length === 0) return true;
   if (asker.identities.some((identity) => identity.scheme === 'super')) return true;
@@ -125,7 +124,7 @@ export interface ModelTrack {
   readonly byteHardLimit: number;
 }
 
-/** 8.2: split on runs of `,` or `;`, then on `=`; what is missing is -1. */
+/** Parses a quota: split on runs of `,` or `;`, then on `=`. A missing field is -1. */
 export function modelParseTrack(text: string): ModelTrack {
   const fields = new Map<string, number>();
   for (const part of text.split(/[,;]+/)) {

@@ -38,8 +38,8 @@ import {
 const NOTHING = new Uint8Array(0);
 
 /**
- * The whole state once more, as simply as it can be said: maps of plain objects, a deep copy for a
- * rollback, strings for paths and data. Property tests run it beside the real one.
+ * A naive model of the whole state: maps of plain objects, a deep copy for rollback, and strings
+ * for paths and data. Property tests compare it with the real one.
  */
 
 export class Model {
@@ -55,7 +55,7 @@ export class Model {
   protected readonly out: Writer = new Writer();
   private changes: string[] = [];
   protected command!: PlainCommand;
-  /** What quota checks go by: the state before the multi. */
+  /** The state before the multi, which quota checks use. */
   private committed = this.nodes;
 
   constructor() {
@@ -133,7 +133,7 @@ export class Model {
     }
   }
 
-  /** What the first command of an ensemble does; who knows more than one ensemble overrides it. */
+  /** Applies genesis. Subclasses that model other ensembles override it. */
   protected found(): void {
     this.showMembership(0);
   }

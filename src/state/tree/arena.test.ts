@@ -22,7 +22,7 @@ test('a slot is never too small, at most 12.5 % or 7 bytes too large, and of the
   expect(sizeClass(0)).toBe(0);
 });
 
-test('memory that one size has left serves every other size', () => {
+test('memory that one size class has freed is reused by the others', () => {
   const arena = new Arena();
   let most = 0;
   for (let round = 0; round < 40; round++) {

@@ -8,26 +8,26 @@ export const CHUNK_BYTES = 262_144;
 export const SLAB_MAX_BYTES = 32_768;
 export const LARGE: number = 255;
 export const SLAB_CLASSES = 80;
-/** The longest frame that a client could send is shorter; the loader refuses more. */
+/** Larger than any frame that a client can send. The loader refuses larger blobs. */
 export const LARGE_MAX_BYTES = 1_073_741_824;
 /** Chunk numbers: 512 GiB of slab chunks, or 64 GiB of the smallest blobs with a chunk each. */
 export const CHUNKS_MAX = 2_097_152;
-/** Free chunks kept for the next class that needs one; the others are left to the collector. */
+/** Free chunks kept for reuse by any size class. The rest are left to the garbage collector. */
 const POOL_MAX = 8;
 const BORROWED_SHARE_MIN = 7 / 8;
 
-/** Words of a chunk's record. */
+/** Words in a chunk's metadata. */
 const META_WORDS = 8;
 const CLASS = 0;
-/** Live slots; in a sealed chunk also those whose freeing is put off. */
+/** Live slots. In a sealed chunk, this includes slots whose free is deferred. */
 const USED = 1;
-/** Bytes handed out at least once: behind them nothing was ever written. */
+/** The high-water mark: bytes from here on have never been allocated. */
 const TOP = 2;
 /** Offset + 1 of the first free slot; each holds that of the next in its first three bytes. */
 const FREE_SLOT = 3;
 const NEXT_PARTIAL = 4;
 const PREVIOUS_PARTIAL = 5;
-/** First put-off freeing of this chunk. */
+/** The head of this chunk's list of deferred frees. */
 const DEFERRED = 6;
 const IS_PARTIAL = 7;
 
@@ -61,12 +61,12 @@ interface Chunk {
 }
 
 /**
- * Blobs in slabs: a chunk holds slots of one size only and goes back to the pool when the last is
- * freed, so what one size has left serves the others. A chunk stays for as long as one blob in it
- * does; images and loads move blobs out of those that are mostly free (`compact.ts`).
+ * A slab allocator for blobs. A chunk has slots of one size, and returns to a shared pool when its
+ * last slot is freed. One live blob pins its whole chunk, so snapshots and loads move blobs out of
+ * sparse chunks (`compact.ts`).
  *
- * While an image is written, chunks that existed when it began are sealed until they are copied:
- * nothing is allocated in them and their slots are freed later, so they can be copied as they lie.
+ * During a snapshot, the existing chunks are sealed until they are copied. Nothing is allocated in
+ * a sealed chunk and its frees are deferred, so it can be copied as it is.
  */
 export class Arena {
   /** By chunk number, from 1; empty where there is none. */
@@ -129,7 +129,7 @@ export class Arena {
     return bytes;
   }
 
-  /** Finds room and sets `chunk` and `offset`; 0 bytes are chunk 0. */
+  /** Allocates a blob, and sets `chunk` and `offset`. An empty blob gets chunk 0. */
   allocate(bytes: number): void {
     const wanted = sizeClass(bytes);
     this.offset = 0;
@@ -197,8 +197,8 @@ export class Arena {
   }
 
   /**
-   * A chunk number for `bytes`. During an image only new numbers are given: an old one would lie
-   * among the sealed ones, and be taken for a chunk that the image has to copy.
+   * Assigns a chunk number to `memory`. During a snapshot only new numbers are used, because a
+   * reused one would fall in the sealed range and be copied into the snapshot.
    */
   private addChunk(wanted: number, memory: Chunk): number {
     const reused = this.sealedTo === 0 ? this.unusedChunks.pop() : undefined;
@@ -279,12 +279,12 @@ export class Arena {
     return found;
   }
 
-  /** Of a slab: what its blobs take. */
+  /** The bytes of a slab's live slots. */
   usedBytes(chunk: number): number {
     return (this.meta[chunk * META_WORDS + USED] as number) * slotBytes(this.classOf(chunk));
   }
 
-  /** Seals every chunk there is; `unseal` opens them one by one, in order. */
+  /** Seals all existing chunks. `unseal` releases them in order. */
   seal(): void {
     for (let chunk = 1; chunk < this.chunks.length; chunk++) {
       if (this.meta[chunk * META_WORDS + IS_PARTIAL] !== 0) this.unlinkPartial(chunk);
@@ -293,7 +293,7 @@ export class Arena {
     this.sealedTo = this.chunks.length;
   }
 
-  /** Opens the chunks below `to`, and frees what was put off in them. */
+  /** Unseals the chunks below `to`, and performs their deferred frees. */
   unseal(to: number): void {
     while (this.sealedFrom < to) {
       const chunk = this.sealedFrom++;
@@ -328,7 +328,7 @@ export class Arena {
     this.meta[at] = this.deferredOffset.length - 1;
   }
 
-  /** For the loader: a chunk as an image has it; chunk numbers come in ascending order. */
+  /** For the loader: adds a snapshot's chunk. Chunk numbers must ascend. */
   adopt(chunk: number, wanted: number, top: number, bytes: Uint8Array): void {
     while (this.chunks.length <= chunk) this.unusedChunks.push(this.appendChunk());
     this.unusedChunks.pop();
@@ -358,7 +358,7 @@ export class Arena {
     this.bytesUsed += bytes.length - old.length;
   }
 
-  /** For the loader: makes free what the bit map, one bit a slot, does not name as used. */
+  /** For the loader: frees the slots whose bit in `usedSlots` is clear. */
   rebuild(chunk: number, usedSlots: Int32Array, used: number): void {
     const at = chunk * META_WORDS;
     const bytes = this.chunks[chunk] as Uint8Array;

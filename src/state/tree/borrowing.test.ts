@@ -53,7 +53,7 @@ test('borrowing ends when the slices consist mostly of chunks that are copied', 
   expect(reload(filled(tree)).borrowed()).toBe(0);
 });
 
-test('slots of a borrowed slab are reused, but a dropped one does not serve another size', () => {
+test('slots of a borrowed slab are reused, but a dropped one does not join the pool', () => {
   const { tree, borrowed } = reload(filled());
   for (let i = 0; i < 10; i++) tree.remove(rowOf(tree, `/n${i}`));
   for (let i = 0; i < 12; i++) add(tree, `larger${i}`, 32_000);

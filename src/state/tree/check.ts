@@ -1,6 +1,6 @@
 import { DecodeError } from '../../base/reader.ts';
 
-/** For bytes from outside, where `assert` is for our own: the sender lied, nobody stops. */
+/** Like `assert`, but for untrusted bytes: throws a DecodeError, which the caller can handle. */
 export function check(condition: boolean, message: string): void {
   if (!condition) reject(message);
 }

@@ -15,7 +15,7 @@ import type { Rows } from './rows.ts';
 
 const KNOWN_BITS: number = OFFSET_MASK | FLAG_SYSTEM | (NAME_IS_LONG << NAME_SHIFT);
 
-/** Which slots of a loaded arena rows own: each has one owner at most, the others are free. */
+/** Tracks which slots of a loaded arena belong to rows. A slot has at most one owner. */
 export class Claims {
   private readonly rows: Rows;
   private readonly arena: Arena;
@@ -44,8 +44,8 @@ export class Claims {
   }
 
   /**
-   * The row, which lies at `at` of `ints`, gets its blob: a slot of the right size that no other row
-   * has. Returns the length of its name.
+   * Claims the blob of the row at offset `at` of `ints`. It must be an unclaimed slot of the right
+   * size. Returns the length of the row's name.
    */
   claim(row: Row, ints: Int32Array, at: number): number {
     const word = ints[at + BLOB] as number;
@@ -89,7 +89,7 @@ export class Claims {
     this.slotBytes = this.sizeClass === LARGE ? this.top : slotBytes(this.sizeClass);
   }
 
-  /** Once all rows have claimed theirs: makes the other slots free. */
+  /** Frees the unclaimed slots. Call it after all rows have claimed theirs. */
   freeOthers(): void {
     const { arena } = this;
     for (let chunk = 1; chunk < arena.chunks.length; chunk++) {

@@ -26,7 +26,7 @@ function loadedAgain(tree: Tree): Tree {
   return loader.finish();
 }
 
-test('a load gives back the memory of chunks in which little is left', () => {
+test('a load frees the memory of sparse chunks', () => {
   const tree = new Tree({ seed: SEED });
   const count = CHUNKS * BLOBS_PER_CHUNK;
   for (let i = 0; i < count; i++) add(tree, `n${i}`);
@@ -47,7 +47,7 @@ test('a load gives back the memory of chunks in which little is left', () => {
   expect(digestOf(loadedAgain(loaded))).toEqual(digestOf(loaded));
 });
 
-test('an image gives it back, too, so that a tree does not grow with each one that is written', () => {
+test('a snapshot frees it too, so that a tree does not grow with each one', () => {
   const tree = new Tree({ seed: SEED });
   const count = CHUNKS * 64;
   for (let i = 0; i < count; i++) add(tree, `n${i}`, 4_000);
@@ -58,11 +58,11 @@ test('an image gives it back, too, so that a tree does not grow with each one th
   const loaded = loadedAgain(tree);
   expect(tree.arena.bytesUsed).toBeLessThan(6 * CHUNK_BYTES);
   expect(digestOf(loaded)).toEqual(before);
-  // As they lie now, and not as the digest remembers them.
+  // Reload, to check the moved bytes and not the cached digests.
   expect(digestOf(loadedAgain(tree))).toEqual(before);
 });
 
-test('an image does not make a tree full for as long as what it moves lies in two places', () => {
+test('compaction during a snapshot does not make the tree full', () => {
   const count = CHUNKS * BLOBS_PER_CHUNK;
   const tree = new Tree({ seed: SEED, maxBytes: 1.2 * CHUNKS * CHUNK_BYTES });
   for (let i = 0; i < count; i++) add(tree, `n${i}`);

@@ -3,12 +3,12 @@ import { type Arena, SLAB_CLASSES } from './arena.ts';
 import { BLOB, BLOB_CHUNK, DATA_LENGTH, OFFSET_MASK, type Row } from './layout.ts';
 import type { Parts } from './parts.ts';
 
-/** Fewer are normal: the last chunk of each size is seldom full. */
+/** This many sparse chunks are normal, because the last chunk of each size is rarely full. */
 const SPARSE_CHUNKS_MAX: number = 2 * SLAB_CLASSES;
 
 /**
- * Which chunks are mostly free, a 1 for each by its number, as far as no more than `bytesMax` lie in
- * them; null where that is as it should be.
+ * Selects sparse chunks with at most `bytesMax` of live data in total, as a 1 at each chunk's
+ * number. Returns null if there are too few to be worth compacting.
  */
 export function findSparse(arena: Arena, bytesMax: number): Uint8Array | null {
   const sparse = arena.sparseChunks();
@@ -24,14 +24,14 @@ export function findSparse(arena: Arena, bytesMax: number): Uint8Array | null {
 }
 
 /**
- * Moves blobs together whose chunks are mostly free, in a tree that has just been loaded. Most have
- * none such, and then this takes no time: it looks at chunks first, not at rows.
+ * Compacts the sparse chunks of a tree that has just been loaded. It checks chunks before rows, so
+ * it costs nothing in the usual case that there are none.
  */
 export function compact(parts: Parts): void {
   const { rows, arena } = parts;
   const isSparse = findSparse(arena, Number.POSITIVE_INFINITY);
   if (isSparse === null) return;
-  // So nothing moves to where it comes from; what is left empty is given back at the end.
+  // Seal, so that no blob moves into a sparse chunk. Unsealing frees the emptied chunks.
   arena.seal();
   moveOut(parts, isSparse, rows.first, rows.end, Number.POSITIVE_INFINITY);
   arena.unsealAll();
@@ -39,8 +39,8 @@ export function compact(parts: Parts): void {
 }
 
 /**
- * Moves the blobs of rows [from, to) out of sparse chunks, which are sealed, until `bytesMax` have
- * been moved. Nothing may have to be saved of these rows.
+ * Moves the blobs of rows [from, to) out of sealed sparse chunks, up to `bytesMax`. No snapshot or
+ * transaction may still need these rows, because they are not saved.
  */
 export function moveOut(
   parts: Parts,

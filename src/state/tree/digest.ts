@@ -29,7 +29,7 @@ const TWO_32 = 4_294_967_296;
 const STAT_FLOATS = 5;
 const SLASH = 0x2f;
 const NO_ROW: Row = 0;
-/** So many touched rows wait for their digests at most; settling them takes a millisecond. */
+/** The most touched rows that wait for their digests. Settling them takes about a millisecond. */
 const TOUCHED_MAX = 4096;
 /** The same limit for the data of those rows. */
 const TOUCHED_BYTES_MAX = 4_194_304;
@@ -44,12 +44,12 @@ export interface NativeCrc32 {
 /**
  * ZooKeeper's tree digest: the sum of CRC-32(path, data, stat) over the znodes.
  *
- * A row leaves the sum when it is first touched and returns at `settle`, which is put off until
- * somebody asks for the sum: of a parent of many creations, or of a znode that is created and
- * deleted again, the stages in between need no digest. CRC-32 is linear, and the
- * stat comes last with a fixed length, so digest = A(path, data) ^ L(stat): while a row is touched
- * it keeps A alone, and a change of stat costs two times 60 bytes, however large the data. (Without
- * that, each create below a znode with 1 MiB of data would read all of it.)
+ * A row leaves the sum when it is first touched, and returns at `settle`, which is deferred until
+ * the sum is needed. That skips intermediate states, such as those of a parent during many creates.
+ *
+ * CRC-32 is linear, and the stat comes last with a fixed length, so digest = A(path, data) ^
+ * L(stat). A touched row keeps only A. A stat change then costs two passes over 60 bytes, however
+ * large the data. Otherwise each create below a znode with 1 MiB of data would reread all of it.
  */
 export class Digest {
   private readonly rows: Rows;
@@ -57,12 +57,12 @@ export class Digest {
   high = 0;
   low = 0;
   native: NativeCrc32 | undefined;
-  /** The first `touchedCount` are touched. To set the length of an array costs more than to count. */
+  /** Only the first `touchedCount` are valid. A counter is cheaper than resizing the array. */
   private readonly touched: number[] = [];
   private touchedCount = 0;
   private touchedBytes = 0;
   private readonly path: Writer = new Writer(256);
-  /** While settling, the parent whose `prefixOfChildren` was last computed: siblings are frequent. */
+  /** Caches the last parent's `prefixOfChildren` while settling, since siblings are frequent. */
   private prefixParent: Row = NO_ROW;
   private prefix = 0;
   private savedHigh = 0;
@@ -102,13 +102,13 @@ export class Digest {
     this.rows.setInt(row, BLOB, flags | FLAG_TOUCHED | FLAG_CONTENT);
   }
 
-  /** When a saved row stops being a znode; if it was touched it is out of the sum already. */
+  /** Call when a saved row is removed. A touched row has already left the sum. */
   leave(row: Row): void {
     if ((this.rows.int(row, BLOB) & FLAG_TOUCHED) !== 0) return;
     this.subtract(this.rows.int(row, DIGEST) >>> 0);
   }
 
-  /** Between two commands: keeps what is put off within bounds. */
+  /** Call between commands. Settles if too much work has been deferred. */
   settleMany(): void {
     if (this.touchedCount >= TOUCHED_MAX || this.touchedBytes >= TOUCHED_BYTES_MAX) this.settle();
   }
@@ -137,7 +137,9 @@ export class Digest {
     this.add(digest >>> 0);
   }
 
-  /** The register after the path of a row and a slash, with which its children's paths begin. */
+  /**
+   * The CRC register after the row's path and a slash, the common prefix of its children's paths.
+   */
   prefixOfChildren(row: Row): number {
     const path = this.path;
     path.clear();
@@ -146,7 +148,7 @@ export class Digest {
     return crc32Register(path.view, 0, path.at, -1);
   }
 
-  /** The digest of a row whose path begins with what `prefix` has seen. */
+  /** The digest of a row, given the CRC register for its parent's prefix. */
   behindPrefix(row: Row, prefix: number): number {
     const rows = this.rows;
     const from = this.names.offset(row);
@@ -178,7 +180,7 @@ export class Digest {
     const first = (row & ROW_IN_CHUNK) * ROW_FLOATS;
     const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
     let crc = register;
-    // In a row, the five floats lie as the stat has them: czxid, mzxid, pzxid, ctime, mtime.
+    // A row stores its five floats in the digest's order: czxid, mzxid, pzxid, ctime, mtime.
     for (let i = first; i < first + STAT_FLOATS; i++) {
       const value = floats[i] as number;
       crc = crc32Long(crc, Math.floor(value / TWO_32) | 0, value | 0);
@@ -215,7 +217,7 @@ export class Digest {
     this.savedTouched = this.touchedCount;
   }
 
-  /** The rows themselves have been restored: each knows whether it was touched before. */
+  /** The rows are already restored, including their touched flags. */
   rollback(): void {
     this.high = this.savedHigh;
     this.low = this.savedLow;

@@ -1,7 +1,6 @@
 /**
- * An image is a stream of items, each a head of five int32 (kind, a, b, c, payload bytes) and a
- * payload. Numbers lie as in memory, which `BYTE_ORDER` in the header proves to be the reader's
- * own order too (little-endian on every platform that Node.js supports).
+ * A tree snapshot is a stream of items, each a head of five int32 (kind, a, b, c, payload bytes)
+ * and a payload. Numbers are in native byte order, which the loader checks against `BYTE_ORDER`.
  */
 export const ITEM_WORDS = 5;
 export const ITEM_BYTES = 20;
@@ -15,7 +14,7 @@ export const Item = {
   lists: 2,
   /** a: first row; payload: rows, all of one chunk. */
   rows: 3,
-  /** payload: row and the words beside it, for rows of the item before that have any. */
+  /** payload: row number and side table words, for the previous item's rows that have any. */
   sides: 4,
   /** a: chunk, b: size class, c: bytes of the chunk in all; payload: the next part of them. */
   blobs: 5,

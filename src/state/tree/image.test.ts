@@ -30,7 +30,7 @@ function makeTree(znodes: number): Tree {
   return tree;
 }
 
-/** Takes the tree apart and puts it together, as far as one can while an image is written. */
+/** Changes the tree in every way that is allowed during a snapshot. */
 function disturb(tree: Tree, i: number): void {
   const row = rowOf(tree, `/n${i}`);
   if (row !== 0 && tree.childCount(row) === 0) {
@@ -58,7 +58,7 @@ function imageOf(tree: Tree, sliceBytes: number): Uint8Array[] {
   return slices;
 }
 
-describe('an image', () => {
+describe('a tree snapshot', () => {
   test('of several chunks shows one moment, however the tree changes meanwhile', () => {
     const tree = makeTree(4500);
     const before = readTree(tree, 1);
@@ -78,11 +78,11 @@ describe('an image', () => {
     expect(readTree(again, 1)).toEqual(readTree(tree, 1));
   });
 
-  test('may leave rows where its slices were read to, and is a tree like any other', () => {
+  test('can be loaded with its rows in place, and then works like any tree', () => {
     const tree = makeTree(2100);
     for (let i = 0; i < 2500; i++) add(tree, tree.root, `same${i}`, 100);
     tree.settle();
-    // As storage reads them: rows begin at multiples of 16, and nobody else uses the memory.
+    // As storage provides them: rows are 16-byte aligned, and the memory is not reused.
     const slices = imageOf(tree, 266_240).map((slice) => {
       const memory = new Uint8Array(12 + slice.length);
       memory.set(slice, 12);
@@ -92,7 +92,7 @@ describe('an image', () => {
     const kept = load(slices, true);
     const memories = new Set(slices.map(({ buffer }): ArrayBufferLike => buffer));
     expect(kept.rows.ints.filter(({ buffer }) => memories.has(buffer))).toHaveLength(1);
-    // One blob that stays would hold all that was read with it.
+    // One kept blob would pin its whole read buffer.
     expect(kept.names.arena.chunks.some(({ buffer }) => memories.has(buffer))).toBe(false);
     for (let i = 0; i < 2100; i += 2) for (const one of [copied, kept]) disturb(one, i);
     expect(digestOf(kept)).toEqual(digestOf(copied));
@@ -151,7 +151,7 @@ function change(tree: Tree, i: number): void {
 describe('the loader', () => {
   const whole = Buffer.concat(imageOf(makeTree(60), 65_536));
 
-  test('refuses an image that is cut short anywhere, or goes on', () => {
+  test('refuses a snapshot that is truncated anywhere, or has trailing bytes', () => {
     fc.assert(
       fc.property(fc.nat(whole.length - 1), (length) => {
         expect(() => load([whole.subarray(0, length)])).toThrow(DecodeError);
@@ -160,12 +160,12 @@ describe('the loader', () => {
     expect(() => load([whole, Uint8Array.of(0)])).toThrow(DecodeError);
   });
 
-  test('takes a stream cut anywhere', () => {
+  test('accepts a stream that is split anywhere', () => {
     const bytes = [...whole].map((byte) => Uint8Array.of(byte));
     expect(load(bytes).count).toBe(61);
   });
 
-  test('meets no lie with anything but a DecodeError or a sound tree', () => {
+  test('turns corrupt bytes into a DecodeError or a valid tree', () => {
     const change = fc.tuple(fc.nat(whole.length - 1), fc.nat(255));
     fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), (changes) => {
@@ -185,7 +185,7 @@ describe('the loader', () => {
     }
   });
 
-  test('refuses every other value of every word beside a znode', () => {
+  test('refuses every other value of every side table word', () => {
     // The root, /n0 and every seventh of the others, which is on a list.
     const count = 2 + 9;
     const bytes = count * (1 + SIDE_WORDS) * 4;
@@ -206,7 +206,7 @@ describe('the loader', () => {
     expect(() => load([bytes]), `word at ${at}`).toThrow(DecodeError);
   }
 
-  test('meets no lying word with anything else either', () => {
+  test('does the same for corrupt words', () => {
     const word = fc.tuple(fc.nat(whole.length / 4 - 1), fc.integer({ min: -3, max: 70 }));
     fc.assert(
       fc.property(word, ([at, value]) => {

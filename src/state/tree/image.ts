@@ -30,26 +30,26 @@ import type { Parts, Totals } from './parts.ts';
 const TWO_32 = 4_294_967_296;
 const LIST_WORDS = 3;
 const LIST_BYTES = 12;
-/** A row's number, and the words beside it. */
+/** A row number and its side table words. */
 const SIDE_BYTES: number = 4 + SIDE_WORDS * 4;
 /**
- * Of rows, the words beside them, and two items without content, which make this a multiple of 16:
- * so all rows lie at such multiples if the first do, and may stay where a reader reads them to.
+ * The heads of a rows item, a sides item and two empty items. The empty ones pad this to a multiple
+ * of 16, so all rows are aligned if the first is, and the loader can use them in place.
  */
 const HEADS_BYTES: number = 4 * ITEM_BYTES;
-/** Room for any item with something in it. */
+/** Enough space for any non-empty item. */
 const ROOM_MIN = 512;
 const SLICE_BYTES_MIN = 4096;
-/** Moved in one step, which must not keep others waiting; the next image moves what is left. */
+/** Bounds the compaction in one step, to keep it short. The next snapshot moves the rest. */
 const MOVED_BYTES_MAX = 1_048_576;
 
 /**
- * The tree at one moment, written in slices while it changes: rows first, as they lie or as they
- * were saved, then sealed chunks as they lie. The tree must not be inside a command meanwhile.
+ * A point-in-time snapshot of the tree, written in slices between commands. Rows come first, from
+ * memory or from their saved copies, and then the sealed chunks.
  *
- * What changes while rows are written gets new chunks, and leaves holes in the old ones that only
- * new blobs would fill. So that a tree of constant size does not grow with each image, blobs in
- * chunks that are mostly holes are moved together on the way, once their rows have been written.
+ * Blobs that change during a snapshot move to new chunks, and leave holes that only new blobs would
+ * fill. So that a tree of constant size does not grow with each snapshot, blobs are moved out of
+ * sparse chunks once their rows are written.
  */
 export class TreeImage {
   private readonly parts: Parts;
@@ -71,7 +71,7 @@ export class TreeImage {
   private chunkDone = 0;
   isOver = false;
 
-  /** No more than `movableBytes` are moved: until their old chunks are written, they lie there too. */
+  /** `movableBytes` limits compaction: a moved blob exists twice until its old chunk is written. */
   constructor(parts: Parts, totals: Totals, movableBytes: number) {
     assert(parts.digest.isSettled, 'snapshot started inside a command');
     assert(!parts.rows.undoing, 'snapshot started inside a transaction');
@@ -97,7 +97,7 @@ export class TreeImage {
     return this.bytes.subarray(0, this.at);
   }
 
-  /** Lets go of what the image holds back. Also for one that is abandoned. */
+  /** Ends or abandons the snapshot, and releases the memory that it retains. */
   end(): void {
     if (this.isOver) return;
     this.isOver = true;

@@ -1,4 +1,4 @@
-/** Where everything lies in a row and beside it. `README.md` draws it; the loader checks it. */
+/** The layout of a row and its side tables. `README.md` describes it, and the loader checks it. */
 
 /** > 0; 0 means none. */
 export type Row = number;
@@ -18,12 +18,12 @@ export const PZXID = 2;
 export const CTIME = 3;
 export const MTIME = 4;
 
-/** Indices of int32 fields, behind the five floats. */
+/** Indices of int32 fields, after the five floats. */
 export const VERSION = 10;
 export const ACL = 11;
 /**
- * 0 for the root, `FREE` for a row that holds no znode. It and the next two are all that a path
- * look-up reads: as rows begin at multiples of 16 bytes, the three lie in one cache line.
+ * 0 for the root, `FREE` for an unused row. A path lookup reads only this field and the next two.
+ * Rows are 16-byte aligned, so the three share a cache line.
  */
 export const PARENT = 12;
 export const BLOB_CHUNK = 13;
@@ -42,7 +42,7 @@ export const FREE = -1;
 export const ROOT_HASH = 0;
 
 export const OFFSET_MASK = 0x3fff8;
-/** Below /zookeeper: counts nothing in the digest. The only flag that an image may hold. */
+/** Below /zookeeper, and so excluded from the digest. The only flag that a snapshot may have. */
 export const FLAG_SYSTEM = 1;
 /** Out of the digest's sum until the next settle. */
 export const FLAG_TOUCHED = 2;
@@ -50,11 +50,11 @@ export const FLAG_TOUCHED = 2;
 export const FLAG_CONTENT = 4;
 /** The undo journal holds this row. */
 export const FLAG_UNDO: number = 1 << 18;
-/** The image in progress holds this row. */
+/** The snapshot in progress has saved this row. */
 export const FLAG_IMAGE: number = 1 << 19;
 /** Its blob was allocated by the transaction in progress. */
 export const FLAG_FRESH: number = 1 << 20;
-/** The name's length lies above the flags; this value says that it is `LONG_NAME`. */
+/** The name's length is stored above the flags. `NAME_IS_LONG` means that it is in `LONG_NAME`. */
 export const NAME_SHIFT = 21;
 export const NAME_IS_LONG = 2047;
 
@@ -76,9 +76,9 @@ export const AVERSION = 5;
 /** Length of a name of `NAME_IS_LONG` bytes or more; 0 for others. */
 export const LONG_NAME = 6;
 
-/** The word of `Rows.sizes`: data of all descendants, a number of two words, higher one first. */
+/** `Rows.sizes`: the data size of all descendants, as two words with the high one first. */
 export const SIZE_WORDS = 2;
 export const DESCENDANT_BYTES = 0;
 
-/** What lies beside a row, as saves and images have it: family first. */
+/** The side table words of a row in saves and snapshots: `families`, then `extras`. */
 export const SIDE_WORDS = 11;

@@ -5,7 +5,7 @@ import type { Rows } from './rows.ts';
 const HEAD_WORDS = 3;
 const FIRST = 0;
 const LAST = 1;
-/** -1 for a number that is no list. */
+/** -1 for an unused list number. */
 const SIZE = 2;
 const UNUSED = -1;
 
@@ -137,7 +137,7 @@ export class Lists {
     if (this.undo.length > 0) this.undo.length = 0;
   }
 
-  /** The heads of all lists as they are now, for an image. */
+  /** The current heads of all lists, for a snapshot. */
   copyHeads(): Int32Array {
     return this.heads.slice(HEAD_WORDS, this.end * HEAD_WORDS);
   }

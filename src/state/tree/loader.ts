@@ -62,8 +62,8 @@ const WASTE_BYTES_MAX = 16_777_216;
 const SIDE_ITEM_WORDS: number = 1 + SIDE_WORDS;
 
 /**
- * Reads an image, however the stream is cut into slices. Rows and blobs go straight to where they
- * will stay; nothing is allocated for a length before that length was found plausible.
+ * Loads a tree snapshot from slices of any size. Rows and blobs are written directly to their final
+ * memory, and every length is validated before memory is allocated for it.
  */
 export class TreeLoader {
   private readonly options: TreeOptions;
@@ -73,7 +73,7 @@ export class TreeLoader {
   private readonly head: Int32Array = new Int32Array(ITEM_WORDS);
   private readonly headBytes: Uint8Array = new Uint8Array(this.head.buffer);
   private inPayload = false;
-  /** Where bytes go, from where, and how many are missing. */
+  /** The destination of the next bytes, with `targetAt` and `missing`. */
   private target: Uint8Array = this.headBytes;
   /** The slice that is being read, and how far. */
   private slice: Uint8Array = this.headBytes;
@@ -83,7 +83,7 @@ export class TreeLoader {
   private payload: Int32Array = this.header;
   private phase = 0;
   private listsDone = 1;
-  /** The last row with words beside it, and how many rows are on lists. */
+  /** The last row that had side table words, and how many rows are on lists. */
   private sideRow = 0;
   private listed = 0;
   private chunk = 0;
@@ -118,8 +118,8 @@ export class TreeLoader {
   }
 
   /**
-   * The next `bytes` where they lie in the slice, if they are there and may stay:
-   * to copy them, into memory that is touched for the first time, takes longer than to read them.
+   * The next `bytes` as a view of the slice, if they are complete, aligned and may be kept. Copying
+   * them into untouched memory would take longer than reading them from disk.
    */
   private kept(bytes: number, alignment: number): Uint8Array | null {
     const { slice, at } = this;
@@ -129,7 +129,7 @@ export class TreeLoader {
     return slice.subarray(at, at + bytes);
   }
 
-  /** The tree, once all of it has been checked; throws a DecodeError if it is not one. */
+  /** Verifies and returns the tree. Throws a DecodeError if it is invalid. */
   finish(): Tree {
     while (this.verifyMore());
     if (this.tree === null) throw new DecodeError('tree snapshot has failed verification');

@@ -3,7 +3,7 @@ import { Writer } from '../../base/writer.ts';
 import type { Row } from './layout.ts';
 import type { Tree } from './tree.ts';
 
-/** What tests compare a tree with: an object per znode, and nothing shared with the real one. */
+/** A naive tree for tests: an object per znode, and no code shared with the real one. */
 export interface ModelNode {
   data: Uint8Array | null;
   /** Names, newest first. */

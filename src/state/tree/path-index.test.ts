@@ -8,7 +8,7 @@ import { Tree } from './tree.ts';
 /** Segments of a tree with 250 million znodes differ in as many of the hash's top bits. */
 const DEPTH = 18;
 
-test('the entries of one segment begin at all of its slots alike, however many segments there are', () => {
+test("a segment's entries spread evenly over its slots, however many segments there are", () => {
   const entries = 2 ** (32 - DEPTH);
   const counts = new Map<number, number>();
   for (let low = 0; low < entries; low++) {

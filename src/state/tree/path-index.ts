@@ -24,22 +24,22 @@ import type { Rows } from './rows.ts';
 const SLOTS = 1280;
 /** A segment splits rather than hold more. */
 const ENTRIES_MAX = 1040;
-/** What a segment may hold on average before the deviations make many of them split. */
+/** The highest average load of a segment at which random variation causes few splits. */
 const ENTRIES_EXPECTED_MAX = 1000;
-/** Words behind the slots: how many hash bits select this segment, and its entries. */
+/** Words after the slots: how many hash bits select this segment, and its entry count. */
 const DEPTH = SLOTS * 2;
 const USED = SLOTS * 2 + 1;
 const SEGMENT_WORDS = SLOTS * 2 + 2;
 /** `build` fills 64 segments at a time, which fit into a second-level cache. */
 const PARTITION_SEGMENTS_LOG2 = 6;
-/** 4 Mi segments hold 2^31 rows; deeper, and the keyed hash would have failed us. */
+/** 4 Mi segments hold 2^31 rows, so a greater depth means that the keyed hash has failed. */
 const DEPTH_MAX = 23;
 const SLASH = 0x2f;
 
 /**
- * Extendible hashing from path hash to row. The hash's top bits choose a segment through the
- * directory, all of them a slot of (hash, row) to probe from; a full segment splits alone, so no
- * insert ever waits for the whole table. Hits are verified by the names up the parent chain.
+ * Extendible hashing from path hash to row. The hash's top bits select a segment through the
+ * directory, and the whole hash selects the first slot to probe. A full segment splits on its own,
+ * so no insert rehashes the whole table. A hit is verified by comparing names up the parent chain.
  */
 export class PathIndex {
   private readonly rows: Rows;
@@ -236,9 +236,8 @@ export class PathIndex {
 }
 
 /**
- * Where an entry is looked for first: 16 bits, scaled to the number of slots, in which all of the
- * hash has a part. Its low bits alone would be partly the same for all entries of a segment, once
- * there are more than 2^16 segments.
+ * The first slot to probe: 16 bits mixed from the whole hash, scaled to the slot count. With more
+ * than 2^16 segments, the low 16 bits alone would be partly equal within a segment.
  */
 export function home(hash: number): number {
   return ((Math.imul(hash, 0x9e3779b1) >>> 16) * SLOTS) >>> 16;

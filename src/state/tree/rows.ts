@@ -29,16 +29,15 @@ const NO_WORDS = new Int32Array(0);
 const NO_FLOATS = new Float64Array(0);
 
 /**
- * Rows in chunks, the words beside them that few rows need, and the old images of both: every
- * change of a row is preceded by `save`, which is one comparison unless a transaction or an image
- * is in progress and lacks the row.
+ * The rows, in chunks, with their side tables and saved copies. Call `save` before every change to
+ * a row. It costs one comparison, unless a transaction or snapshot still needs a copy of that row.
  */
 export class Rows {
   readonly ints: Int32Array[] = [];
   readonly floats: Float64Array[] = [];
   readonly families: SideTable = new SideTable(FAMILY_WORDS);
   readonly extras: SideTable = new SideTable(EXTRA_WORDS);
-  /** Of znodes with data below them. Not in images: a loader counts anew. */
+  /** The data size of each znode's descendants. Not in snapshots; the loader recomputes it. */
   readonly sizes: SideTable = new SideTable(SIZE_WORDS);
   /** The lowest row in use; above 1 only in tests of large row numbers. */
   readonly first: Row;
@@ -52,7 +51,7 @@ export class Rows {
   readonly undo: RowSaves = new RowSaves();
   undoing = false;
   readonly imageSaves: RowSaves = new RowSaves();
-  /** Rows in [imageCursor, imageEnd) are still to be copied as they were when the image began. */
+  /** Rows in [imageCursor, imageEnd) are yet to be copied, as they were when the snapshot began. */
   imageCursor: Row = 0;
   imageEnd: Row = 0;
   /** Heads of the chains of saves, one per row chunk. */
@@ -108,7 +107,7 @@ export class Rows {
     return length === NAME_IS_LONG ? this.extras.get(row, LONG_NAME) : length;
   }
 
-  /** A row for a new znode, saved already. Its flags hold; its other fields are to be written. */
+  /** Allocates and saves a row. Its flags are valid, and the caller writes the other fields. */
   take(): Row {
     const row = this.free;
     if (row !== 0) {
@@ -120,7 +119,7 @@ export class Rows {
     assert(fresh <= ZNODES_MAX, 'no row number left');
     if (fresh >>> ROWS_PER_CHUNK_LOG2 >= this.ints.length) this.grow();
     this.end = fresh + 1;
-    // What an earlier, rolled-back use left there must not look like a znode to the next rollback.
+    // Clear what a rolled-back use left, or the next rollback would take it for a znode.
     this.setInt(fresh, PARENT, FREE);
     this.setInt(fresh, BLOB, 0);
     this.save(fresh);
@@ -132,7 +131,7 @@ export class Rows {
     this.adopt(new Uint8Array(ROWS_PER_CHUNK * ROW_BYTES));
   }
 
-  /** Appends a chunk as it lies there, at a multiple of 8. */
+  /** Appends a chunk without copying it. It must be 8-byte aligned. */
   adopt({ buffer, byteOffset }: Uint8Array): void {
     const ints = new Int32Array(buffer, byteOffset, ROWS_PER_CHUNK * ROW_WORDS);
     this.pushChunk(ints, new Float64Array(buffer, byteOffset, ROWS_PER_CHUNK * ROW_FLOATS));
@@ -146,7 +145,7 @@ export class Rows {
     this.sizes.addChunk();
   }
 
-  /** Gives a saved row back. */
+  /** Frees a row, which must be saved already. */
   give(row: Row): void {
     this.families.clear(row);
     this.extras.clear(row);
@@ -193,7 +192,7 @@ export class Rows {
     this.extras.read(row, target, at + FAMILY_WORDS);
   }
 
-  /** Gives a row the words beside it, as an image or the undo journal has them. */
+  /** Sets a row's side table words from a snapshot or the undo journal. */
   writeSides(row: Row, source: Int32Array, at: number): void {
     this.families.write(row, source, at);
     this.extras.write(row, source, at + FAMILY_WORDS);
@@ -210,7 +209,7 @@ export class Rows {
     this.undo.clear();
   }
 
-  /** Puts a row back as the undo journal has it; what the image knows of it stays known. */
+  /** Restores a row from the undo journal, but keeps its current `FLAG_IMAGE`. */
   restore(save: number): void {
     const page = this.undo.page(save);
     const from = this.undo.at(save) + 2;
@@ -232,7 +231,9 @@ export class Rows {
     this.savedFlags |= FLAG_IMAGE;
   }
 
-  /** Also when abandoned: rows that were saved and not copied lose their mark. */
+  /**
+   * Ends or abandons a snapshot. Clears `FLAG_IMAGE` on rows that were saved but not yet copied.
+   */
   stopImage(): void {
     for (let chunk = 0; chunk < this.imageHeads.length; chunk++) {
       for (let save = this.imageHeads[chunk] as number; save !== 0; ) {
@@ -252,9 +253,9 @@ export class Rows {
   }
 
   /**
-   * Copies rows [imageCursor, to), all of one chunk, as they were when the image began, and the
-   * words beside them; both targets begin with row `imageCursor`. Returns whether there are such
-   * words: if not, `sides` is left as it was.
+   * Copies rows [imageCursor, to) of one chunk, and their side table words, as they were when the
+   * snapshot began. Both targets start at row `imageCursor`. Returns false, and does not fill
+   * `sides`, if the chunk has no side table pages.
    */
   copyForImage(to: Row, target: Int32Array, sides: Int32Array): boolean {
     const from = this.imageCursor;

@@ -1,13 +1,13 @@
 import { ROW_WORDS, SIDE_WORDS, SIZE_WORDS } from './layout.ts';
 
-/** row, link, the row's words, those beside it. */
+/** Row number, link, the row's words, and its side table words. */
 export const SAVE_WORDS: number = 2 + ROW_WORDS + SIDE_WORDS + SIZE_WORDS;
 const SAVES_PER_PAGE_LOG2 = 9;
 const PAGE_MASK = (1 << SAVES_PER_PAGE_LOG2) - 1;
 
 /**
- * Old images of rows, numbered from 1. The undo journal reads them as a list, an image in progress
- * as one chain per row chunk; both need no more than "a row's words as they were".
+ * Saved copies of rows, numbered from 1. The undo journal uses them as a list, and a snapshot in
+ * progress as one chain per row chunk.
  */
 export class RowSaves {
   private readonly pages: Int32Array[] = [];
@@ -36,12 +36,12 @@ export class RowSaves {
     return this.page(save)[this.at(save) + 1] as number;
   }
 
-  /** Where the words from beside the row begin in the save's page. */
+  /** The offset of the side table words in the save's page. */
   sidesAt(save: number): number {
     return this.at(save) + 2 + ROW_WORDS;
   }
 
-  /** Copies a row in, without the words beside it, and returns the save's number. */
+  /** Copies a row, without its side table words, and returns the save's number. */
   add(row: number, link: number, ints: Int32Array, at: number): number {
     const save = this.take();
     const page = this.page(save);

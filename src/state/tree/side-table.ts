@@ -4,8 +4,8 @@ const NO_WORDS = new Int32Array(0);
 const TWO_32 = 4_294_967_296;
 
 /**
- * Words that most rows lack: there is a page of them only for the row chunks in which some row has
- * one that is not 0. A free row has zeros.
+ * Fields that are zero for most rows. A row chunk gets a page only when one of its rows has a
+ * non-zero field. A free row has zeros.
  */
 export class SideTable {
   private readonly words: number;
@@ -47,7 +47,7 @@ export class SideTable {
     return this.get(row, field) * TWO_32 + (this.get(row, field + 1) >>> 0);
   }
 
-  /** Each create and delete does so for all ancestors: nearly always the lower word is enough. */
+  /** Runs for every ancestor on each create and delete, so it usually touches only the low word. */
   addLong(row: Row, field: number, change: number): void {
     if (change === 0) return;
     const chunk = row >>> ROWS_PER_CHUNK_LOG2;

@@ -4,7 +4,7 @@ import type { Names } from './names.ts';
 /** "zookeeper" */
 const SYSTEM_NAME = Uint8Array.of(0x7a, 0x6f, 0x6f, 0x6b, 0x65, 0x65, 0x70, 0x65, 0x72);
 
-/** True if children of `parent` lie below /zookeeper, and so count nothing in the digest. */
+/** True if the children of `parent` are below /zookeeper, and so excluded from the digest. */
 export function isSystemParent(names: Names, parent: Row): boolean {
   const rows = names.rows;
   if (parent === 0) return false;

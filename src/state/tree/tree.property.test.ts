@@ -111,11 +111,11 @@ describe('a tree does what the naive model does', () => {
     run({ seed: SEED }, 300, 15, 60);
   });
 
-  test('and images written meanwhile show the moment at which they began', () => {
+  test('and snapshots written meanwhile show the moment at which they began', () => {
     run({ seed: SEED }, 400, 24, 60);
   });
 
-  test('also where they move what lies in chunks that are mostly holes', () => {
+  test('also when they compact sparse chunks', () => {
     run({ seed: SEED }, 150, 24, 8, (walker) => walker.leaveHoles());
   });
 

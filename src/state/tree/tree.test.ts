@@ -212,7 +212,7 @@ describe('a transaction', () => {
     expect(tree.bytesUsed - bytes).toBeLessThan(900_000);
   });
 
-  test('cannot hold another, nor a list made or dropped, nor an image begun', () => {
+  test('cannot nest, create or drop a list, or start a snapshot', () => {
     const tree = makeTree();
     const list = tree.newList();
     tree.begin();
@@ -227,7 +227,7 @@ describe('a transaction', () => {
   });
 });
 
-test('nothing that would damage the tree is done', () => {
+test('operations that would corrupt the tree are refused', () => {
   const tree = makeTree();
   const row = add(tree, tree.root, 'a');
   add(tree, row, 'b');

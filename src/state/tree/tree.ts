@@ -60,22 +60,21 @@ const NO_BYTES = new Uint8Array(0);
 export interface TreeOptions {
   /** Key of the path hash: random, so that no client can choose paths that collide. */
   readonly seed: readonly [number, number];
-  /** What the tree may take before `isFull`. */
+  /** The memory use at which `isFull` becomes true. */
   readonly maxBytes?: number;
   /**
-   * False: what an image's znodes hold (times, characters of names, digests) is believed, and only
-   * that they hang together is checked: that takes a third less time. For images whose bytes have
-   * been checked already.
+   * If false, the loader checks a snapshot's structure but trusts its times, name characters and
+   * digests, which saves a third of the time. For snapshots whose checksums are already verified.
    */
   readonly verifyContent?: boolean;
-  /** Nobody uses the memory of an image's slices again: the tree may leave chunks there. */
+  /** The caller does not reuse the memory of a snapshot's slices, so the tree may keep it. */
   readonly keepsSlices?: boolean;
   /** The lowest row and chunk numbers, so that tests can reach large ones. */
   readonly firstRow?: Row;
   readonly firstChunk?: number;
 }
 
-/** The znodes. `README.md` says how they lie in memory. */
+/** The znodes. `README.md` describes their layout in memory. */
 export class Tree extends Znodes implements Parts {
   readonly root: Row;
   /** Znodes, the root included. */
@@ -91,7 +90,7 @@ export class Tree extends Znodes implements Parts {
   private readonly keyLow: number;
   private readonly keyHigh: number;
   private image: TreeImage | null = null;
-  /** Where data came from last: an entry's commands lie in one buffer, which takes one view. */
+  /** Caches the view of the last data source, since an entry's commands share one buffer. */
   private source: Uint8Array = NO_BYTES;
   private sourceView: DataView = viewOf(NO_BYTES);
   private countBefore = 0;
@@ -160,7 +159,7 @@ export class Tree extends Znodes implements Parts {
     return this.index.find(hash, bytes, from, to);
   }
 
-  /** What `find` returns, for a path whose last slash is at `slash` and what is before it `parent`. */
+  /** Like `find`, given the path's last slash and the row of its parent. */
   findChild(parent: Row, bytes: Uint8Array, from: number, slash: number, to: number): Row {
     // The root, and malformed paths with an empty name: "/", "//a", "/a/".
     if (slash + 1 === to || slash === from + 1) return this.find(bytes, from, to);
@@ -169,7 +168,7 @@ export class Tree extends Znodes implements Parts {
     return this.index.findChild(hash, parent, bytes, slash + 1, to);
   }
 
-  /** Adds a child that is not there; the parent's cversion and pzxid are the caller's. */
+  /** Adds a child, which must not exist. The caller updates the parent's cversion and pzxid. */
   insert(
     parent: Row,
     name: Uint8Array,
@@ -207,7 +206,7 @@ export class Tree extends Znodes implements Parts {
     return row;
   }
 
-  /** A row with name and data, zeros elsewhere, found by its path. */
+  /** Allocates and indexes a row with this name and data, and zeros in the other fields. */
   private place(
     parent: Row,
     hash: number,
@@ -259,7 +258,7 @@ export class Tree extends Znodes implements Parts {
   }
 
   /**
-   * Adds to the descendants of `from` and of all above it, and to their data; returns the length of
+   * Adjusts the descendant count and data size of `from` and its ancestors. Returns the length of
    * its path.
    */
   private climb(from: Row, count: number, bytes: number): number {
@@ -277,7 +276,7 @@ export class Tree extends Znodes implements Parts {
     return length;
   }
 
-  /** Removes a leaf that is on no list; the parent's pzxid is the caller's. */
+  /** Removes a leaf that is on no list. The caller updates the parent's pzxid. */
   remove(row: Row): void {
     const rows = this.rows;
     assert(row !== this.root && rows.isLive(row), 'removed the root or a missing znode');
@@ -360,7 +359,7 @@ export class Tree extends Znodes implements Parts {
     copyWords(this.sourceView, from, from + length, target, views[chunk] as DataView, at);
   }
 
-  /** Gives the row a blob with room for `size` bytes of data behind its name. */
+  /** Moves the row's name to a new blob, with space for `size` bytes of data after it. */
   private moveName(row: Row, nameLength: number, size: number): void {
     const { rows, arena } = this;
     const old = arena.chunks[rows.int(row, BLOB_CHUNK)] as Uint8Array;
@@ -433,7 +432,7 @@ export class Tree extends Znodes implements Parts {
     return this.lists.make();
   }
 
-  /** Of a list that is empty. */
+  /** The list must be empty. */
   dropList(list: number): void {
     this.lists.drop(list);
   }
@@ -479,12 +478,12 @@ export class Tree extends Znodes implements Parts {
     this.digest.settleMany();
   }
 
-  /** The tree as it is now, to be written in slices while it changes. One at a time. */
+  /** Starts a snapshot of the tree as it is now. Only one may be in progress. */
   beginImage(): TreeImage {
     assert(this.image === null || this.image.isOver, 'a snapshot is already in progress');
     this.digest.settle();
-    // What the image moves takes memory twice for a while: that must not make the tree full. If it
-    // is, or nearly, a little is moved all the same, or it would stay so.
+    // Compaction temporarily doubles the memory of what it moves, which must not fill the tree. A
+    // nearly full tree still moves a little, or it would never shrink.
     const { bytesUsed } = this;
     const movableBytes = Math.max((this.maxBytes - bytesUsed) / 2, bytesUsed / 32);
     this.image = new TreeImage(this, this, movableBytes);

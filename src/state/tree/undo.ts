@@ -11,14 +11,14 @@ import {
 import type { Parts } from './parts.ts';
 
 /**
- * One transaction: the rows' old images, and the blobs that they still own. Undoing puts the rows
- * back, links, free rows and all; the index follows from what is live before and after.
+ * The undo journal of one transaction: the rows' old contents, and the blobs that those refer to. A
+ * rollback restores the rows, including links and free rows, and updates the index to match.
  */
 export class Undo {
   private readonly parts: Parts;
   private rowsFree: Row = 0;
   private rowsEnd: Row = 0;
-  /** Chunk and offset of blobs that rows gave up, but had before the transaction. */
+  /** Chunk and offset of older blobs that the transaction released. They are freed at commit. */
   private readonly givenUp: number[] = [];
 
   constructor(parts: Parts) {

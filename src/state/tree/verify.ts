@@ -56,8 +56,8 @@ export interface VerifyOptions {
 }
 
 /**
- * Checks all that the tree relies on, and builds what an image leaves out: the free rows, the free
- * slots, the path hashes under this process's own key, the index. Yields every `STEP_ROWS` znodes.
+ * Checks the tree's invariants, and rebuilds what a snapshot omits: free rows, free slots, the path
+ * hashes under this process's key, and the index. Yields every `STEP_ROWS` znodes.
  */
 export function* verify(
   parts: Parts,
@@ -85,9 +85,9 @@ export function* verify(
   return { root, count, dataBytes };
 }
 
-/** Given the number of rows that were met in the tree, returns how many hold a znode. */
+/** Rebuilds the free list, and returns the number of live rows. `met` rows are reachable. */
 function freeRows(rows: Rows, met: number): number {
-  // Nothing to look for, mostly: a pass over the rows is a tenth of the time that loading takes.
+  // Usually no row is free. Skipping the pass saves a tenth of the load time.
   if (met === rows.end - rows.first) return met;
   let live = 0;
   for (let row = rows.end - 1; row >= rows.first; row--) {
@@ -111,8 +111,9 @@ interface Family {
 }
 
 /**
- * From the root down. Each row met names as parent the row under which it is met, and as previous
- * sibling the one before it, so none is met twice; as many are met as live, so none is left out.
+ * Traverses the tree from the root. Each row must name the parent and previous sibling through
+ * which it was reached, so none is visited twice. The count must equal the live rows, so none is
+ * missed.
  */
 class Walk {
   private readonly parts: Parts;
@@ -121,9 +122,9 @@ class Walk {
   private readonly keyLow: number;
   private readonly keyHigh: number;
   private readonly verifyContent: boolean;
-  /** Met, with children that are not: a row and the length of its path. */
+  /** Visited rows whose children are not: pairs of row and path length. */
   private readonly parents: number[] = [];
-  /** Rows whose children have been met, each behind its own parent. */
+  /** Rows whose children have been visited, each after its own parent. */
   private readonly done: Row[] = [];
   /** The siblings that `enterRun` met last. */
   private readonly run: Int32Array = new Int32Array(RUN_ROWS);
@@ -153,7 +154,7 @@ class Walk {
     return this.dataBytes;
   }
 
-  /** From the deepest up: what lies below a row lies below its parent, too. */
+  /** Adds each row's descendant size to its parent's, children first. */
   private sumSizes(): void {
     const { rows } = this.parts;
     const { sizes } = rows;
@@ -180,7 +181,7 @@ class Walk {
     this.enterFamily(root, 0);
   }
 
-  /** Keeps a row with children for later; one without must not count any. */
+  /** Queues a row that has children. A leaf's counts must be zero. */
   private enterFamily(row: Row, pathLength: number): void {
     const { families } = this.parts.rows;
     if (families.get(row, FIRST_CHILD) !== 0) {
@@ -271,7 +272,7 @@ class Walk {
     }
   }
 
-  /** What the row says of its znode, beyond where things lie. */
+  /** Checks a znode's content: its zxids, times, name and digest. */
   private verifyZnode(row: Row, prefix: number | null): void {
     const { rows, names, digest } = this.parts;
     const floats = rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;

@@ -17,13 +17,13 @@ import { Tree, type TreeOptions } from './tree.ts';
 export const LISTS = 3;
 const NO_BYTES = new Uint8Array(0);
 const DATA_LENGTHS = [-1, 0, 1, 8, 90, 100, 104, 105, 120, 3000, 33_000, 270_000];
-/** The last two, with the digit behind them: the longest whose length a row holds, and the next. */
+/** With their digit suffix, the last two are the longest name length in a row, and one more. */
 const NAMES = [
   ...['a', 'b', 'zookeeper', 'x'.repeat(9), 'ä€😀', 'n'.repeat(130)],
   ...['l'.repeat(NAME_IS_LONG - 2), 'm'.repeat(NAME_IS_LONG - 1)],
 ];
 const LAST = 0x7fffffff;
-/** More than an image leaves alone. */
+/** Enough sparse chunks for a snapshot to compact them. */
 const SPARSE_CHUNKS = 170;
 const BLOBS_PER_CHUNK: number = CHUNK_BYTES / SLAB_MAX_BYTES;
 
@@ -44,7 +44,7 @@ export class Walker {
   private loader: TreeLoader | null = null;
   private imaged: Model | null = null;
   private imagedDigest: readonly number[] = [];
-  /** Trees loaded from images, with what each has to be equal to. */
+  /** Trees loaded from snapshots, each with its expected content. */
   readonly loaded: { tree: Tree; model: Model; digest: readonly number[] }[] = [];
 
   constructor(options: TreeOptions) {
@@ -114,7 +114,7 @@ export class Walker {
     this.node(parent).children.unshift(name);
   }
 
-  /** Adds znodes and removes all but one of each chunk: the next image moves what is left. */
+  /** Adds znodes and removes all but one per chunk, so that the next snapshot compacts. */
   leaveHoles(): void {
     for (let i = 0; i < SPARSE_CHUNKS * BLOBS_PER_CHUNK; i++) {
       this.add('', `hole${i}`, new Uint8Array(SLAB_MAX_BYTES - 100).fill(i), i);
@@ -227,7 +227,7 @@ export class Walker {
   writeImage(maxBytes: number): boolean {
     const slice = this.image?.next(maxBytes) ?? null;
     if (slice !== null) {
-      // Cut anywhere: a slice's end means nothing to the loader.
+      // Split the slice anywhere, because the loader must not depend on its boundaries.
       const cut = slice.length % 97;
       this.loader?.accept(slice.subarray(0, cut));
       this.loader?.accept(slice.subarray(cut));

@@ -34,7 +34,7 @@ const SLASH = 0x2f;
 const CONTAINER_OWNER_HIGH: number = 0x80000000 | 0;
 const TTL_TOP_BYTE = 0xff;
 const TWO_32 = 4_294_967_296;
-/** A Stat on the wire (protocol document 4). */
+/** The size of a Stat on the wire. */
 const STAT_BYTES = 68;
 
 /** What can be read of a znode, given its row. */
