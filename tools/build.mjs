@@ -1,9 +1,10 @@
-// Bundles each entry point into one file under dist/, its modules side by side in one scope. The
-// libraries for logs stay outside, and load when a server begins to log.
+// Bundles each entry point into one file under dist/, its modules side by side in one scope. Every
+// library but koffi is bundled, so that an installation is one package.
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
 import { buildConsole } from './build-console.mjs';
+import { noticesOf } from './notices.mjs';
 
 const entries = {
   server: 'src/entry/embedded.ts',
@@ -13,43 +14,61 @@ const entries = {
   client: 'src/entry/client.ts',
   'client-browser': 'src/entry/client-browser.ts',
 };
-const builtAt = { QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()) };
-/** The server loads HTTP on demand, from a bundle of its own. */
-const separateHttp = {
-  name: 'separate-http',
-  resolveDynamicImport: (id) => (id === './http.ts' ? { id: './http.cjs', external: true } : null),
+/** Loaded on first use, each from a file of its own, because they would slow every start. */
+const libraries = {
+  pino: 'lib/pino',
+  'pino-pretty': 'lib/pino-pretty',
+  '@peculiar/x509': 'lib/x509',
+  'reflect-metadata': 'lib/reflect-metadata',
+  'node-forge': 'lib/node-forge',
 };
+const constants = {
+  QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()),
+  QUOLL_FORGE_MODULE: JSON.stringify(`./${libraries['node-forge']}.cjs`),
+};
+const separateFiles = {
+  name: 'separate-files',
+  resolveDynamicImport(id) {
+    const name = id === './http.ts' ? 'http' : libraries[id];
+    return name === undefined ? null : { id: `./${name}.cjs`, external: true };
+  },
+};
+const moduleIds = [];
 
-mkdirSync('dist', { recursive: true });
+mkdirSync('dist/lib', { recursive: true });
 // What src/cli/launch.ts keeps of earlier programs.
 for (const name of readdirSync('dist')) if (name.endsWith('.cache')) rmSync(`dist/${name}`);
-for (const [name, input] of Object.entries(entries)) write(name, await bundle(input, builtAt));
+for (const [name, input] of Object.entries(entries)) write(name, await bundle(input, constants));
 // For loaders that cannot require an ES module, such as Jest's. Node.js itself takes the ES module
 // through the `module-sync` condition, so `import` and `require` share one set of error classes.
 for (const [name, input] of Object.entries(entries)) {
-  if (name !== 'server-thread') write(name, await bundle(input, builtAt, 'cjs'), 'cjs');
+  if (name !== 'server-thread') await writeWithoutMap(name, input, constants);
 }
-write('http', await bundle('src/entry/http.ts', builtAt, 'cjs'), 'cjs');
-const program = await bundle('src/cli/main.ts', builtAt, 'cjs');
+write('http', await bundle('src/entry/http.ts', constants, 'cjs'), 'cjs');
+const program = await bundle('src/cli/main.ts', constants, 'cjs');
 const hash = writeProgram(program);
 // CommonJS too: Node.js takes 13 ms more to start a module.
 const launched = { QUOLL_PROGRAM_HASH: JSON.stringify(hash) };
 write('quoll', await bundle('src/cli/launch.ts', launched, 'cjs'), 'cjs');
 chmodSync('dist/quoll.cjs', 0o755);
+for (const [library, name] of Object.entries(libraries)) await writeWithoutMap(name, library, {});
 await buildConsole();
+writeFileSync('dist/THIRD-PARTY-NOTICES.txt', noticesOf(moduleIds));
 
 async function bundle(input, define, format = 'esm') {
   const { output } = await build({
     input,
     platform: 'node',
     transform: { define },
-    external: [/^node:/, 'koffi', 'pino', 'pino-pretty', '@peculiar/x509', 'reflect-metadata'],
-    plugins: [separateHttp],
+    external: [/^node:/, 'koffi'],
+    plugins: [separateFiles],
     logLevel: 'warn',
     write: false,
     output: {
       format,
       sourcemap: 'hidden',
+      // The maps serve stack traces. With the sources, they would double the package's size.
+      sourcemapExcludeSources: true,
       codeSplitting: false,
       // Scripts have no import() without a flag of Node.js.
       dynamicImportInCjs: false,
@@ -57,6 +76,7 @@ async function bundle(input, define, format = 'esm') {
       comments: false,
     },
   });
+  moduleIds.push(...output[0].moduleIds);
   return output[0];
 }
 
@@ -64,6 +84,10 @@ function write(name, { code, map }, extension = 'js') {
   const file = `${name}.${extension}`;
   writeFileSync(`dist/${file}`, `${code}//# sourceMappingURL=${file}.map\n`);
   writeFileSync(`dist/${file}.map`, JSON.stringify(map));
+}
+
+async function writeWithoutMap(name, input, define) {
+  writeFileSync(`dist/${name}.cjs`, (await bundle(input, define, 'cjs')).code);
 }
 
 /** The command line, as a function of `require` that src/cli/launch.ts calls; the result names it. */

@@ -1,6 +1,6 @@
 // Installs the package in each supported way, and uses it from Jest, CommonJS TypeScript and Bun.
 // Needs `npm run build` and the npm registry. The git installs take the last commit.
-//   node test/package/install.mjs [tarball] [git] [tools]
+//   node test/package/install.mjs [tarball] [git] [tools] [contents]
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,8 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -21,6 +23,8 @@ import { promisify } from 'node:util';
 
 /** The TypeScript version is the minimum that docs/client/client.md states. */
 const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.6.3', '@types/node@20.17.6'];
+/** On disk, without the optional koffi. */
+const INSTALLED_BYTES_MAX = 20_000_000;
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
 const TYPESCRIPT_PROGRAM = `
 import { connect } from 'quoll';
@@ -124,6 +128,59 @@ async function checkTools(tarball) {
   );
 }
 
+/** Returns the first log line of a server whose key store needs node-forge. */
+async function firstLogLine(project, quoll, format) {
+  const keyStore = join(root, 'src/security/tls/testdata/keytool.p12');
+  const args = [
+    ...['serve', '--client-port', '0', '--data-dir', format, '--log-format', format],
+    ...['-DsecureClientPort=0', '-DsecureClientPortAddress=127.0.0.1', '-Dssl.clientAuth=none'],
+    ...[`-Dssl.keyStore.location=${keyStore}`, '-Dssl.keyStore.password=changeit'],
+  ];
+  const server = spawn(quoll, args, { cwd: project, timeout: 60_000 });
+  const closed = once(server, 'close');
+  try {
+    await readyAddress(server);
+    for await (const line of createInterface(server.stderr)) {
+      assert.doesNotMatch(line, /cannot load the logging library/);
+      return line;
+    }
+  } finally {
+    server.kill();
+    server.stderr.resume();
+    await closed;
+  }
+}
+
+async function checkContents(tarball) {
+  const project = newProject('contents');
+  const modules = join(project, 'node_modules');
+  const dist = join(modules, 'quoll/dist');
+  await run(project, 'npm', ...INSTALL, '--omit=optional', tarball);
+  const bytes = Number.parseInt(await run(project, 'du', '-sk', modules), 10) * 1024;
+  await check(`one package of ${(bytes / 1e6).toFixed(1)} MB`, () => {
+    const packages = readdirSync(modules).filter((name) => /^\w/.test(name));
+    assert.deepEqual(packages, ['quoll']);
+    assert(bytes < INSTALLED_BYTES_MAX, `the limit is ${INSTALLED_BYTES_MAX / 1e6} MB`);
+  });
+  await check('every bundled library has its licence notice', () => {
+    const read = (name) => readFileSync(join(dist, name), 'utf8');
+    const maps = readdirSync(dist).filter((name) => name.endsWith('.map'));
+    const sources = maps.flatMap((name) => JSON.parse(read(name)).sources).join('\n');
+    const mapped = sources.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+/g);
+    // These have no source map. The last two are dependencies of dependencies.
+    const bundled = [...mapped, 'pino', 'node-forge', '@peculiar/x509', 'sonic-boom', 'asn1js'];
+    const notices = read('THIRD-PARTY-NOTICES.txt');
+    for (const name of new Set(bundled)) assert(notices.includes(`=\n${name} `), name);
+  });
+  await check('the libraries that load on first use', async () => {
+    const quoll = join(modules, '.bin/quoll');
+    await run(project, quoll, 'certs');
+    assert.match(readFileSync(join(project, 'quoll-certs/ca.pem'), 'utf8'), /BEGIN CERTIFICATE/);
+    assert.match(await firstLogLine(project, quoll, 'pretty'), /^\[[\d:.]+\] .*(INFO|WARN)/);
+    assert.equal(typeof JSON.parse(await firstLogLine(project, quoll, 'json')).msg, 'string');
+  });
+}
+
 try {
   const packed = await run(
     root,
@@ -139,6 +196,7 @@ try {
     tarball: () => checkInstalls('tarball', tarball),
     git: () => checkInstalls('git', `git+${pathToFileURL(root)}`),
     tools: () => checkTools(tarball),
+    contents: () => checkContents(tarball),
   };
   const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(groups);
   await Promise.all(names.map((name) => groups[name]()));

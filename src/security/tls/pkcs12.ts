@@ -2,6 +2,10 @@ import { once } from 'node:events';
 import { CredentialsError, wrongPassword } from './credentials-error.ts';
 import type { StoreContents } from './store-contents.ts';
 
+/** Set by `tools/build.mjs` to its bundle of node-forge; absent when the sources run as they are. */
+declare const QUOLL_FORGE_MODULE: string | undefined;
+const FORGE_MODULE = typeof QUOLL_FORGE_MODULE === 'string' ? QUOLL_FORGE_MODULE : 'node-forge';
+
 /** A corrupt iteration count could otherwise keep the thread busy for hours. */
 const DECODE_MS_MAX = 30_000;
 
@@ -48,7 +52,7 @@ export async function readPkcs12(
 
 async function decode(bytes: Buffer, password: string): Promise<Bag[]> {
   const { Worker } = process.getBuiltinModule('node:worker_threads');
-  const forge = require.resolve('node-forge');
+  const forge = require.resolve(FORGE_MODULE);
   const workerData = { forge, bytes: bytes.toString('latin1'), password };
   const worker = new Worker(DECODER, { eval: true, execArgv: [], workerData });
   try {

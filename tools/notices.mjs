@@ -1,0 +1,22 @@
+// The licence notices of the libraries in the bundles, derived from the bundles' module lists.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const PACKAGE_DIRECTORY = /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
+
+function noticeOf(directory) {
+  const read = (name) =>
+    readFileSync(join(directory, name), 'utf8').replaceAll('\r\n', '\n').trim();
+  const { name, version, license } = JSON.parse(read('package.json'));
+  const files = readdirSync(directory).filter((file) => /^(licen[sc]e|copying|notice)/i.test(file));
+  if (files.length === 0) throw new Error(`cannot bundle ${name}: it has no licence file`);
+  return [`${name} ${version} (${license})`, ...files.sort().map(read)].join('\n\n');
+}
+
+/** The text for every package that has a module among `moduleIds`. */
+export function noticesOf(moduleIds) {
+  const directories = new Set([...moduleIds].flatMap((id) => PACKAGE_DIRECTORY.exec(id) ?? []));
+  const notices = new Set([...directories].map(noticeOf).sort());
+  const title = 'Quoll includes these libraries, under the following licences.';
+  return `${[title, ...notices].join(`\n\n${'='.repeat(80)}\n`)}\n`;
+}
