@@ -138,6 +138,16 @@ export class ProcessStatus implements ServerStatus {
     this.sample();
   }
 
+  /** The server starts over, possibly with other data and in another role. */
+  detach(): void {
+    this.enter('starting');
+    this.instance = null;
+    this.ensemble = null;
+    this.gossip = null;
+    this.clients = null;
+    this.storage = unopenedStorage();
+  }
+
   stop(): void {
     if (this.phase === 'stopped') return;
     this.phase = 'stopped';

@@ -11,10 +11,13 @@ export function markExported(disk: Disk, dataDir: string): Promise<void> {
   return writeMarker(disk, pathsOf(dataDir).own, NAME, TEXT);
 }
 
-export async function refuseExported(disk: Disk, dataDir: string): Promise<void> {
+export async function isExported(disk: Disk, dataDir: string): Promise<boolean> {
+  return (await listIfThere(disk, pathsOf(dataDir).own)).includes(NAME);
+}
+
+export function exportedError(dataDir: string): Error {
   const { own } = pathsOf(dataDir);
-  if (!(await listIfThere(disk, own)).includes(NAME)) return;
-  throw unusable(
+  return unusable(
     dataDir,
     'the data was exported to ZooKeeper, which may have newer writes',
     `To serve it anyway, stop ZooKeeper and remove ${own}/${NAME}. To take over again, move the "quoll" directories away`,

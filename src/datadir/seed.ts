@@ -128,31 +128,43 @@ export function writeSeed(
 /** Empties a seeded directory, because the ensemble was created from the seed of a peer. */
 export async function discardSeed(disk: Disk, dataDir: string): Promise<void> {
   await mark(disk, dataDir, `${DISCARD} ${SPENT.kind}`);
-  await recoverSeed(disk, dataDir);
+  await finishSeedStep(disk, dataDir, 'discard-unused');
 }
 
-/** Finishes an interrupted step and returns the directory's seed; null if it never had one. */
-export async function recoverSeed(disk: Disk, dataDir: string): Promise<Seed | null> {
-  const { own } = pathsOf(dataDir);
-  const text = await readMarker(disk, own, MARKER);
+export type InterruptedSeedStep =
+  /** A take-over has written part of its result, and must be repeated. */
+  | 'discard-partial'
+  /** The ensemble was created from the seed of a peer. */
+  | 'discard-unused'
+  /** The ensemble was created from this seed, and the marker does not say so yet. */
+  | 'mark-spent';
+
+export type SeedMarker = Seed | InterruptedSeedStep;
+
+/** Null if the directory never had a seed. */
+export async function readSeedMarker(disk: Disk, dataDir: string): Promise<SeedMarker | null> {
+  const text = await readMarker(disk, pathsOf(dataDir).own, MARKER);
   if (text === null) return null;
+  const [kind, ...fields] = text.trim().split(' ');
+  if (kind === DISCARD) return fields.length === 0 ? 'discard-partial' : 'discard-unused';
+  const seed = seedOf(kind, fields.map(Number));
+  if (seed === null || seed.kind === 'spent') return SPENT;
+  const isNewest = (await snapshotsIn(disk, dataDir)).at(-1) === snapshotName(SEED_SLOT);
+  return isNewest ? seed : 'mark-spent';
+}
+
+export async function finishSeedStep(
+  disk: Disk,
+  dataDir: string,
+  step: InterruptedSeedStep,
+): Promise<void> {
+  const { own } = pathsOf(dataDir);
   // The process that wrote the marker may have failed before this fsync.
   await disk.syncDirectory(own);
-  const [kind, ...fields] = text.trim().split(' ');
-  if (kind === DISCARD) {
-    await removeSeedFiles(disk, dataDir);
-    if (fields.length === 0) {
-      await disk.remove(`${own}/${MARKER}`);
-      await disk.syncDirectory(own);
-      return null;
-    }
-  } else {
-    const seed = seedOf(kind, fields.map(Number));
-    if (seed === null || seed.kind === 'spent') return SPENT;
-    if ((await snapshotsIn(disk, dataDir)).at(-1) === snapshotName(SEED_SLOT)) return seed;
-  }
-  await writeSeed(disk, dataDir, SPENT);
-  return SPENT;
+  if (step !== 'mark-spent') await removeSeedFiles(disk, dataDir);
+  if (step !== 'discard-partial') return writeSeed(disk, dataDir, SPENT);
+  await disk.remove(`${own}/${MARKER}`);
+  await disk.syncDirectory(own);
 }
 
 async function mark(disk: Disk, dataDir: string, text: string): Promise<void> {

@@ -73,19 +73,24 @@ export class ClientListener {
    * a host keeps the configured one, so that it does not expose the port on other interfaces.
    */
   async moveTo(main: ClientAddress | null, extra: ClientAddress | null): Promise<Error[]> {
-    const { clientPortAddress, clientPort, dataDir } = this.config;
+    const { clientPortAddress, clientPort } = this.config;
     const first = main ?? { host: undefined, port: clientPort };
     const all = extra === null || extra.port === first.port ? [first] : [first, extra];
     this.wanted = all.map(({ host = clientPortAddress, port }) => ({ host, port }));
     const before = this.sockets.first;
     const errors = await this.listen();
     if (this.sockets.first === before) return errors;
+    this.io.logger.info({ address: this.address, port: this.port }, 'client port moved');
+    await this.writeLocalAccess();
+    return errors;
+  }
+
+  /** Tells commands on this machine where the server listens. */
+  async writeLocalAccess(): Promise<void> {
     const { disk, logger, localToken: token } = this.io;
     const { address, port } = this;
-    logger.info({ address, port }, 'client port moved');
-    if (token !== undefined)
-      await writeLocalAccess(disk, dataDir, { address, port, token }, logger);
-    return errors;
+    if (token === undefined) return;
+    await writeLocalAccess(disk, this.config.dataDir, { address, port, token }, logger);
   }
 
   /** Throws unless the server is listening. */

@@ -1,20 +1,14 @@
-import type { ProcessStatus } from '../admin/process-status.ts';
+import { ProcessStatus } from '../admin/process-status.ts';
 import { errorOf } from '../base/error-of.ts';
+import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { Recovered } from '../datadir/recover.ts';
-import { sleep } from '../io/clock.ts';
-import { isDiskError } from '../io/disk.ts';
 import type { Expiring } from '../replica/leadership.ts';
-import type { State } from '../state/state.ts';
-import type { Storage } from '../storage/storage.ts';
-import { isFormatted } from '../storage/superblock.ts';
-import type { ClientListener } from './client-listener.ts';
-import { DataDirectory } from './disk/data-directory.ts';
-import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
-import { ReplicaInstance } from './instance/replica-instance.ts';
+import { SaslService } from '../security/sasl/service.ts';
+import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
-import { genesisOf } from './roles/bootstrap.ts';
-import type { ServerRole } from './roles/role.ts';
+import type { RoleRunner } from './role-runner.ts';
+import { startRole } from './startup/act.ts';
+import type { StartOver, StartOverRequest } from './startup/start-over.ts';
 
 export interface RunningServer {
   readonly address: string;
@@ -23,55 +17,43 @@ export interface RunningServer {
   readonly securePort?: number | null;
   /** Null while the HTTP port is closed. */
   readonly httpUrl?: string | null;
-  /** Answers what was accepted, writes a snapshot, closes. What fails meanwhile `done` tells. */
+  /** Answers the accepted requests, writes a snapshot and closes. `done` reports any failure. */
   close(): Promise<void>;
-  /** Reads files again that may change while it runs: cluster keys and certificates. */
+  /** Reloads the files that may change while the server runs: cluster keys and certificates. */
   reload(): Promise<void>;
-  /** Resolves once the server can answer: an ensemble needs a leader first. */
+  /** Resolves once the server can answer. In an ensemble, that takes a leader. */
   serving(): Promise<void>;
-  /** Ends a session as if its client had been silent for too long. */
+  /** Ends a session as if it had timed out. */
   expireSession(high: number, low: number): Expiring;
-  /** Settles when the server has ended: with null after `close`, with the error that stopped it. */
+  readonly startOver: StartOver;
+  /** Resolves when the server has ended: with null after `close`, or with the error that stopped it. */
   readonly done: Promise<Error | null>;
 }
 
-/** Runs one replica instance at a time; installing the snapshot of a peer starts the next. */
+/** Owns the client and HTTP ports, the credentials and the status, and runs one role at a time. */
 export class ServerProcess implements RunningServer {
   readonly done: Promise<Error | null>;
-  private settle: (error: Error | null) => void = () => {};
+  private resolveDone: (error: Error | null) => void = () => {};
   private readonly config: ServerConfig;
-  private readonly io: Io;
-  private readonly role: ServerRole;
+  private io: Io;
   private readonly status: ProcessStatus;
-  private readonly directory: DataDirectory;
-  private instance: ReplicaInstance | null = null;
-  private storage: Storage | null = null;
   private readonly listener: ClientListener;
-  private readonly closing = new AbortController();
-  private hasFailed = false;
-  private pendingRestart: Promise<void> = Promise.resolve();
+  private readonly ending = new AbortController();
+  private runner: RoleRunner | null = null;
+  /** The start in progress. Never rejects. */
+  private starting: Promise<unknown> = Promise.resolve();
+  private httpOpened: Promise<void> | undefined;
+  private isClosing = false;
 
-  constructor(
-    config: ServerConfig,
-    io: Io,
-    role: ServerRole,
-    status: ProcessStatus,
-    listener: ClientListener,
-  ) {
+  constructor(config: ServerConfig, io: Io) {
     this.config = config;
     this.io = io;
-    this.role = role;
-    this.status = status;
-    this.directory = new DataDirectory(config, io, role);
-    this.listener = listener;
+    this.status = new ProcessStatus(config, io.clock, io.process);
+    this.listener = new ClientListener(config, io, this.status);
+    this.status.tls = (service) => io.security?.status(service) ?? null;
+    this.status.securePort = () => this.listener.securePort;
     this.done = new Promise((resolve) => {
-      this.settle = (error) => {
-        status.stop();
-        void Promise.all([listener.close(), io.audit?.stop(), io.http?.close()]).then(() =>
-          resolve(error),
-        );
-        io.peerSecurity?.stop();
-      };
+      this.resolveDone = resolve;
     });
   }
 
@@ -91,139 +73,133 @@ export class ServerProcess implements RunningServer {
     return this.io.http?.url ?? null;
   }
 
-  /** `written` is the state of the newest snapshot, if it is still in memory. */
-  async start(written?: State): Promise<void> {
-    const { role, config, io, status, directory } = this;
-    const hasData = await isFormatted(io.disk, `${config.dataDir}/quoll`);
-    if (!hasData) status.enter('bootstrapping');
-    const clusterId = hasData ? null : await role.discoverClusterId();
-    status.enter('recovering');
-    let storage = await directory.open(clusterId);
-    this.storage = storage;
+  async start(): Promise<void> {
     try {
-      const recovered = await directory.recover(storage, io.stopped, written);
-      status.enter('bootstrapping');
-      let bootstrapped = await role.bootstrap(storage, recovered);
-      // Bootstrap has installed the snapshot of a peer.
-      if (storage.snapshots.newestSlot > bootstrapped.applied.slot) {
-        this.storage = null;
-        await storage.close();
-        storage = await directory.open(null);
-        this.storage = storage;
-        bootstrapped = await directory.recover(storage, io.stopped);
-      }
-      await this.listener.ensureOpen();
-      await this.startInstance(storage, bootstrapped);
+      this.io.onStatus?.(this.status);
+      await this.loadCredentials();
+      const started = this.startRole(this.io);
+      this.starting = started.catch(() => {});
+      await started;
+      this.io.audit?.start();
     } catch (error) {
-      await this.storage?.close();
+      this.status.stop();
+      this.io.keyFile?.stop();
+      await this.closePorts();
       throw error;
     }
   }
 
   async serving(): Promise<void> {
-    await this.instance?.serving();
+    await this.starting;
+    await this.runner?.instance?.serving();
   }
 
   async reload(): Promise<void> {
-    await Promise.all([
-      this.io.keyFile?.reload(),
-      this.io.security?.reload(),
-      this.io.http?.reload(),
-    ]);
+    const { keyFile, security, http } = this.io;
+    await Promise.all([keyFile?.reload(), security?.reload(), http?.reload()]);
   }
 
   expireSession(high: number, low: number): Expiring {
-    return this.instance?.expireSession(high, low) ?? 'notLeading';
+    return this.runner?.instance?.expireSession(high, low) ?? 'notLeading';
+  }
+
+  startOver(request: StartOverRequest): Promise<void> {
+    const instance = this.runner?.instance;
+    return instance?.startOver(request) ?? Promise.reject(new Error('the server is restarting'));
   }
 
   async close(): Promise<void> {
-    if (this.closing.signal.aborted) return;
-    this.closing.abort();
+    if (this.isClosing) return;
+    this.isClosing = true;
+    this.ending.abort();
     this.status.enter('stopping');
     const failure = await this.shutDown().then(() => null, errorOf);
     this.io.keyFile?.stop();
     await this.io.audit?.stop();
-    // It may have failed before its end could begin.
-    this.settle(this.instance?.failure ?? failure);
+    // The instance may have failed before the shutdown began.
+    this.end(this.runner?.instance?.failure ?? failure);
+  }
+
+  private async loadCredentials(): Promise<void> {
+    const { sasl, keyFile: path } = this.config;
+    const { secrets, gssapi } = this.io;
+    if (sasl !== null)
+      this.io = { ...this.io, sasl: await SaslService.open(sasl, secrets, gssapi) };
+    if (path === null) return;
+    const keyFile = new KeyFile({ ...this.io, path });
+    await keyFile.begin();
+    this.io = { ...this.io, keyFile };
+  }
+
+  private async startRole(io: Io): Promise<void> {
+    const { config, status, listener } = this;
+    this.runner = await startRole(config, io, {
+      status,
+      listener,
+      ending: this.ending.signal,
+      openHttp: async () => {
+        this.httpOpened ??= io.http?.open(status);
+        await this.httpOpened;
+      },
+      onFatal: (error) => this.end(error),
+      onStartOver: (request, quiesced) => this.restart(request, quiesced),
+    });
+    // The first instance may have failed already.
+    if (status.phase === 'stopped') this.runner.stopTimers();
+  }
+
+  /** `quiesced` resolves when the instance has stopped serving and writing. */
+  private restart({ reason, change }: StartOverRequest, quiesced: Promise<void>): Promise<void> {
+    this.io.logger.warn({ reason }, 'restarting the server in place');
+    const stopped = Promise.all([this.starting, quiesced]).then(() => this.stopRole());
+    const changed = stopped.then(change);
+    this.starting = stopped
+      .then(() => Promise.allSettled([changed]))
+      .then(() => this.startAgain())
+      .catch((error: unknown) => {
+        if (error !== this.ending.signal.reason) this.end(errorOf(error));
+      });
+    return changed;
+  }
+
+  private async stopRole(): Promise<void> {
+    const { runner } = this;
+    this.runner = null;
+    this.status.detach();
+    await runner?.abandon();
+    // After a failed write, only another process may touch the directory.
+    if (runner?.instance?.failure != null) throw runner.instance.failure;
+  }
+
+  private async startAgain(): Promise<void> {
+    const { signal } = this.ending;
+    if (signal.aborted) return;
+    await this.startRole({ ...this.io, stopped: signal });
+    // The change may have moved the file away.
+    await this.listener.writeLocalAccess();
   }
 
   private async shutDown(): Promise<void> {
     try {
-      await this.pendingRestart;
-      await this.instance?.close();
-      // A snapshot install may have started a restart meanwhile; it opens no new instance.
-      await this.pendingRestart;
+      // An instance that has just started may start over again.
+      for (let awaited: unknown; awaited !== this.starting; await awaited) awaited = this.starting;
+      await this.runner?.close();
+      await this.starting;
     } finally {
-      await Promise.all([this.listener.close(), this.role.close(), this.io.http?.close()]);
+      await this.closePorts();
     }
   }
 
-  private async startInstance(storage: Storage, recovered: Recovered): Promise<void> {
-    const { config, io, role, status, directory } = this;
-    const instance = new ReplicaInstance({
-      config,
-      io,
-      storage,
-      recovered,
-      role,
-      status,
-      listener: this.listener,
-      hasRoom: () => directory.hasRoom,
-      onFatal: (error) => {
-        this.hasFailed = true;
-        this.settle(error);
-      },
-      onRestart: () => {
-        const message = 'restarting the replica from the received snapshot';
-        io.logger.info({}, message);
-        this.pendingRestart = this.restart();
-      },
-    });
-    this.instance = instance;
-    const { state } = recovered;
-    const genesis = await genesisOf(storage);
-    const { clusterId } = storage.identity;
-    io.peerSecurity?.setMembership(() => state.membership);
-    role.serveBootstrap(clusterId, genesis, () => state.membership);
-    await instance.open();
-    status.enter('running');
+  private async closePorts(): Promise<void> {
+    await Promise.all([this.listener.close(), this.io.http?.close()]);
   }
 
-  /** After an error nobody serves from this disk before it is recovered by another process. */
-  private get isStopped(): boolean {
-    return this.closing.signal.aborted || this.hasFailed;
-  }
-
-  /** Starts the next instance from disk. A full disk is retried, since space may be freed. */
-  private async restart(): Promise<void> {
-    try {
-      await this.instance?.abandon();
-      this.io.audit?.abandonWrites();
-      await this.storage?.close();
-      while (!this.isStopped && !(await this.tryReopen())) {
-        await sleep(this.io.clock, DISK_FULL_RETRY_MS);
-      }
-    } catch (error) {
-      if (error !== this.closing.signal.reason) this.settle(errorOf(error));
-    }
-  }
-
-  /** False if there is no space for what has to be put in order first. */
-  private async tryReopen(): Promise<boolean> {
-    let storage: Storage | null = null;
-    try {
-      storage = await this.directory.open(null);
-      await this.startInstance(storage, await this.directory.recover(storage, this.closing.signal));
-      this.storage = storage;
-      return true;
-    } catch (error) {
-      await storage?.close();
-      if (!isDiskError(error, 'ENOSPC')) throw error;
-      this.io.logger.error(
-        {},
-        'disk full: cannot restart from the received snapshot; free disk space',
-      );
-      return false;
-    }
+  private end(error: Error | null): void {
+    this.ending.abort();
+    this.status.stop();
+    this.runner?.stopTimers();
+    void Promise.all([this.closePorts(), this.io.audit?.stop()]).then(() =>
+      this.resolveDone(error),
+    );
   }
 }

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
-import { createWhole, withFile, writeAll } from './files.ts';
+import { createWhole, listIfThere, withFile, writeAll } from './files.ts';
 
 const NAME = 'inherited-lines';
 const FILE_BYTES_MAX = 262_144;
@@ -38,6 +38,6 @@ export async function writeInheritedLines(
 
 /** A member writes both files before it fetches anything; a standalone server writes neither. */
 export async function hasRunAsMember(disk: Disk, dataDir: string): Promise<boolean> {
-  const names = await disk.list(`${dataDir}/quoll`);
+  const names = await listIfThere(disk, `${dataDir}/quoll`);
   return names.includes(NAME) || names.includes('identity');
 }

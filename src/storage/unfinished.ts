@@ -35,8 +35,11 @@ export async function unfinishedCommand(disk: Disk, dataDir: string): Promise<st
 /** Refuses a partly written directory, in which a server would start with an empty tree. */
 export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<void> {
   const command = await unfinishedCommand(disk, dataDir);
-  if (command === null) return;
+  if (command !== null) throw unfinishedError(dataDir, command);
+}
+
+export function unfinishedError(dataDir: string, command: string): StorageError {
   const what = `"quoll ${command}" did not finish writing this directory`;
   const advice = 'Run it again, into this directory or another one';
-  throw new StorageError('foreign', dataDir, -1, -1, what, advice);
+  return new StorageError('foreign', dataDir, -1, -1, what, advice);
 }

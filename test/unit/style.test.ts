@@ -37,7 +37,13 @@ const IMPORTS: Record<string, readonly string[]> = {
   cli: [...SERVER, 'client', 'recipes', 'subtree', 'entry'],
 };
 
-const PURE = [...CORES, 'client/core', 'cluster/reconciler/plan.ts'];
+const PURE = [
+  ...CORES,
+  'client/core',
+  'cluster/reconciler/plan.ts',
+  'runtime/startup/plan.ts',
+  'runtime/startup/plan-history.ts',
+];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
 const NODE_ALLOWED = [

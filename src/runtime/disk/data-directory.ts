@@ -1,6 +1,5 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { type Recovered, recover } from '../../datadir/recover.ts';
-import { type Disk, DiskError, isDiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { State } from '../../state/state.ts';
 import { openStorage, type Storage } from '../../storage/storage.ts';
@@ -69,21 +68,6 @@ export class DataDirectory {
     });
     logRecovery(logger, recovered);
     return role.withConfiguration(recovered);
-  }
-}
-
-/** An empty directory in place of one whose disk is not mounted would look like a fresh start. */
-export async function refuseMissingDirectories(disk: Disk, config: ServerConfig): Promise<void> {
-  for (const directory of [config.dataDir, config.dataLogDir]) {
-    try {
-      await disk.list(directory);
-    } catch (error) {
-      if (!isDiskError(error, 'ENOENT')) throw error;
-      const message =
-        `${directory} does not exist, and datadir.autocreate=false prevents creating it: ` +
-        'mount its disk, or create it';
-      throw new DiskError('ENOENT', directory, message);
-    }
   }
 }
 

@@ -73,7 +73,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
   const configuration = { id: 1, quorums, observers: [] };
   const paxos = { role: 'leader', leaderId: 1, ballot: { round: 1, replica: 1 }, configuration };
   const agent = GossipAgent.for({
-    ...{ config, io, role: role ?? new StandaloneRole(io, '/d') },
+    ...{ config, io, role: role ?? new StandaloneRole(io) },
     storage: { identity: { replicaId: id, clusterId: id } } as unknown as Storage,
     replica: { paxos, state: { slot: 3, zxid: 4 }, hasLeader: true } as unknown as Replica,
     membership: () => null,

@@ -45,7 +45,7 @@ function located(...lines: string[]) {
   const { ensemble } = config;
   const role =
     ensemble === null
-      ? new StandaloneRole(io, '/d')
+      ? new StandaloneRole(io)
       : new MemberRole(io, ensemble, new Uint8Array(16), '/d');
   return { config, role, gossip: config.gossip as GossipConfig };
 }

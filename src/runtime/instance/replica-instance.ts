@@ -15,6 +15,7 @@ import { DiskPolicy } from '../disk/policy.ts';
 import { GossipAgent } from '../gossip/agent.ts';
 import type { Availability } from '../roles/availability.ts';
 import type { Peering } from '../roles/peering.ts';
+import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
@@ -29,6 +30,8 @@ export interface ReplicaInstanceOptions extends ReplicaInputs {
   readonly onFatal: (error: Error) => void;
   /** The process must start a new instance, from the snapshot of a peer. */
   readonly onRestart: () => void;
+  /** The process must start over once `quiesced` resolves. Settles as the request's change does. */
+  readonly onStartOver: (request: StartOverRequest, quiesced: Promise<void>) => Promise<void>;
 }
 
 /** One replica from recovery to shutdown: the loop, the client port, timers and peering. */
@@ -48,9 +51,9 @@ export class ReplicaInstance {
   private lastHash: Uint8Array;
   private ended = false;
   private isClosing = false;
-  /** What has ended it. */
+  /** The error that stopped the instance. */
   failure: Error | null = null;
-  /** Set when a snapshot install starts; settles when the next instance may open the directory. */
+  /** Set when a restart begins; settles when the next instance may open the directory. */
   private restarting: Promise<void> | null = null;
 
   constructor(options: ReplicaInstanceOptions) {
@@ -138,7 +141,7 @@ export class ReplicaInstance {
     this.stopSweep = startSessionSweep(this.replica, io.clock, config.tickTimeMs);
   }
 
-  /** Resolves once somebody leads, so that whoever asks is answered. */
+  /** Resolves once there is a leader. */
   async serving(): Promise<void> {
     const { clock } = this.options.io;
     while (!this.ended && !this.replica.hasLeader) {
@@ -178,13 +181,23 @@ export class ReplicaInstance {
     if (isWritten && (await this.drain.diskWrites())) await storage.close();
   }
 
+  /** See `StartOver`. */
+  startOver(request: StartOverRequest): Promise<void> {
+    if (!this.mayRestart())
+      return Promise.reject(new Error('the server is stopping or restarting'));
+    this.options.status.enter('starting');
+    const quiesced = this.stopForRestart();
+    this.restarting = quiesced.catch(() => {});
+    return this.options.onStartOver(request, quiesced);
+  }
+
   /** Null in the middle of a slot. */
   private snapshotPoint(): { slot: number; hash: Uint8Array } | null {
     if (!this.replica.isQuiet) return null;
     return { slot: this.replica.state.slot, hash: this.lastHash };
   }
 
-  /** Ends without ceremony: what was not written is not written any more. */
+  /** Stops at once, without answering requests or writing a snapshot. */
   async abandon(): Promise<void> {
     if (this.ended) return;
     this.ended = true;
@@ -203,6 +216,7 @@ export class ReplicaInstance {
       applied: recovered.applied,
       membership: () => recovered.state.membership,
       restartFromSnapshot: (install) => this.restartFromSnapshot(install),
+      startOver: (request) => this.startOver(request),
       mayRestart: () => this.mayRestart(),
       writeSnapshot: () => {
         if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
@@ -223,7 +237,7 @@ export class ReplicaInstance {
     const done = this.stopForRestart()
       .then(change)
       .then(() => {})
-      // Whether the change could be made or not, nobody is served any more.
+      // This instance has stopped serving, whether or not the change succeeded.
       .finally(() => this.options.onRestart());
     this.restarting = done.catch(() => {});
     return done;
@@ -296,7 +310,7 @@ export class ReplicaInstance {
     });
   }
 
-  /** Now, if nothing is being applied, else behind the slot that is. */
+  /** Writes a snapshot now, or after the slot that is being applied. */
   private repairWithSnapshot(): void {
     this.snapshotter.requestRepair();
     this.snapshotIfDue();
@@ -324,7 +338,6 @@ export class ReplicaInstance {
     if (!this.replica.isApplying) this.snapshotter.applied(slot, this.lastHash);
   }
 
-  /** What an operator looks for first when clients complain. */
   private onLeader(leader: number | null): void {
     const { logger, hooks } = this.options.io;
     hooks?.onLeader(leader);
@@ -333,11 +346,11 @@ export class ReplicaInstance {
     this.gossip?.refresh();
   }
 
-  /** The log can't be trusted any more: nobody is answered from here on. */
+  /** Stops answering clients and peers, because the log can no longer be trusted. */
   private fail(error: Error): void {
     this.failure ??= error;
     if (this.isClosing) {
-      // No end in order: what was accepted is not answered, and whoever restarts it must know.
+      // Accepted requests stay unanswered, so the shutdown must report the failure.
       this.drain.cancel();
       this.options.onFatal(error);
     }

@@ -3,20 +3,19 @@ import { sameId } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { LONE_CONFIGURATION, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import { unusable } from '../../datadir/unusable.ts';
 import { sleep } from '../../io/clock.ts';
 import { hasOtherVoters } from '../../paxos/configuration.ts';
-import { EntryKind } from '../../paxos/entry.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
 import { Quorums } from '../../paxos/quorum.ts';
-import { StorageError } from '../../storage/errors.ts';
-import { hasRunAsMember } from '../../storage/inherited-lines.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import { completed } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
-import { isEmpty } from './startup-checks.ts';
 
 const RETRY_MS = 200;
+const PEERS_HAVE_DATA =
+  'data directory belongs to a standalone server, but its peers have the data of another ensemble';
 
 interface ConversionOptions {
   readonly role: ReplicatedRole;
@@ -27,23 +26,15 @@ interface ConversionOptions {
 
 /**
  * Makes a member that starts on standalone or rescued data the sole voter, whatever its myid. The
- * other servers in its files follow as learners until they are added. Other data is left as it is.
+ * other servers in its files follow as learners until they are added.
  */
 export async function convertStandaloneData(
   options: ConversionOptions,
   recovered: Recovered,
 ): Promise<Recovered> {
-  const { role, io, storage, dataDir } = options;
-  if (recovered.state.membership !== null || isEmpty(recovered)) return recovered;
-  const hasStopSign = recovered.undecided.some(({ kind }) => kind === EntryKind.configuration);
-  if (hasStopSign || recovered.hardState.configuration.id > 1) return recovered;
-  const isSoleVoter = !hasOtherVoters(recovered.hardState.configuration, role.serverId);
-  // A learner that has fetched only the standalone part of the log has the same entries.
-  if (!isSoleVoter && (storage.isDamaged || (await hasRunAsMember(io.disk, dataDir))))
-    return recovered;
-  refuseUnlessFirstVoter(options);
+  const { role, storage } = options;
   await awaitEmptyQuorum(options);
-  if (isSoleVoter) return recovered;
+  if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
   const voters = [{ id: role.serverId, weight: 1, group: 0 }];
   const configuration = {
     ...LONE_CONFIGURATION,
@@ -52,16 +43,6 @@ export async function convertStandaloneData(
   const hardState = { ...recovered.hardState, configuration };
   await completed((done) => storage.saveState(encodeHardState(hardState), done));
   return { ...recovered, hardState };
-}
-
-/** If several servers have standalone data, such as copies of one backup, only one may lead. */
-function refuseUnlessFirstVoter({ role, dataDir }: ConversionOptions): void {
-  const first = Math.min(...role.initialConfiguration.quorums.voters.map(({ id }) => id));
-  if (first === role.serverId) return;
-  const advice =
-    `Move the data to server ${first}, and empty the other directories except for myid. Or start ` +
-    `this server once with only the line server.${role.serverId} and standaloneEnabled=false`;
-  throw refusal(dataDir, 'this server is not the voter with the lowest id', advice);
 }
 
 /** The other servers may already be an ensemble, so a quorum must show that they are not. */
@@ -76,7 +57,7 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
       if (!sameId(clusterId ?? own, own)) {
         const advice =
           'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
-        throw refusal(dataDir, 'its peers have the data of another ensemble', advice);
+        throw unusable(dataDir, PEERS_HAVE_DATA, advice);
       }
       empty.add(serverId);
     }
@@ -94,9 +75,4 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
     }
     await sleep(io.clock, RETRY_MS);
   }
-}
-
-function refusal(dataDir: string, problem: string, advice: string): StorageError {
-  const what = `data directory belongs to a standalone server, but ${problem}`;
-  return new StorageError('foreign', dataDir, -1, -1, what, advice);
 }

@@ -4,9 +4,9 @@ import type { Recovered } from '../../datadir/recover.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
+import { isEmpty } from '../startup/history.ts';
 import { abortable } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
-import { isEmpty } from './startup-checks.ts';
 
 const RETRY_MS = 20;
 const LOG_EVERY_MS = 10_000;

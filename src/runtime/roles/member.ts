@@ -32,10 +32,10 @@ import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { chainHash } from '../../storage/record.ts';
-import type { Storage } from '../../storage/storage.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { LocalConfiguration } from '../reconfig/local-configuration.ts';
+import { isIncomplete } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
@@ -43,15 +43,8 @@ import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
 import { ReplicatedRole } from './replicated.ts';
-import type { ServerRole } from './role.ts';
-import { loadServerLines } from './server-lines.ts';
-import {
-  checkMemberData,
-  hasUnlistedVoters,
-  isEmpty,
-  isIncomplete,
-  logVoterMismatch,
-} from './startup-checks.ts';
+import type { Preparing, ServerRole } from './role.ts';
+import { loadServerLines, logVoterMismatch } from './server-lines.ts';
 
 /** A peer that asks later fetches a snapshot. */
 const HANDOFF_MS = 30_000;
@@ -87,7 +80,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return (this.io.levelSupported ?? LEVEL_SUPPORTED) >= Level.reconciler;
   }
 
-  /** Finds out who this replica is, and opens the port for the others. */
+  /** Loads or creates the replica id, and opens the quorum port. */
   static async open(io: Io, config: EnsembleConfig, dataDir: string): Promise<MemberRole> {
     const { disk, checksums, secrets } = io;
     const fresh = secrets.randomBytes(16);
@@ -101,16 +94,21 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return recovered;
   }
 
-  async bootstrap(storage: Storage, found: Recovered): Promise<Recovered> {
+  async prepare({ plan, found, storage, recovered }: Preparing): Promise<Recovered> {
     const { io, dataDir, config } = this;
-    const recovered = await convertStandaloneData({ role: this, io, storage, dataDir }, found);
-    checkMemberData(this, recovered, dataDir);
-    if (this.reconciles)
-      this.serverLines = await loadServerLines(io.disk, dataDir, config, recovered);
-    const isNew = isEmpty(recovered) && !hasUnlistedVoters(this, recovered);
-    const result = isNew ? await this.bootstrapFromPeers(storage, recovered) : recovered;
-    if (isNew) await fetchFirstSnapshot(this, io, storage, result);
-    logVoterMismatch(this.io.logger, this, result);
+    let result = recovered;
+    if (plan.kind === 'convert') {
+      result = await convertStandaloneData({ role: this, io, storage, dataDir }, recovered);
+    }
+    if (this.reconciles) {
+      const { inheritedLines } = found;
+      this.serverLines = await loadServerLines(io.disk, dataDir, config, result, inheritedLines);
+    }
+    if (plan.kind === 'bootstrap') {
+      result = await this.bootstrapFromPeers(storage, recovered);
+      await fetchFirstSnapshot(this, io, storage, result);
+    }
+    logVoterMismatch(io.logger, config, result);
     return result;
   }
 
@@ -186,7 +184,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const known = () => membership() ?? (genesis === null ? null : membershipIn(genesis));
     const note = () => {
       const present = known();
-      // A log that began when its server was alone does not say yet whose it is.
+      // A standalone server's log has no members until its conversion is decided.
       if (present === null) return null;
       const configuration = configurationIn(present);
       const members = present.members.map(knownMember);

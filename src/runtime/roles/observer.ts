@@ -3,28 +3,22 @@ import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import { type FoundEnsemble, Joining } from '../../cluster/bootstrap/joining.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { configurationIn as configurationOfMembers } from '../../cluster/voters.ts';
-import type { GossipConfig, JoinConfig } from '../../config/server-config.ts';
+import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { configurationIn } from '../../paxos/configuration.ts';
-import {
-  type JoinAddress,
-  parseJoinAddress,
-  printJoinAddress,
-} from '../../protocol/join-address.ts';
+import { type JoinAddress, printJoinAddress } from '../../protocol/join-address.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
-import { readJoined, writeJoined } from '../../storage/joined.ts';
+import { writeJoined } from '../../storage/joined.ts';
 import { chainHash } from '../../storage/record.ts';
-import type { Storage } from '../../storage/storage.ts';
-import { isFormatted } from '../../storage/superblock.ts';
 import { type GossipEndpoint, observerEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
+import { isEmpty } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { ObserverPeering } from './observer-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { ReplicatedRole } from './replicated.ts';
-import type { ServerRole } from './role.ts';
-import { isEmpty } from './startup-checks.ts';
+import type { Preparing, ServerRole } from './role.ts';
 
 /**
  * A dynamic observer: no configuration names it, and members know only its upstream connection.
@@ -60,20 +54,18 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     this.addresses = addresses;
   }
 
-  /** Null if the configuration asks for none and the directory is none's. */
-  static async open(io: Io, config: JoinConfig, dataDir: string): Promise<ObserverRole | null> {
+  /** `remembered` are the join addresses that the directory has stored. */
+  static async open(
+    io: Io,
+    { join: config, dataDir }: ServerConfig,
+    addresses: readonly JoinAddress[],
+    remembered: readonly string[] | null,
+  ): Promise<ObserverRole> {
     const { disk, checksums, secrets } = io;
-    const remembered = await readJoined(disk, dataDir);
-    if (remembered === null && config.addresses.length === 0) return null;
-    if (remembered === null && (await isFormatted(disk, `${dataDir}/quoll`))) {
-      throw new StorageError('foreign', dataDir, -1, -1, NOT_JOINED, NOT_JOINED_ADVICE);
-    }
-    const known = (remembered ?? []).map(parseJoinAddress).filter((one) => typeof one !== 'string');
-    const addresses = config.addresses.length > 0 ? config.addresses : known;
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
     const role = new ObserverRole({ io, config, addresses, identity, dataDir });
     const lines = addresses.map(printJoinAddress);
-    // Nothing is written that is there: a full disk is no reason not to serve what is on it.
+    // Written only on a change, so that the server also starts on a full disk.
     if (lines.join() !== remembered?.join()) await writeJoined(disk, dataDir, lines);
     return role;
   }
@@ -88,9 +80,8 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     return { ...recovered, hardState: { ...hardState, configuration } };
   }
 
-  async bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
-    // The applied state is its only record of the members' addresses.
-    if (!isEmpty(recovered) && recovered.state.membership !== null) return recovered;
+  async prepare({ plan, storage, recovered }: Preparing): Promise<Recovered> {
+    if (plan.kind === 'resume') return recovered;
     return this.withConfiguration(await this.bootstrapFromPeers(storage, recovered));
   }
 
@@ -132,7 +123,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     };
   }
 
-  /** Who the members are, from whoever of the addresses says so first. */
+  /** Gets the members from the first join address that answers. */
   async findEnsemble(): Promise<FoundEnsemble> {
     const { peerIo, io, addresses, identity, config } = this;
     const hello = { serverId: config.serverId, identity, line: '' };
@@ -144,10 +135,10 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     return found;
   }
 
-  /** Nobody dials an observer. */
+  /** No server bootstraps or joins through a dynamic observer. */
   serveBootstrap(): void {}
 
-  /** Where other observers fetch the log and snapshots. Opened once per process. */
+  /** Where other observers fetch the log and snapshots. Opened once. */
   private async openFetchPort(host: string | undefined): Promise<number> {
     this.fetchPort ??= this.listener.open(host, 0).then(() => this.listener.port);
     try {
@@ -168,8 +159,5 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   }
 }
 
-const NOT_JOINED = 'data directory belongs to a server that was not started with --join';
-const NOT_JOINED_ADVICE =
-  'A dynamic observer needs an empty directory: use --join with another --data-dir';
 const OTHER_ENSEMBLE =
   'data directory belongs to a different ensemble than the one at the join addresses';

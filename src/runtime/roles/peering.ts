@@ -6,6 +6,7 @@ import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import type { Io } from '../io.ts';
+import type { StartOver } from '../startup/start-over.ts';
 
 /** The period of the consensus clock. */
 export const TICK_MS = 20;
@@ -21,6 +22,7 @@ export interface PeeringOptions {
    * be served any more from what goes, and the next instance begins from disk.
    */
   readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
+  readonly startOver: StartOver;
   /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
   /** Others need a newer snapshot than there is. */

@@ -8,8 +8,17 @@ import type { Storage } from '../../storage/storage.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 import type { GossipRole } from '../gossip/meta.ts';
 import type { LocalConfiguration } from '../reconfig/local-configuration.ts';
+import type { Found } from '../startup/inspect.ts';
+import type { Preparation } from '../startup/plan-history.ts';
 import type { Availability } from './availability.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
+
+export interface Preparing {
+  readonly plan: Preparation;
+  readonly found: Found;
+  readonly storage: Storage;
+  readonly recovered: Recovered;
+}
 
 /** What a replica instance offers to its role's health checks. */
 export interface InstanceParts {
@@ -22,7 +31,7 @@ export interface InstanceParts {
 
 /**
  * Everything that differs between a standalone server, a configured member and a dynamic observer.
- * A role lasts as long as the process.
+ * A role lasts until the process ends or starts over.
  */
 export interface ServerRole extends GossipRole {
   /** The effective ensemble settings; null for a standalone server. */
@@ -40,8 +49,8 @@ export interface ServerRole extends GossipRole {
   discoverClusterId(): Promise<Uint8Array | null>;
   /** Runs after every recovery, and supplies the voters if the disk names none. */
   withConfiguration(recovered: Recovered): Recovered;
-  /** Runs after the first recovery: rejects another role's data, and bootstraps an empty log. */
-  bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered>;
+  /** Carries out the second plan of a start, after the first recovery. */
+  prepare(preparing: Preparing): Promise<Recovered>;
   /** True if the replica must receive the log from a leader before it may vote. */
   needsCatchUp(recovered: Recovered): boolean;
   /** The command that turns a standalone log into an ensemble of one; null if not applicable. */

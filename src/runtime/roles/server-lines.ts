@@ -3,7 +3,12 @@ import { bootstrapText } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Disk } from '../../io/disk.ts';
-import { readInheritedLines, writeInheritedLines } from '../../storage/inherited-lines.ts';
+import type { Logger } from '../../io/logger.ts';
+import { isVoter } from '../../protocol/ensemble-text.ts';
+import { writeInheritedLines } from '../../storage/inherited-lines.ts';
+
+const VOTER_MISMATCH =
+  'the server lines differ from the current voters; use reconfig to change the voters';
 
 /**
  * What this server asks the leader for; null if its files do not control the membership. Lines
@@ -15,10 +20,10 @@ export async function loadServerLines(
   dataDir: string,
   config: EnsembleConfig,
   { state }: Recovered,
+  stored: string | null,
 ): Promise<ServerLines | null> {
   const mode = config.applyServerLines;
   const text = bootstrapText(config);
-  const stored = await readInheritedLines(disk, dataDir);
   const isUnchanged = stored === null ? state.membership !== null : stored === text;
   const isInherited = mode === 'never' || (mode === 'edited' && isUnchanged);
   const next = isInherited ? text : '';
@@ -26,4 +31,21 @@ export async function loadServerLines(
   return mode === 'never'
     ? null
     : { desired: desiredMembership(config), isInherited, isForced: mode === 'always' };
+}
+
+/**
+ * Warns that edited files have no effect; where they do, the reconciler reports mismatches. Files
+ * that merely lack a server added by reconfig are normal.
+ */
+export function logVoterMismatch(
+  logger: Logger,
+  config: EnsembleConfig,
+  recovered: Recovered,
+): void {
+  if (config.applyServerLines !== 'never') return;
+  const files = config.servers.filter(isVoter).map(({ id }) => id);
+  const ensemble = recovered.hardState.configuration.quorums.voters.map(({ id }) => id);
+  const fields = { files, ensemble };
+  if (files.some((id) => !ensemble.includes(id))) logger.warn(fields, VOTER_MISMATCH);
+  else if (files.length < ensemble.length) logger.info(fields, VOTER_MISMATCH);
 }

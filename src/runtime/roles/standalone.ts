@@ -4,13 +4,11 @@ import type { Recovered } from '../../datadir/recover.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Turn } from '../../replica/turn.ts';
-import type { Storage } from '../../storage/storage.ts';
 import { configuredEndpoint, type GossipEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import type { Availability } from './availability.ts';
 import type { Peering } from './peering.ts';
-import type { InstanceParts, ServerRole } from './role.ts';
-import { checkStandaloneData } from './startup-checks.ts';
+import type { InstanceParts, Preparing, ServerRole } from './role.ts';
 
 const NO_PEERING: Peering = {
   peers: NO_PEERS,
@@ -37,11 +35,9 @@ export class StandaloneRole implements ServerRole {
   readonly timing: ServerRole['timing'] = { heartbeatIntervalMs: 100, electionTimeoutMs: 800 };
   readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
   private readonly io: Io;
-  private readonly dataDir: string;
 
-  constructor(io: Io, dataDir: string) {
+  constructor(io: Io) {
     this.io = io;
-    this.dataDir = dataDir;
   }
 
   replicaId(): Uint8Array {
@@ -60,8 +56,7 @@ export class StandaloneRole implements ServerRole {
     return recovered;
   }
 
-  bootstrap(storage: Storage, recovered: Recovered): Promise<Recovered> {
-    checkStandaloneData(recovered, storage.identity.replicaId, this.dataDir);
+  prepare({ recovered }: Preparing): Promise<Recovered> {
     return Promise.resolve(recovered);
   }
 

@@ -4,24 +4,14 @@ import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { replayAll, withStorage } from '../../datadir/offline.ts';
-import {
-  beginHistory,
-  discardSeed,
-  recoverSeed,
-  seedOwnDirectory,
-  writeSeed,
-} from '../../datadir/seed.ts';
-import { unusable } from '../../datadir/unusable.ts';
+import { beginHistory, discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
 import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
-import { pathsOf } from '../../storage/files.ts';
-import { claimDirectory } from '../../storage/identity.ts';
 import { chainHash } from '../../storage/record.ts';
-import { isFormatted } from '../../storage/superblock.ts';
 import type { Io } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
-import { MemberRole } from '../roles/member.ts';
+import type { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
 import type { Stage } from './stage.ts';
 
@@ -38,39 +28,24 @@ export interface Offer {
   readonly verify?: () => Promise<void>;
 }
 
-/** What import or restore has left in the directory. Call it before the role reads its identity. */
-export async function storedOffer(
-  { dataDir, ensemble }: ServerConfig,
-  io: Io,
-): Promise<Offer | null> {
-  const { disk, checksums, secrets } = io;
-  const seed = await recoverSeed(disk, dataDir);
-  if (seed === null) return null;
-  if (seed.kind !== 'spent' && ensemble !== null)
-    await claimDirectory(disk, checksums, dataDir, secrets.randomBytes(16));
-  return { seed, state: null };
-}
-
 /**
- * Turns an offer into the start of a history. In an ensemble the voter with the newest seed writes
- * a snapshot that includes the membership; the others complete their staged one, or fetch it.
+ * Turns an offer into the start of an ensemble's history. The voter with the newest seed writes a
+ * snapshot that includes the membership; the others complete their staged one, or fetch it.
  */
-export async function bootstrapFromOffer(
+export async function seedMember(
   config: ServerConfig,
   io: Io,
-  role: ServerRole,
+  role: MemberRole,
   offer: Offer,
 ): Promise<void> {
-  if (role instanceof MemberRole) {
-    if (offer.seed.kind !== 'spent' || offer.stage !== undefined)
-      await bootstrapMember(config, io, role, offer);
-    role.seed = SPENT;
-  } else if (!role.isReplicated) {
-    await bootstrapStandalone(config, io, role, offer);
+  if (offer.seed.kind !== 'spent' || offer.stage !== undefined) {
+    await bootstrapMember(config, io, role, offer);
   }
+  role.seed = SPENT;
 }
 
-async function bootstrapStandalone(
+/** Turns an offer into the start of a standalone server's history. */
+export async function seedStandalone(
   config: ServerConfig,
   io: Io,
   role: ServerRole,
@@ -89,12 +64,6 @@ async function bootstrapStandalone(
     await seedOwnDirectory(io, config, identity, state);
   } else if (seed.kind !== 'spent') {
     await writeSeed(io.disk, dataDir, SPENT);
-  } else if (!(await isFormatted(io.disk, pathsOf(dataDir).own))) {
-    throw unusable(
-      dataDir,
-      'the directory had Quoll data, which is now missing',
-      'Restore a backup, or use an empty directory',
-    );
   }
 }
 

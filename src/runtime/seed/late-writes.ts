@@ -58,10 +58,8 @@ export class LateWrites {
       `then remove ${pathsOf(dataDir).own}/${MARKER} to continue without them`;
   }
 
-  /** Null if there was no take-over. Throws if clients have written to ZooKeeper since. */
-  static async check(config: ServerConfig, io: Io): Promise<LateWrites | null> {
-    const end = await readFencedEnd(io.disk, config.dataDir);
-    if (end === null) return null;
+  /** Throws if clients have written to ZooKeeper since the take-over. */
+  static async check(config: ServerConfig, io: Io, end: FencedEnd): Promise<LateWrites> {
     const late = new LateWrites(config, io, end);
     await late.poll();
     if (late.watch.hasClientWrites) throw unusable(late.directory, HAS_WRITES, late.advice);

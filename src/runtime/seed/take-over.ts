@@ -10,22 +10,14 @@ import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/r
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { zooKeeperDataError } from '../../storage/format.ts';
 import { removeIdentity } from '../../storage/identity.ts';
-import { isFormatted } from '../../storage/superblock.ts';
-import {
-  fencePath,
-  findZooKeeperFile,
-  readFence,
-  removeFence,
-  writeFence,
-} from '../../storage/zookeeper-fence.ts';
+import { fencePath, readFence, removeFence, writeFence } from '../../storage/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Io } from '../io.ts';
-import { type Offer, storedOffer } from './bootstrap.ts';
+import type { Offer } from './bootstrap.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
 import { OpenLog } from './open-log.ts';
-import { inspect, openReader, twoHistoriesError } from './preflight.ts';
+import { inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
 import { removeStaleStage, Stage } from './stage.ts';
 
@@ -38,38 +30,16 @@ interface Ports {
   openHttp(): Promise<void>;
 }
 
-/**
- * The existing data with which the server starts; null if there is none. With quoll.takeOver this
- * fences and reads ZooKeeper's files, once ZooKeeper has released the client port.
- */
-export async function findOffer(config: ServerConfig, io: Io, ports: Ports): Promise<Offer | null> {
-  const { disk } = io;
-  const { dataDir, dataLogDir } = config;
-  const isEnabled = config.takeOver !== 'false' && config.join.addresses.length === 0;
-  const stored = await storedOffer(config, io);
-  const hasData = stored !== null || (await isFormatted(disk, pathsOf(dataDir).own));
-  if (hasData && stored === null && !isEnabled) return null;
-  const fence = await readFence(disk, dataLogDir);
-  const file = await findZooKeeperFile(disk, dataDir, dataLogDir);
-  if (hasData) {
-    // Only this directory counts: if the log has been moved, the fence is in the previous one.
-    if (fence === null && (await findZooKeeperFile(disk, dataLogDir)) !== null)
-      throw twoHistoriesError(dataDir);
-    return stored;
-  }
-  if (fence === 'complete') return { seed: SPENT, state: null };
-  if (file === null) {
-    if (isEnabled)
-      io.logger.warn(
-        { dataDir },
-        'take-over: no ZooKeeper data found; starting with an empty directory',
-      );
-    return null;
-  }
-  if (!isEnabled) throw zooKeeperDataError(file, dataDir);
-  const stage = config.takeOver === 'preload' && fence === null ? new Stage(io, dataDir) : null;
+/** Fences and reads ZooKeeper's files, once ZooKeeper has released the client port. */
+export async function takeOver(
+  config: ServerConfig,
+  io: Io,
+  ports: Ports,
+  preloads: boolean,
+): Promise<Offer> {
+  const stage = preloads ? new Stage(io, config.dataDir) : null;
   try {
-    return await takeOver(config, io, ports, stage);
+    return await loadAndFence(config, io, ports, stage);
   } catch (error) {
     await stage?.discard();
     throw error;
@@ -81,14 +51,13 @@ export async function completeTakeOver(
   { dataDir, dataLogDir }: ServerConfig,
   { disk, logger }: Io,
 ): Promise<void> {
-  if ((await readFence(disk, dataLogDir)) !== 'pending') return;
   await removeStaleStage(disk, dataDir);
   await disk.syncDirectory(pathsOf(dataDir).own);
   await writeFence(disk, dataLogDir, 'complete');
   logger.info({}, 'take-over complete');
 }
 
-async function takeOver(
+async function loadAndFence(
   config: ServerConfig,
   io: Io,
   ports: Ports,

@@ -56,7 +56,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     breaks: 'never two serving histories',
     edits: [
       edit(
-        'runtime/start.ts',
+        'runtime/startup/plan.ts',
         'if (ensemble !== null)',
         'if (ensemble !== null && ensemble.serverId <= 3)',
       ),

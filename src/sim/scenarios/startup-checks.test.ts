@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Recovered } from '../../datadir/recover.ts';
 import { Err } from '../../protocol/constants.ts';
-import { isIncomplete } from '../../runtime/roles/startup-checks.ts';
+import { isIncomplete } from '../../runtime/startup/history.ts';
 import { serverLine } from '../config.ts';
 import { Scene } from './scene.test-helper.ts';
 

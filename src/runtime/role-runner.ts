@@ -1,0 +1,176 @@
+import type { ProcessStatus } from '../admin/process-status.ts';
+import { errorOf } from '../base/error-of.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import type { Recovered } from '../datadir/recover.ts';
+import { sleep } from '../io/clock.ts';
+import { isDiskError } from '../io/disk.ts';
+import type { State } from '../state/state.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { ClientListener } from './client-listener.ts';
+import { DataDirectory } from './disk/data-directory.ts';
+import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
+import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
+import type { Io } from './io.ts';
+import { genesisOf } from './roles/bootstrap.ts';
+import type { ServerRole } from './roles/role.ts';
+import type { LateWrites } from './seed/late-writes.ts';
+
+/** What the process gives to each of its roles. */
+export interface RoleHost extends Pick<ReplicaInstanceOptions, 'onFatal' | 'onStartOver'> {
+  readonly status: ProcessStatus;
+  readonly listener: ClientListener;
+  /** Aborted when the process shuts down or fails. */
+  readonly ending: AbortSignal;
+}
+
+/** Runs one role, one replica instance at a time. Installing a peer's snapshot starts the next. */
+export class RoleRunner {
+  instance: ReplicaInstance | null = null;
+  private readonly config: ServerConfig;
+  private readonly io: Io;
+  private readonly role: ServerRole;
+  private readonly host: RoleHost;
+  private readonly directory: DataDirectory;
+  private storage: Storage | null = null;
+  private lateWrites: LateWrites | null = null;
+  private pendingRestart: Promise<void> = Promise.resolve();
+
+  constructor(config: ServerConfig, io: Io, role: ServerRole, host: RoleHost) {
+    this.config = config;
+    this.io = io;
+    this.role = role;
+    this.host = host;
+    this.directory = new DataDirectory(config, io, role);
+  }
+
+  /**
+   * Locks the directory and recovers it. `clusterId` formats an empty one. `written` is the state
+   * of the newest snapshot, if it is still in memory.
+   */
+  async recover(
+    clusterId: Uint8Array | null,
+    written?: State,
+  ): Promise<{ storage: Storage; recovered: Recovered }> {
+    const storage = await this.directory.open(clusterId);
+    this.storage = storage;
+    return { storage, recovered: await this.directory.recover(storage, this.io.stopped, written) };
+  }
+
+  /** Starts the first instance. */
+  async start(storage: Storage, recovered: Recovered): Promise<void> {
+    let current = { storage, recovered };
+    // Bootstrap has installed the snapshot of a peer.
+    if (storage.snapshots.newestSlot > recovered.applied.slot) {
+      await this.closeStorage();
+      current = await this.recover(null);
+    }
+    await this.host.listener.ensureOpen();
+    await this.startInstance(current.storage, current.recovered);
+  }
+
+  /** Reports writes to ZooKeeper after a take-over, for as long as the role runs. */
+  watch(lateWrites: LateWrites): void {
+    this.lateWrites = lateWrites;
+    this.host.status.lateWrites = lateWrites;
+    lateWrites.start();
+  }
+
+  /** A graceful shutdown. Call it after `ending` has been aborted. */
+  async close(): Promise<void> {
+    try {
+      await this.pendingRestart;
+      await this.instance?.close();
+      // A snapshot install may have started a restart meanwhile; it opens no new instance.
+      await this.pendingRestart;
+    } finally {
+      this.stopTimers();
+      await this.role.close();
+    }
+  }
+
+  /** Closes the instance, storage and the role, without answering or writing anything more. */
+  async abandon(): Promise<void> {
+    try {
+      await this.abandonInstance();
+    } finally {
+      this.stopTimers();
+      await this.role.close();
+    }
+  }
+
+  stopTimers(): void {
+    this.lateWrites?.stop();
+    this.io.peerSecurity?.stop();
+  }
+
+  private async abandonInstance(): Promise<void> {
+    await this.instance?.abandon();
+    this.io.audit?.abandonWrites();
+    await this.closeStorage();
+  }
+
+  private async closeStorage(): Promise<void> {
+    const { storage } = this;
+    this.storage = null;
+    await storage?.close();
+  }
+
+  private async startInstance(storage: Storage, recovered: Recovered): Promise<void> {
+    const { config, io, role, directory } = this;
+    const { status, listener, onFatal, onStartOver } = this.host;
+    const instance = new ReplicaInstance({
+      config,
+      io,
+      storage,
+      recovered,
+      role,
+      status,
+      listener,
+      hasRoom: () => directory.hasRoom,
+      onFatal,
+      onStartOver,
+      onRestart: () => {
+        io.logger.info({}, 'restarting the replica from the received snapshot');
+        this.pendingRestart = this.restart();
+      },
+    });
+    this.instance = instance;
+    const { state } = recovered;
+    const genesis = await genesisOf(storage);
+    const { clusterId } = storage.identity;
+    io.peerSecurity?.setMembership(() => state.membership);
+    role.serveBootstrap(clusterId, genesis, () => state.membership);
+    await instance.open();
+    status.enter('running');
+  }
+
+  /** Starts the next instance from disk. A full disk is retried, since space may be freed. */
+  private async restart(): Promise<void> {
+    const { ending, onFatal } = this.host;
+    try {
+      await this.abandonInstance();
+      // After a failure, only another process may recover this disk.
+      while (!ending.aborted && !(await this.tryReopen())) {
+        await sleep(this.io.clock, DISK_FULL_RETRY_MS);
+      }
+    } catch (error) {
+      if (error !== ending.reason) onFatal(errorOf(error));
+    }
+  }
+
+  /** False if recovery needs disk space and there is none. */
+  private async tryReopen(): Promise<boolean> {
+    try {
+      const storage = await this.directory.open(null);
+      this.storage = storage;
+      await this.startInstance(storage, await this.directory.recover(storage, this.host.ending));
+      return true;
+    } catch (error) {
+      await this.closeStorage();
+      if (!isDiskError(error, 'ENOSPC')) throw error;
+      const message = 'disk full: cannot restart from the received snapshot; free disk space';
+      this.io.logger.error({}, message);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import { SPENT } from '../../cluster/bootstrap/seeds.ts';
+import { PeerSecurity } from '../../cluster/security/peer-security.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { finishSeedStep } from '../../datadir/seed.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { claimDirectory } from '../../storage/identity.ts';
+import { usesGossip } from '../gossip/meta.ts';
+import type { Io } from '../io.ts';
+import { loopbackOnly } from '../loopback-guard.ts';
+import { type RoleHost, RoleRunner } from '../role-runner.ts';
+import { MemberRole } from '../roles/member.ts';
+import { ObserverRole } from '../roles/observer.ts';
+import type { ServerRole } from '../roles/role.ts';
+import { StandaloneRole } from '../roles/standalone.ts';
+import { type Offer, seedMember, seedStandalone } from '../seed/bootstrap.ts';
+import { LateWrites } from '../seed/late-writes.ts';
+import { completeTakeOver, takeOver } from '../seed/take-over.ts';
+import { historyOf } from './history.ts';
+import { type Found, inspectDirectory } from './inspect.ts';
+import { planStart, type RolePlan, type Source, takesOver } from './plan.ts';
+import { planHistory } from './plan-history.ts';
+
+const SHRINKING =
+  'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
+const UNENCRYPTED =
+  'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
+const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; starting with an empty directory';
+
+export interface ProcessParts extends RoleHost {
+  /** Opens the HTTP ports, unless they are open. */
+  readonly openHttp: () => Promise<void>;
+}
+
+/** Inspects the data directory, plans the start, and carries it out until a replica runs. */
+export async function startRole(
+  config: ServerConfig,
+  io: Io,
+  process: ProcessParts,
+): Promise<RoleRunner> {
+  const found = await inspectDirectory(io.disk, config);
+  const plan = planStart(config, found);
+  switch (plan.kind) {
+    case 'refuse':
+      throw plan.error;
+    case 'finish-seed-step':
+      await finishSeedStep(io.disk, config.dataDir, plan.step);
+      return startRole(config, io, process);
+    case 'start': {
+      const start = new RoleStart(config, io, process, found);
+      const result = await start.run(plan.role, plan.source);
+      return 'runner' in result ? result.runner : startRole(result.next, io, process);
+    }
+  }
+}
+
+type Outcome = { readonly runner: RoleRunner } | { readonly next: ServerConfig };
+
+/** One attempt to start a role. Unless that succeeds, it releases everything that it has opened. */
+class RoleStart {
+  private readonly config: ServerConfig;
+  private readonly io: Io;
+  private readonly process: ProcessParts;
+  private found: Found;
+  private offer: Offer | null = null;
+  private role: ServerRole | null = null;
+  private runner: RoleRunner | null = null;
+
+  constructor(config: ServerConfig, io: Io, process: ProcessParts, found: Found) {
+    this.config = config;
+    this.io = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
+    this.process = process;
+    this.found = found;
+  }
+
+  async run(plan: RolePlan, source: Source): Promise<Outcome> {
+    const { listener, openHttp } = this.process;
+    let outcome: Outcome | null = null;
+    try {
+      listener.holdsClients = plan.kind === 'standalone';
+      this.offer = await this.openSource(plan, source);
+      // A failure is reported after recovery, so that a second server on the same directory and
+      // port fails on the directory lock.
+      await listener.listen();
+      await openHttp();
+      const role = await this.openRole(plan);
+      const lateWrites = await this.finishSeed(source);
+      outcome = await this.startReplica(plan, role, lateWrites);
+      return outcome;
+    } finally {
+      if (outcome === null || 'next' in outcome) await this.release();
+    }
+  }
+
+  /** The existing data from which a history begins; null if there is none. */
+  private async openSource(role: RolePlan, source: Source): Promise<Offer | null> {
+    const { config, io } = this;
+    const { disk, checksums, secrets } = io;
+    const { dataDir } = config;
+    // The process that wrote the marker may have failed before this fsync.
+    if (this.found.seed !== null) await disk.syncDirectory(pathsOf(dataDir).own);
+    switch (source.kind) {
+      case 'stored':
+        return null;
+      case 'empty':
+        if (takesOver(config)) io.logger.warn({ dataDir }, NO_ZOOKEEPER_DATA);
+        return null;
+      case 'spent-seed':
+        return { seed: SPENT, state: null };
+      case 'seed':
+        if (role.kind === 'member') {
+          await claimDirectory(disk, checksums, dataDir, secrets.randomBytes(16));
+        }
+        return { seed: source.seed, state: null };
+      case 'take-over':
+        return takeOver(config, io, this.process, source.preloads);
+    }
+  }
+
+  /** Creates the role, which turns the offer into the first snapshot or discards it. */
+  private async openRole(plan: RolePlan): Promise<ServerRole> {
+    const { config, io, offer } = this;
+    const { dataDir } = config;
+    switch (plan.kind) {
+      case 'standalone':
+        this.role = new StandaloneRole(io);
+        if (offer !== null) await seedStandalone(config, io, this.role, offer);
+        return this.role;
+      case 'observer':
+        this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined);
+        return this.role;
+      case 'member': {
+        const member = await MemberRole.open(io, plan.ensemble, dataDir);
+        this.role = member;
+        // It has waited for its own name to resolve, which may be the client address too.
+        await this.process.listener.listen();
+        if (offer !== null) await seedMember(config, io, member, offer);
+        return member;
+      }
+    }
+  }
+
+  /** Completes a take-over. Throws if clients have written to ZooKeeper since. */
+  private async finishSeed({ kind }: Source): Promise<LateWrites | null> {
+    const { config, io, offer } = this;
+    if (offer === null) return null;
+    await offer.stage?.discard();
+    if (kind !== 'spent-seed') this.found = await inspectDirectory(io.disk, config);
+    const { zooKeeper, zooKeeperEnd } = this.found;
+    if (zooKeeper.fence === 'pending') await completeTakeOver(config, io);
+    return zooKeeperEnd === null ? null : LateWrites.check(config, io, zooKeeperEnd);
+  }
+
+  private async startReplica(
+    rolePlan: RolePlan,
+    role: ServerRole,
+    lateWrites: LateWrites | null,
+  ): Promise<Outcome> {
+    const { config, io, process, found } = this;
+    const { status } = process;
+    const gossips = io.datagrams !== undefined && usesGossip(config, role);
+    if ((gossips || role.isReplicated) && !config.authenticatesPeers) {
+      io.logger.warn({}, UNENCRYPTED);
+    }
+    const runner = new RoleRunner({ ...config, ensemble: role.config }, io, role, process);
+    this.runner = runner;
+    if (!found.isFormatted) status.enter('bootstrapping');
+    const clusterId = found.isFormatted ? null : await role.discoverClusterId();
+    status.enter('recovering');
+    const { storage, recovered } = await runner.recover(clusterId, this.offer?.state ?? undefined);
+    const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
+    if (plan.kind === 'refuse') throw plan.error;
+    if (plan.kind === 'shrink') {
+      io.logger.warn({ server: plan.ensemble.serverId }, SHRINKING);
+      return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
+    }
+    status.enter('bootstrapping');
+    await runner.start(storage, await role.prepare({ plan, found, storage, recovered }));
+    if (lateWrites !== null) runner.watch(lateWrites);
+    return { runner };
+  }
+
+  private async release(): Promise<void> {
+    if (this.runner !== null) await this.runner.abandon();
+    else await this.role?.close();
+    this.io.peerSecurity?.stop();
+    await this.offer?.stage?.discard();
+  }
+}
+
+function withPeerSecurity(config: ServerConfig, io: Io): Io {
+  if (config.quorumTls === null && config.quorumAuth === null) return io;
+  const { security, ciphers } = io;
+  if (security === undefined || ciphers === undefined) {
+    throw new Error('quorum TLS and SASL are not available in this process');
+  }
+  return { ...io, peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }) };
+}

@@ -1,0 +1,90 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { isExported } from '../../datadir/export-fence.ts';
+import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
+import { type Disk, isDiskError } from '../../io/disk.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
+import { readJoined } from '../../storage/joined.ts';
+import { isFormatted } from '../../storage/superblock.ts';
+import { unfinishedCommand } from '../../storage/unfinished.ts';
+import { type Fence, findZooKeeperFile, readFence } from '../../storage/zookeeper-fence.ts';
+import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
+
+/** What a start finds in the data directory. ../README.md describes each file. */
+export interface Found {
+  /** `dataDir` or `dataLogDir`, if it does not exist and must not be created. */
+  readonly missingDirectory: string | null;
+  readonly isExported: boolean;
+  /** The command that has not finished writing the directory. */
+  readonly unfinishedCommand: string | null;
+  /** There is a superblock. */
+  readonly isFormatted: boolean;
+  readonly seed: SeedMarker | null;
+  /** The join addresses of a dynamic observer; null for any other server's directory. */
+  readonly joined: readonly string[] | null;
+  readonly hasRunAsMember: boolean;
+  readonly inheritedLines: string | null;
+  /** Where ZooKeeper's log ended when it was taken over. */
+  readonly zooKeeperEnd: FencedEnd | null;
+  readonly zooKeeper: ZooKeeperFiles;
+}
+
+export interface ZooKeeperFiles {
+  readonly fence: Fence | null;
+  /** A snapshot or log in `dataDir` or `dataLogDir`. */
+  readonly file: string | null;
+  readonly isInLogDirectory: boolean;
+}
+
+export const NOTHING_FOUND: Found = {
+  missingDirectory: null,
+  isExported: false,
+  unfinishedCommand: null,
+  isFormatted: false,
+  seed: null,
+  joined: null,
+  hasRunAsMember: false,
+  inheritedLines: null,
+  zooKeeperEnd: null,
+  zooKeeper: { fence: null, file: null, isInLogDirectory: false },
+};
+
+/** Reads the marker files that decide how the server starts. Writes and locks nothing. */
+export async function inspectDirectory(disk: Disk, config: ServerConfig): Promise<Found> {
+  const { dataDir, dataLogDir } = config;
+  const missingDirectory = config.dataDirAutocreate
+    ? null
+    : await firstMissing(disk, [dataDir, dataLogDir]);
+  if (missingDirectory !== null) return { ...NOTHING_FOUND, missingDirectory };
+  const own = {
+    isExported: await isExported(disk, dataDir),
+    unfinishedCommand: await unfinishedCommand(disk, dataDir),
+    isFormatted: await isFormatted(disk, pathsOf(dataDir).own),
+    seed: await readSeedMarker(disk, dataDir),
+    joined: await readJoined(disk, dataDir),
+    hasRunAsMember: await hasRunAsMember(disk, dataDir),
+    inheritedLines: await readInheritedLines(disk, dataDir),
+  };
+  // A directory that never had to do with ZooKeeper starts even if `version-2` is unreadable.
+  if (own.isFormatted && own.seed === null && config.takeOver === 'false') {
+    return { ...NOTHING_FOUND, ...own };
+  }
+  const zooKeeper = {
+    fence: await readFence(disk, dataLogDir),
+    file: await findZooKeeperFile(disk, dataDir, dataLogDir),
+    isInLogDirectory: (await findZooKeeperFile(disk, dataLogDir)) !== null,
+  };
+  return { ...own, missingDirectory, zooKeeper, zooKeeperEnd: await readFencedEnd(disk, dataDir) };
+}
+
+async function firstMissing(disk: Disk, directories: readonly string[]): Promise<string | null> {
+  for (const directory of directories) {
+    try {
+      await disk.list(directory);
+    } catch (error) {
+      if (isDiskError(error, 'ENOENT')) return directory;
+      throw error;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,88 @@
+import { expect, it } from 'vitest';
+import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import type { Member } from '../../state/membership.ts';
+import type { History } from './history.ts';
+import { type Found, NOTHING_FOUND } from './inspect.ts';
+import { configWith, THREE } from './plan.test-helper.ts';
+import { planStart } from './plan.ts';
+import { type HistoryPlan, planHistory } from './plan-history.ts';
+
+const identityOf = (id: number) => new Uint8Array(16).fill(id);
+const only = (id: number) => [THREE[id - 1] ?? '', 'standaloneEnabled=false'];
+const SERVERS = configWith(THREE).ensemble?.servers ?? [];
+const MEMBERS: Member[] = SERVERS.map((one) => ({ ...one, identity: identityOf(one.id) }));
+
+function votersOf(id: number, ...ids: number[]): Configuration {
+  const voters = ids.map((one) => ({ id: one, weight: 1, group: 0 }));
+  return { ...LONE_CONFIGURATION, id, quorums: { ...LONE_CONFIGURATION.quorums, voters } };
+}
+
+const STANDALONE: History = {
+  replicaId: identityOf(9),
+  isEmpty: false,
+  isCorrupt: false,
+  configuration: LONE_CONFIGURATION,
+  members: null,
+  undecidedMembers: null,
+  hasUndecidedStopSign: false,
+};
+const EMPTY = { ...STANDALONE, isEmpty: true };
+const voter = (id: number): History => ({
+  ...STANDALONE,
+  replicaId: identityOf(id),
+  configuration: votersOf(1, 1, 2, 3),
+  members: MEMBERS,
+});
+const SHRUNK = { configuration: votersOf(3, 1), members: MEMBERS.slice(0, 1) };
+const JUST_CREATED = { members: null, undecidedMembers: MEMBERS, hasUndecidedStopSign: true };
+const OBSERVER = { joined: ['a:1'] };
+const RAN = { hasRunAsMember: true };
+
+type Row = [string, readonly string[], number, Partial<Found>, History, string];
+
+function planOf(...[, lines, myid, files, history]: Row): HistoryPlan {
+  const config = configWith(lines, myid);
+  const found = { ...NOTHING_FOUND, isFormatted: true, ...files };
+  const first = planStart(config, found);
+  if (first.kind !== 'start') throw new Error(first.kind);
+  return planHistory(config, first.role, found, history);
+}
+
+// biome-ignore format: one case per line
+it.each<Row>([
+  ['standalone, empty', [], 1, {}, EMPTY, 'resume'],
+  ['standalone, its own data', [], 1, {}, STANDALONE, 'resume'],
+  ['standalone, after a shrink to server 1', [], 1, {}, { ...voter(1), ...SHRUNK }, 'resume'],
+  ['standalone, a voter of three', [], 1, {}, voter(2), 'shrink'],
+  ['standalone, a voter whose slot 1 is undecided', [], 1, {}, { ...voter(2), ...JUST_CREATED }, 'shrink'],
+  ['standalone, a voter, lines never applied', ['quoll.applyServerLines=never'], 1, {}, voter(2), 'an ensemble with voters 1, 2, 3'],
+  ['standalone, a learner', [], 1, {}, voter(4), 'an ensemble with voters 1, 2, 3'],
+  ['standalone, a removed voter', [], 1, {}, { ...voter(2), ...SHRUNK }, 'a removed server'],
+  ['member, empty', THREE, 2, {}, EMPTY, 'bootstrap'],
+  ['member, its own data', THREE, 2, RAN, voter(2), 'resume'],
+  ['member, a learner', THREE, 2, RAN, voter(4), 'resume'],
+  ['member, the data of a peer', THREE, 2, RAN, voter(3), 'belongs to server 3, but myid is 2'],
+  ['member, slot 1 undecided', THREE, 2, RAN, { ...voter(2), ...JUST_CREATED }, 'resume'],
+  ['first voter, standalone data', THREE, 1, {}, STANDALONE, 'convert'],
+  ['first voter, conversion interrupted', THREE, 1, RAN, STANDALONE, 'convert'],
+  ['second voter, standalone data', THREE, 2, {}, STANDALONE, 'not the voter with the lowest id'],
+  ['sole voter 2, standalone data', only(2), 2, {}, STANDALONE, 'convert'],
+  ['learner with the standalone part of the log', THREE, 2, RAN, STANDALONE, 'resume'],
+  ['second voter, corrupt standalone data', THREE, 2, {}, { ...STANDALONE, isCorrupt: true }, 'resume'],
+  ['sole voter 2, the log of server 1', only(2), 2, RAN, STANDALONE, 'Name it server.1'],
+  ['sole line, empty', only(1), 1, {}, EMPTY, 'bootstrap'],
+  ['sole line, log lost after growth', only(1), 1, RAN, { ...EMPTY, configuration: votersOf(3, 1, 2, 3) }, 'resume'],
+  ['observer, empty', [], 1, OBSERVER, EMPTY, 'bootstrap'],
+  ['observer, no members applied yet', [], 1, OBSERVER, STANDALONE, 'bootstrap'],
+  ['observer, its own data', [], 1, OBSERVER, voter(4), 'resume'],
+])('%s', (...row) => {
+  const plan = planOf(...row);
+  expect(plan.kind === 'refuse' ? plan.error.message : plan.kind).toContain(row[5]);
+});
+
+it('a shrinking voter keeps its id and the address in the log, and asks to be the only voter', () => {
+  const own = { id: 2, addresses: [{ host: 'h2', quorumPort: 2888 }] };
+  const ensemble = { serverId: 2, servers: [own], desiredServers: [own] };
+  expect(planOf('', [], 1, {}, voter(2), '')).toMatchObject({ ensemble });
+});

@@ -1,0 +1,169 @@
+import { sameId } from '../../cluster/transport/hello.ts';
+import { LONE_SERVER_ID } from '../../cluster/voters.ts';
+import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { hasOtherVoters, isVoter } from '../../paxos/configuration.ts';
+import { Quorums } from '../../paxos/quorum.ts';
+import { isVoter as isVoterLine } from '../../protocol/ensemble-text.ts';
+import type { Member } from '../../state/membership.ts';
+import type { History } from './history.ts';
+import type { Found } from './inspect.ts';
+import { type Refusal, type RolePlan, refuse } from './plan.ts';
+
+/** What the role does before its replica starts. */
+export type Preparation =
+  | { readonly kind: 'resume' }
+  /** Create the ensemble, or get slot 1 and the voters from a peer. */
+  | { readonly kind: 'bootstrap' }
+  /** Make standalone or rescued data the history of an ensemble whose only voter is this server. */
+  | { readonly kind: 'convert' };
+
+export type HistoryPlan =
+  | Refusal
+  | Preparation
+  /** Start again as this member, because only the current voters can shrink the ensemble. */
+  | { readonly kind: 'shrink'; readonly ensemble: EnsembleConfig };
+
+interface Problem {
+  readonly what: string;
+  readonly advice: string;
+}
+
+/** The second decision of a start, which needs the recovered log. Pure. */
+export function planHistory(
+  config: ServerConfig,
+  role: RolePlan,
+  found: Found,
+  history: History,
+): HistoryPlan {
+  switch (role.kind) {
+    case 'standalone':
+      return planStandalone(config, history);
+    case 'member':
+      return planMember(config.dataDir, role.ensemble, found, history);
+    case 'observer':
+      // The applied state is its only record of the members' addresses.
+      return { kind: history.isEmpty || history.members === null ? 'bootstrap' : 'resume' };
+  }
+}
+
+/** On an ensemble's data, a standalone server would find no leader or be a second one. */
+function planStandalone(config: ServerConfig, history: History): HistoryPlan {
+  const members = history.undecidedMembers ?? history.members ?? [];
+  const problem = otherVotersProblem(history) ?? nonVoterProblem(members, history.replicaId);
+  if (problem === null) return { kind: 'resume' };
+  const own = members.find(({ identity }) => sameId(identity, history.replicaId));
+  if (own === undefined || !isVoterLine(own) || config.join.applyServerLines === 'never') {
+    return refusal(config.dataDir, problem);
+  }
+  return { kind: 'shrink', ensemble: ensembleOfOne(config, own, members) };
+}
+
+function otherVotersProblem(history: History): Problem | null {
+  const quorums = new Quorums(history.configuration.quorums);
+  const itself = new Set([LONE_SERVER_ID]);
+  if (quorums.isElectionQuorum(itself) && quorums.isWriteQuorum(itself)) return null;
+  return {
+    what:
+      `data directory belongs to an ensemble with voters ${votersIn(history)}, but this server was ` +
+      'started in standalone mode',
+    advice:
+      'Start it with the server lines of that ensemble, and with standaloneEnabled=false if there ' +
+      'is one voter only',
+  };
+}
+
+/** A standalone server votes as server 1, so the data must be that server's own. */
+function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Problem | null {
+  const voter = members.find(({ id }) => id === LONE_SERVER_ID);
+  if (voter === undefined || sameId(voter.identity, replicaId)) return null;
+  return {
+    what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
+    advice:
+      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll rescue" on this directory',
+  };
+}
+
+/** The server listens at the address that the log has kept for it. */
+function ensembleOfOne(
+  { join, standaloneId }: ServerConfig,
+  voter: Member,
+  members: readonly Member[],
+): EnsembleConfig {
+  const { addresses: _, ...settings } = join;
+  const servers = [{ ...voter, weight: 1, group: 0 }];
+  // If all servers get the same line, they ask for the server that it names.
+  const remaining = members.filter(isVoterLine).find(({ id }) => id === standaloneId) ?? voter;
+  const desiredServers = [{ ...remaining, weight: 1, group: 0 }];
+  const quorums = { hierarchical: false, electionQuorumSize: 0, writeQuorumSize: 0 };
+  return { ...settings, ...quorums, serverId: voter.id, servers, desiredServers };
+}
+
+function planMember(
+  dataDir: string,
+  ensemble: EnsembleConfig,
+  found: Found,
+  history: History,
+): HistoryPlan {
+  const { serverId, servers } = ensemble;
+  if (isStandaloneData(serverId, found, history)) {
+    const problem = firstVoterProblem(ensemble);
+    return problem === null ? { kind: 'convert' } : refusal(dataDir, problem);
+  }
+  const problem = ownerProblem(ensemble, history);
+  if (problem !== null) return refusal(dataDir, problem);
+  // A server whose file lists only itself, and which has lost its log after voters were added, must
+  // not create a second ensemble. Those voters will dial it.
+  const hasUnlistedVoters = servers.length === 1 && hasOtherVoters(history.configuration, serverId);
+  return { kind: history.isEmpty && !hasUnlistedVoters ? 'bootstrap' : 'resume' };
+}
+
+function isStandaloneData(serverId: number, found: Found, history: History): boolean {
+  const { members, isEmpty, hasUndecidedStopSign, configuration, isCorrupt } = history;
+  if (members !== null || isEmpty || hasUndecidedStopSign || configuration.id > 1) return false;
+  // A learner that has fetched only the standalone part of the log has the same entries.
+  return !hasOtherVoters(configuration, serverId) || !(isCorrupt || found.hasRunAsMember);
+}
+
+/** If several servers have standalone data, such as copies of one backup, only one may lead. */
+function firstVoterProblem({ serverId, servers }: EnsembleConfig): Problem | null {
+  const first = Math.min(...servers.filter(isVoterLine).map(({ id }) => id));
+  if (first === serverId) return null;
+  return {
+    what: 'data directory belongs to a standalone server, but this server is not the voter with the lowest id',
+    advice:
+      `Move the data to server ${first}, and empty the other directories except for myid. Or start ` +
+      `this server once with only the line server.${serverId} and standaloneEnabled=false`,
+  };
+}
+
+/** With another server's data, a member would be rejected forever or never find a leader. */
+function ownerProblem({ serverId, servers }: EnsembleConfig, history: History): Problem | null {
+  const { members, replicaId, isEmpty, configuration } = history;
+  if (members !== null) {
+    const owner = members.find(({ identity }) => sameId(identity, replicaId))?.id;
+    if (owner === undefined || owner === serverId) return null;
+    return {
+      what: `data directory belongs to server ${owner}, but myid is ${serverId}`,
+      advice:
+        `If this is server ${owner}, write ${owner} to myid. If the directory was copied from there, ` +
+        'start with a directory that contains only myid',
+    };
+  }
+  // Only a log that began on a standalone server has entries and no members. If the file lists
+  // peers, this may be a learner with the first part of their log.
+  if (isEmpty || servers.length > 1 || isVoter(configuration, serverId)) return null;
+  const owner = votersIn(history);
+  return {
+    what: `data directory belongs to server ${owner}, but myid is ${serverId}`,
+    advice: `Name it server.${owner} in its server line, and write ${owner} to myid`,
+  };
+}
+
+function votersIn({ configuration }: History): string {
+  return configuration.quorums.voters.map(({ id }) => id).join(', ');
+}
+
+function refusal(dataDir: string, { what, advice }: Problem): Refusal {
+  return refuse(unusable(dataDir, what, advice));
+}

@@ -1,0 +1,110 @@
+import type { Seed } from '../../cluster/bootstrap/seeds.ts';
+import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
+import { exportedError } from '../../datadir/export-fence.ts';
+import type { InterruptedSeedStep } from '../../datadir/seed.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { DiskError } from '../../io/disk.ts';
+import { type JoinAddress, parseJoinAddress } from '../../protocol/join-address.ts';
+import { zooKeeperDataError } from '../../storage/format.ts';
+import { unfinishedError } from '../../storage/unfinished.ts';
+import { twoHistoriesError } from '../seed/preflight.ts';
+import type { Found } from './inspect.ts';
+
+export type RolePlan =
+  | { readonly kind: 'standalone' }
+  | { readonly kind: 'member'; readonly ensemble: EnsembleConfig }
+  | { readonly kind: 'observer'; readonly addresses: readonly JoinAddress[] };
+
+/** Where the server's data comes from. */
+export type Source =
+  /** Its own snapshots and log. */
+  | { readonly kind: 'stored' }
+  /** Nowhere: a standalone server formats the directory, and any other asks its peers. */
+  | { readonly kind: 'empty' }
+  /** A history that began with existing data. It must never begin again with an empty tree. */
+  | { readonly kind: 'spent-seed' }
+  /** An import or restore that has not been served yet. */
+  | { readonly kind: 'seed'; readonly seed: Seed }
+  | { readonly kind: 'take-over'; readonly preloads: boolean };
+
+export interface Refusal {
+  readonly kind: 'refuse';
+  readonly error: Error;
+}
+
+export type StartPlan =
+  | Refusal
+  /** Finish the step that a crash interrupted, then inspect again. */
+  | { readonly kind: 'finish-seed-step'; readonly step: InterruptedSeedStep }
+  | { readonly kind: 'start'; readonly role: RolePlan; readonly source: Source };
+
+/** The first decision of a start, from the configuration and the marker files. Pure. */
+export function planStart(config: ServerConfig, found: Found): StartPlan {
+  const { dataDir } = config;
+  const { missingDirectory, unfinishedCommand, seed } = found;
+  if (missingDirectory !== null) return refuse(missingDirectoryError(missingDirectory));
+  if (found.isExported) return refuse(exportedError(dataDir));
+  if (unfinishedCommand !== null) return refuse(unfinishedError(dataDir, unfinishedCommand));
+  if (typeof seed === 'string') return { kind: 'finish-seed-step', step: seed };
+  const source = planSource(config, found, seed);
+  if (source.kind === 'refuse') return source;
+  const role = planRole(config, found);
+  if (role.kind === 'refuse') return role;
+  if (role.kind === 'standalone' && source.kind === 'spent-seed' && !found.isFormatted) {
+    const what = 'the directory had Quoll data, which is now missing';
+    return refuse(unusable(dataDir, what, 'Restore a backup, or use an empty directory'));
+  }
+  return { kind: 'start', role, source };
+}
+
+export function takesOver({ takeOver, join }: ServerConfig): boolean {
+  return takeOver !== 'false' && join.addresses.length === 0;
+}
+
+function planSource(config: ServerConfig, found: Found, seed: Seed | null): Source | Refusal {
+  const { fence, file, isInLogDirectory } = found.zooKeeper;
+  if (seed !== null || found.isFormatted) {
+    // Only dataLogDir counts: if the log has been moved, the fence is in the previous one.
+    const isUnfenced = fence === null && isInLogDirectory;
+    if (isUnfenced && (seed !== null || takesOver(config))) {
+      return refuse(twoHistoriesError(config.dataDir));
+    }
+    if (seed === null) return { kind: 'stored' };
+    return seed.kind === 'spent' ? { kind: 'spent-seed' } : { kind: 'seed', seed };
+  }
+  if (fence === 'complete') return { kind: 'spent-seed' };
+  if (file === null) return { kind: 'empty' };
+  if (!takesOver(config)) return refuse(zooKeeperDataError(file, config.dataDir));
+  // A pending fence shows that ZooKeeper has been stopped, so there is nothing to follow.
+  return { kind: 'take-over', preloads: config.takeOver === 'preload' && fence === null };
+}
+
+function planRole({ ensemble, join, dataDir }: ServerConfig, found: Found): RolePlan | Refusal {
+  if (ensemble !== null) return { kind: 'member', ensemble };
+  const { joined } = found;
+  if (join.addresses.length === 0) {
+    if (joined === null) return { kind: 'standalone' };
+    const addresses = joined.map(parseJoinAddress).filter((one) => typeof one !== 'string');
+    return { kind: 'observer', addresses };
+  }
+  if (joined !== null || !found.isFormatted) return { kind: 'observer', addresses: join.addresses };
+  return refuse(
+    unusable(
+      dataDir,
+      'data directory belongs to a server that was not started with --join',
+      'A dynamic observer needs an empty directory: use --join with another --data-dir',
+    ),
+  );
+}
+
+/** An empty directory in place of one whose disk is not mounted would look like a first start. */
+function missingDirectoryError(directory: string): DiskError {
+  const message =
+    `${directory} does not exist, and datadir.autocreate=false prevents creating it: ` +
+    'mount its disk, or create it';
+  return new DiskError('ENOENT', directory, message);
+}
+
+export function refuse(error: Error): Refusal {
+  return { kind: 'refuse', error };
+}

@@ -1,0 +1,18 @@
+export interface StartOverRequest {
+  /** For the log. */
+  readonly reason: string;
+  /**
+   * Runs while storage is closed and unlocked, and no client or peer is connected. A crash may
+   * interrupt it, so the next start must be able to handle whatever it has written so far.
+   */
+  readonly change: () => Promise<void>;
+}
+
+/**
+ * Stops the replica and its role, runs `change`, and starts again as a new process would, with the
+ * configuration that this process was started with. The client and HTTP ports stay open.
+ *
+ * The result is that of `change`. The server starts again even if `change` fails, and exits if that
+ * start is refused. Rejects without running `change` during a shutdown or another restart.
+ */
+export type StartOver = (request: StartOverRequest) => Promise<void>;
