@@ -8,7 +8,7 @@ import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
-import type { StartOver, StartOverRequest } from './startup/start-over.ts';
+import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
 
 export interface RunningServer {
   readonly address: string;
@@ -150,7 +150,7 @@ export class ServerProcess implements RunningServer {
 
   /** `quiesced` resolves when the instance has stopped serving and writing. */
   private restart({ reason, change }: StartOverRequest, quiesced: Promise<void>): Promise<void> {
-    this.io.logger.warn({ reason }, 'restarting the server in place');
+    this.io.logger.warn({ reason }, RESTARTING);
     const stopped = Promise.all([this.starting, quiesced]).then(() => this.stopRole());
     const changed = stopped.then(change);
     this.starting = stopped

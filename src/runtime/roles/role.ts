@@ -10,6 +10,7 @@ import type { GossipRole } from '../gossip/meta.ts';
 import type { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { Found } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
+import type { StartOverRequest } from '../startup/start-over.ts';
 import type { Availability } from './availability.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 
@@ -49,8 +50,11 @@ export interface ServerRole extends GossipRole {
   discoverClusterId(): Promise<Uint8Array | null>;
   /** Runs after every recovery, and supplies the voters if the disk names none. */
   withConfiguration(recovered: Recovered): Recovered;
-  /** Carries out the second plan of a start, after the first recovery. */
-  prepare(preparing: Preparing): Promise<Recovered>;
+  /**
+   * Carries out the second plan of a start, after the first recovery. If it returns a request, the
+   * server starts over; a failure of that change ends the start.
+   */
+  prepare(preparing: Preparing): Promise<Recovered | StartOverRequest>;
   /** True if the replica must receive the log from a leader before it may vote. */
   needsCatchUp(recovered: Recovered): boolean;
   /** The command that turns a standalone log into an ensemble of one; null if not applicable. */

@@ -2,6 +2,7 @@ import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { PeerSecurity } from '../../cluster/security/peer-security.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
+import { finishSettingAside } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { claimDirectory } from '../../storage/identity.ts';
 import { usesGossip } from '../gossip/meta.ts';
@@ -19,6 +20,7 @@ import { historyOf } from './history.ts';
 import { type Found, inspectDirectory } from './inspect.ts';
 import { planStart, type RolePlan, type Source, takesOver } from './plan.ts';
 import { planHistory } from './plan-history.ts';
+import { RESTARTING, type StartOverRequest } from './start-over.ts';
 
 const SHRINKING =
   'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
@@ -42,18 +44,25 @@ export async function startRole(
   switch (plan.kind) {
     case 'refuse':
       throw plan.error;
+    case 'finish-setting-aside':
+      await finishSettingAside(io.disk, config);
+      return startRole(config, io, process);
     case 'finish-seed-step':
       await finishSeedStep(io.disk, config.dataDir, plan.step);
       return startRole(config, io, process);
     case 'start': {
       const start = new RoleStart(config, io, process, found);
       const result = await start.run(plan.role, plan.source);
-      return 'runner' in result ? result.runner : startRole(result.next, io, process);
+      if ('runner' in result) return result.runner;
+      await result.change?.();
+      return startRole(result.next, io, process);
     }
   }
 }
 
-type Outcome = { readonly runner: RoleRunner } | { readonly next: ServerConfig };
+type Outcome =
+  | { readonly runner: RoleRunner }
+  | { readonly next: ServerConfig; readonly change?: StartOverRequest['change'] };
 
 /** One attempt to start a role. Unless that succeeds, it releases everything that it has opened. */
 class RoleStart {
@@ -174,7 +183,12 @@ class RoleStart {
       return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
     }
     status.enter('bootstrapping');
-    await runner.start(storage, await role.prepare({ plan, found, storage, recovered }));
+    const prepared = await role.prepare({ plan, found, storage, recovered });
+    if ('change' in prepared) {
+      io.logger.warn({ reason: prepared.reason }, RESTARTING);
+      return { next: config, change: prepared.change };
+    }
+    await runner.start(storage, prepared);
     if (lateWrites !== null) runner.watch(lateWrites);
     return { runner };
   }

@@ -1,6 +1,7 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { isExported } from '../../datadir/export-fence.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
+import { isSettingAside } from '../../datadir/set-aside.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
@@ -14,6 +15,8 @@ import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
 export interface Found {
   /** `dataDir` or `dataLogDir`, if it does not exist and must not be created. */
   readonly missingDirectory: string | null;
+  /** A crash has interrupted the move of the data to `set-aside/`. */
+  readonly isSettingAside: boolean;
   readonly isExported: boolean;
   /** The command that has not finished writing the directory. */
   readonly unfinishedCommand: string | null;
@@ -38,6 +41,7 @@ export interface ZooKeeperFiles {
 
 export const NOTHING_FOUND: Found = {
   missingDirectory: null,
+  isSettingAside: false,
   isExported: false,
   unfinishedCommand: null,
   isFormatted: false,
@@ -57,6 +61,7 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     : await firstMissing(disk, [dataDir, dataLogDir]);
   if (missingDirectory !== null) return { ...NOTHING_FOUND, missingDirectory };
   const own = {
+    isSettingAside: await isSettingAside(disk, dataDir),
     isExported: await isExported(disk, dataDir),
     unfinishedCommand: await unfinishedCommand(disk, dataDir),
     isFormatted: await isFormatted(disk, pathsOf(dataDir).own),

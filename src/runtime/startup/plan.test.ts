@@ -20,6 +20,7 @@ function planned(lines: readonly string[], found: Partial<Found>): string {
   const plan = planStart(configWith(lines), { ...NOTHING_FOUND, ...found });
   if (plan.kind === 'refuse') return `refuse: ${plan.error.message}`;
   if (plan.kind === 'finish-seed-step') return plan.step;
+  if (plan.kind !== 'start') return plan.kind;
   const preloads = plan.source.kind === 'take-over' && plan.source.preloads;
   return `${plan.role.kind} ${plan.source.kind}${preloads ? ' preloaded' : ''}`;
 }
@@ -39,6 +40,7 @@ describe('planStart', () => {
     [THREE, { ...DATA, seed: RESTORED }, 'member seed'],
     [[], { ...DATA, seed: SPENT }, 'standalone spent-seed'],
     [THREE, { seed: SPENT }, 'member spent-seed'],
+    [THREE, { ...DATA, isSettingAside: true, seed: 'mark-spent' }, 'finish-setting-aside'],
     [[], { seed: 'discard-partial' }, 'discard-partial'],
     [THREE, { ...DATA, seed: 'discard-unused' }, 'discard-unused'],
     [THREE, { ...DATA, seed: 'mark-spent' }, 'mark-spent'],

@@ -1,3 +1,5 @@
+export const RESTARTING = 'restarting the server in place';
+
 export interface StartOverRequest {
   /** For the log. */
   readonly reason: string;
