@@ -13,13 +13,13 @@ function clusterOf(observers: number, options: Partial<ClusterOptions> = {}): Cl
 }
 
 describe('a cluster', () => {
-  it('forms from one address that everyone knows', () => {
+  it('forms from one seed address', () => {
     const cluster = clusterOf(30);
     cluster.startJoining();
     expect(cluster.runUntil(() => cluster.isConverged(), 30_000)).toBeLessThan(10_000);
   });
 
-  it('forms without a single packet: where UDP is blocked, streams do', () => {
+  it('forms over streams when UDP is blocked', () => {
     const cluster = clusterOf(7, { faults: { ...LAN, loss: 0 } });
     cluster.network.packet = () => {};
     cluster.startJoining();
@@ -31,8 +31,8 @@ describe('a cluster', () => {
     cluster.runUntil(() => cluster.isConverged(), 30_000);
   });
 
-  /** Found by seed 118 of the fuzz test: each half had as many neighbours as it wanted. */
-  it('that was cut for long has one log again once it is whole', () => {
+  /** During a long partition, each half fills all its links from its own members. */
+  it('shares one log again after a long partition heals', () => {
     const cluster = clusterOf(29, { tuning: { exchangeTicks: 100 } });
     cluster.startKnown();
     cluster.run(10_000);
@@ -44,7 +44,7 @@ describe('a cluster', () => {
     cluster.runUntil(() => cluster.isLevel(), 30_000);
   });
 
-  it('tells one that left from one that died', () => {
+  it('distinguishes a member that left from one that died', () => {
     const cluster = clusterOf(9);
     cluster.startKnown();
     cluster.run(5000);
@@ -56,7 +56,7 @@ describe('a cluster', () => {
     expect(cluster.isConverged()).toBe(true);
   });
 
-  it('feeds a newcomer whose log ends where nobody has it any more, by a snapshot', () => {
+  it('sends a snapshot to a newcomer whose next entry no member retains', () => {
     const cluster = clusterOf(9);
     cluster.startKnown();
     for (let i = 0; i < 40; i++) cluster.commit(1_000_000);
@@ -68,7 +68,7 @@ describe('a cluster', () => {
     expect(newcomer.fetches).toBe(1);
   });
 
-  it('learns of what one member says of itself', () => {
+  it("spreads a member's metadata", () => {
     const cluster = clusterOf(20);
     cluster.startKnown();
     const [, , , node] = cluster.nodes;
@@ -84,7 +84,7 @@ describe('a cluster', () => {
 
 /** The figures of docs/benchmarks/scaling.md at a size that a test can afford. */
 describe('measured', () => {
-  it('a cluster costs little, finds the dead, and passes the log on', () => {
+  it('a cluster uses little traffic, detects failures, and delivers the log', () => {
     const figures = measure({ members: 30, voters: 3, loss: 0.05, seed: 3 }, 4);
     expect(figures.messages).toBeLessThan(15);
     expect(figures.probePeriods).toBeLessThan(1.7 * 1.5);
@@ -95,7 +95,7 @@ describe('measured', () => {
     expect(figures.crashRepairMs).toBeLessThan(3000);
   });
 
-  it('Lifeguard spares the healthy what the slow think of them', () => {
+  it('Lifeguard keeps slow members from suspecting healthy ones', () => {
     const slowness = { members: 20, slowShare: 0.2, stallsMs: [500, 16_000], seed: 1 } as const;
     const [off, on] = [false, true].map((lifeguard) =>
       measureFalseAlarms({ ...slowness, seconds: 120 }, { lifeguard, tellsStalls: false }),

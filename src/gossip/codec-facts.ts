@@ -15,7 +15,7 @@ import {
 } from './codec-parts.ts';
 import { type Fact, type Meta, ROLES, STATUSES } from './member.ts';
 
-/** A fact's first byte: the status in its low two bits, and what else is there. */
+/** A fact's first byte: the status in the low two bits, and flags for the optional fields. */
 const HAS_META = 4;
 const HAS_ACCUSER = 8;
 const FLAGS = 15;
@@ -59,7 +59,7 @@ export function metaBytes(meta: Meta): number {
   );
 }
 
-/** False for what other members would refuse to read. */
+/** Whether other members would accept this metadata. */
 export function isSoundMeta(meta: Meta): boolean {
   const texts = [meta.address, meta.bulkAddress, meta.version];
   return (
@@ -143,7 +143,7 @@ export function factsBytes(facts: readonly Fact[]): number {
 
 export function takeFacts(reader: Reader): Fact[] {
   const count = takeCount(reader);
-  // No count is believed that the bytes could not hold.
+  // Reject a count that the remaining bytes cannot hold.
   if (count * FACT_BYTES_MIN > reader.remaining) throw new DecodeError(`${count} facts`);
   return Array.from({ length: count }, () => takeFact(reader));
 }

@@ -5,10 +5,10 @@ import type { MemberId } from './member.ts';
 export const ID_BYTES = 16;
 export const HASH_BYTES = 32;
 
-/** Far below where a number loses its units. */
+/** Below 2^53, so that counts are exact. */
 const COUNT_MAX = 2 ** 52;
 
-/** A whole number, seven bits a byte, lowest first; the highest bit says that more follow. */
+/** A varint: seven bits per byte, lowest first. The top bit says that more bytes follow. */
 export function putCount(writer: Writer, count: number): void {
   let rest = count;
   while (rest >= 128) {
@@ -24,7 +24,7 @@ export function countBytes(count: number): number {
   return bytes;
 }
 
-/** Refuses what is too high, and zeros at the end: each number has one encoding. */
+/** Rejects overflow and trailing zero bytes, so that each number has one encoding. */
 export function takeCount(reader: Reader): number {
   let [count, scale] = [0, 1];
   for (;;) {
@@ -52,7 +52,7 @@ export function takeId(reader: Reader): MemberId {
   return id;
 }
 
-/** Addresses and versions: printable ASCII, so that a character is a byte and nothing is folded. */
+/** Addresses and versions are printable ASCII, so each character is exactly one byte. */
 export function isPlainText(text: string): boolean {
   return /^[ -~]*$/.test(text);
 }

@@ -99,7 +99,7 @@ describe('the codec', () => {
     expect(decoded(encoded(message))).toEqual(message);
   });
 
-  it('gives back what it was given, and counts its bytes exactly', () => {
+  it('round-trips messages, and counts their bytes exactly', () => {
     fc.assert(
       fc.property(arbitrary.message, (message) => {
         const bytes = encoded(message);
@@ -130,7 +130,7 @@ describe('the codec', () => {
     expect(() => decoded(bytes)).toThrow('format');
   });
 
-  it('refuses what is cut anywhere, and what is longer than its content', () => {
+  it('refuses truncated frames and trailing bytes', () => {
     for (const [message] of GOLDEN) {
       const bytes = encoded(message);
       for (let end = 0; end < bytes.length; end++) {
@@ -140,7 +140,7 @@ describe('the codec', () => {
     }
   });
 
-  it('believes no count that the bytes could not hold', () => {
+  it('refuses a count that exceeds the remaining bytes', () => {
     const facts = encoded({ type: 'rumours', facts: [] }).slice(0, -1);
     const entries = encoded(GOLDEN[9]?.[0] as Message).slice(0, 22 + 3);
     for (const [head, error] of [
@@ -154,7 +154,7 @@ describe('the codec', () => {
     }
   });
 
-  it('refuses members that are alive nowhere, accused by nobody, or talk too much', () => {
+  it('refuses a live member without an address, a suspect without an accuser, and long metadata', () => {
     const odd: Fact[] = [
       { ...ALIVE, meta: null },
       { ...ALIVE, accuser: A },
@@ -186,7 +186,7 @@ describe('the codec', () => {
   });
 });
 
-/** Noise, or a frame with some bytes changed behind its cluster, cut or lengthened. */
+/** Noise, or a frame that is altered after its cluster field, truncated or extended. */
 function damaged(prng: Prng, frame: Uint8Array): Uint8Array {
   const length = prng.chance(0.3) ? prng.below(frame.length + 40) : frame.length;
   const bytes = new Uint8Array(length);

@@ -19,10 +19,10 @@ import type { Entry } from './entry.ts';
 import type { MemberId } from './member.ts';
 import type { LogMessage, Message, Push } from './messages.ts';
 
-/** Of the whole format: whoever does not know it understands nothing. */
+/** The format version. Frames of another version are rejected. */
 const FORMAT = 1;
 
-/** A message's type as it travels. A number is never used again for something else. */
+/** A type's index is its wire code. Never reuse one. */
 const TYPES = [
   'ping',
   'ack',
@@ -45,7 +45,7 @@ const HEADER_BYTES = 1 + 4 + 1 + ID_BYTES;
 /** A pushed entry without its body: its hash, and the body's length at its shortest. */
 const ENTRY_BYTES_MIN = HASH_BYTES + 1;
 
-/** A decoded message and who it says sent it. */
+/** A decoded message and its claimed sender. */
 export interface Frame {
   readonly from: MemberId;
   readonly message: Message;
@@ -55,7 +55,7 @@ export interface Frame {
  * ```
  * frame := format:u8 cluster:i32 type:u8 from:id fields, in the order of `messages.ts`
  * ```
- * `cluster` stands for the cluster's name: messages of another one are refused.
+ * `cluster` identifies the cluster, so that messages of another one are rejected.
  */
 export function encodeFrame(
   writer: Writer,
@@ -187,8 +187,8 @@ function pushBytes({ round, entries }: Push): number {
 }
 
 /**
- * Decodes the frame that the reader spans. Hashes and bodies are views of its bytes: hand those
- * over, they live as long as the entries. Throws DecodeError and nothing else.
+ * Decodes the frame that the reader spans. Hashes and bodies are views of its bytes, so the caller
+ * must not reuse those. Throws only DecodeError.
  */
 export function decodeFrame(reader: Reader, cluster: number): Frame {
   if (reader.u8() !== FORMAT) throw new DecodeError('a format that is not known here');

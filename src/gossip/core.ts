@@ -19,36 +19,36 @@ import { Roster } from './roster.ts';
 import { Rumours } from './rumours.ts';
 import type { Suspicion } from './suspicion.ts';
 
-/** More members than this tell of load and progress less often. */
+/** Above this many members, load and progress are gossiped less often. */
 const CHATTY_MEMBERS = 50;
 
-/** So many probes answered over a stream only: packets do not pass. */
+/** Packets are presumed blocked after this many probes in a row were answered only by stream. */
 const BLOCKED_PROBES = 3;
 
-/** Counted, and shown to operators: what came and was of no use. */
+/** Counters for operators. */
 export interface Counters {
-  /** Members that found no place. */
+  /** Members ignored because the roster is full. */
   refusedMembers: number;
-  /** Statements with an incarnation that nobody can have yet. */
+  /** Facts with an implausibly high incarnation. */
   refusedFacts: number;
-  /** Entries whose hash does not cover what they say, or that do not follow what is here. */
+  /** Entries with a wrong hash, or that do not follow the local log. */
   foreignEntries: number;
-  /** State exchanges that were not answered because too many asked. */
+  /** State exchanges that were not answered because of the rate limit. */
   refusedExchanges: number;
   /** Suspicions against this member that it had to refute. */
   refutations: number;
 }
 
-/** Everything that the parts share: who we are, whom we know, what has to be done. */
+/** The state that all parts share: this member, the roster and the pending output. */
 export class Core {
   readonly id: MemberId;
   readonly options: GossipOptions;
   readonly tuning: Tuning;
   readonly random: () => number;
   readonly roster: Roster;
-  /** News of who lives and where. */
+  /** Pending facts about status and addresses. */
   readonly rumours: Rumours = new Rumours();
-  /** News of load and progress, which fill what room the others leave. */
+  /** Pending facts about load and progress, which only fill the remaining space of a packet. */
   readonly passing: Rumours = new Rumours();
   readonly suspicions: Map<MemberId, Suspicion> = new Map();
   readonly health: Health;
@@ -61,10 +61,10 @@ export class Core {
   };
   output: Output = emptyOutput();
   now = 0;
-  /** When somebody was heard last, whatever it said. */
+  /** The tick of the last message from any member. */
   heardAt = 0;
   incarnation: number;
-  /** The highest that anybody can have by now. */
+  /** The highest plausible incarnation at this time. */
   incarnationMax: () => number = () => Number.POSITIVE_INFINITY;
   life: number;
   counter = 0;
@@ -89,20 +89,22 @@ export class Core {
     this.rumours.put(this.ownFact());
   }
 
-  /** Members that live, this one included. */
+  /** The number of live members, including this one. */
   get size(): number {
     return this.roster.size + 1;
   }
 
   /**
-   * Packets do not pass here, as where UDP is blocked: news and the log's messages take streams.
-   * Pings and their answers go on as packets, or nobody would notice that they pass again.
+   * Packets do not get through, for example because UDP is blocked, so rumours and log messages use
+   * streams. Pings and acks still try packets, to detect when they work again.
    */
   get isBlocked(): boolean {
     return this.packetsLost >= BLOCKED_PROBES;
   }
 
-  /** The shortest suspicion: the time in which word of it has gone round and come back. */
+  /**
+   * The minimum suspicion timeout: the time for a rumour to spread and its refutation to return.
+   */
   get suspicionTicks(): number {
     const { suspicionFactor, probeTicks } = this.tuning;
     return Math.round(suspicionFactor * Math.max(1, Math.log10(this.size)) * probeTicks);
@@ -119,9 +121,9 @@ export class Core {
   }
 
   /**
-   * Raises its own incarnation above what somebody said of it, and says that it is alive: a wrong
-   * accusation, or the memory of an earlier life that began with a higher number. In that case
-   * what it says in this life has to count as newer than what it said in that one.
+   * Raises this member's incarnation above a fact about it, and announces that it is alive. The
+   * fact is a false accusation, or comes from an earlier run with a higher incarnation. In the
+   * latter case `life` rises too, so that the current metadata counts as newer.
    */
   refute(said: Fact): void {
     this.incarnation = Math.max(said.incarnation, this.incarnation, said.life) + 1;
@@ -138,8 +140,8 @@ export class Core {
   }
 
   /**
-   * Load and progress change all the time, and each change is told to everyone. So that this costs
-   * each member the same at any size, the pause grows with the number of those who talk.
+   * Gossips changes of load and progress at a limited rate. Each one reaches every member, so the
+   * interval grows with the cluster to keep the cost per member constant.
    */
   tickMeta(): void {
     if (!this.owesMeta) return;
@@ -159,14 +161,14 @@ export class Core {
     this.output.changes.push({ kind, id, incarnation, member });
   }
 
-  /** Sends a message of the failure detector, filled up with news. */
+  /** Sends a failure detector message, with as many rumours piggybacked as fit. */
   carry(to: MemberId | null, address: string, message: CarrierMessage, stream = false): void {
     const room = GOSSIP_PACKET_BYTES_MAX - GOSSIP_SEAL_BYTES - frameBytes(message);
     const facts = [...message.facts, ...this.newsFor(to, room)];
     this.output.sends.push({ to, address, message: { ...message, facts }, stream });
   }
 
-  /** Sends news, if there are any for this member. */
+  /** Sends rumours, if there are any for this member. */
   tell(to: MemberId, address: string): void {
     this.carry(to, address, { type: 'rumours', facts: [] }, this.isBlocked);
     const { sends } = this.output;
@@ -174,7 +176,7 @@ export class Core {
     if (last?.type === 'rumours' && last.facts.length === 0) sends.pop();
   }
 
-  /** Sends as it is. */
+  /** Sends a log message, without rumours. */
   send(to: MemberId, address: string, message: LogMessage, stream = false): void {
     this.output.sends.push({ to, address, message, stream: stream || this.isBlocked });
   }
@@ -184,7 +186,7 @@ export class Core {
     const facts: Fact[] = [];
     let left = room;
     const buddy = to === null || !this.tuning.lifeguard ? null : this.accusationOf(to);
-    // Lifeguard's buddy system: whoever is accused hears it from the first who talks to it.
+    // Lifeguard's buddy system: any message to an accused member includes the accusation.
     if (buddy !== null && factBytes(buddy) <= left) {
       facts.push(buddy);
       left -= factBytes(buddy);
@@ -198,7 +200,7 @@ export class Core {
     return facts;
   }
 
-  /** What is held against a member here, if anything. */
+  /** The suspicion or tombstone of a member as a fact, or null. */
   private accusationOf(id: MemberId): Fact | null {
     const { roster } = this;
     const suspicion = this.suspicions.get(id);
@@ -213,7 +215,7 @@ export class Core {
     return { id, status, incarnation, life, counter, meta: null, accuser: null, ageTicks };
   }
 
-  /** Field by field: an exchange does so for thousands, and a spread takes six times as long. */
+  /** Copies field by field: an exchange converts thousands, and a spread is six times slower. */
   factOf({ id, status, incarnation, life, counter, meta }: Member): Fact {
     const accuser = this.suspicions.get(id)?.accuser ?? null;
     return { id, status, incarnation, life, counter, meta, accuser, ageTicks: 0 };

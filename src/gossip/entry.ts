@@ -7,7 +7,7 @@ export interface Entry {
   readonly body: Uint8Array;
 }
 
-/** A place in the history: a slot and the hash of its entry. Slot 0 is before everything. */
+/** A position in the log: a slot and its entry's hash. Slot 0 precedes the first entry. */
 export interface Anchor {
   readonly slot: number;
   readonly hash: Uint8Array;

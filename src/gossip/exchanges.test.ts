@@ -10,7 +10,7 @@ const QUIET = { probeTicks: 1_000_000 };
 const SEED = 'seed:2881';
 
 describe('a joiner', () => {
-  it('asks again until somebody has told it all, whomever it has heard of meanwhile', () => {
+  it('retries until a seed replies, even if it has heard of other members', () => {
     const lone = new Lone(QUIET).acts((gossip) => gossip.join([SEED]));
     expect(lone.said('exchange')).toMatchObject([{ to: null, address: SEED, stream: true }]);
     lone.hears({ type: 'rumours', facts: [aliveFact(2)] }).ticks(3 * TUNING.joinTicks);
@@ -28,7 +28,7 @@ describe('a joiner', () => {
 });
 
 describe('an exchange', () => {
-  it('is answered with everyone that is known, oneself last', () => {
+  it('is answered with all known members, the responder last', () => {
     const lone = new Lone(QUIET).knows(2, 3).hears({
       ...{ type: 'rumours', facts: [statusFact(2, 'suspect'), statusFact(3, 'left')] },
     });
@@ -39,7 +39,7 @@ describe('an exchange', () => {
     expect(told).toEqual(['suspect 2', 'alive 1', 'left 3', 'alive 0']);
   });
 
-  it('of one that is held dead is answered where it says it is, and it hears so', () => {
+  it('from a member considered dead is answered at its stated address, with its tombstone', () => {
     const lone = new Lone(QUIET).knows(1, 2).hears(
       {
         ...{ type: 'rumours', facts: [statusFact(1, 'dead')] },
@@ -62,7 +62,7 @@ describe('an exchange', () => {
     for (const chunk of chunks) expect(frameBytes(chunk)).toBeLessThan(GOSSIP_CHUNK_BYTES + 1000);
   });
 
-  it('is answered to so many a period, so that the log is not held up', () => {
+  it('is answered at a limited rate, so that it does not delay the log', () => {
     const lone = new Lone(QUIET).knows(1);
     for (let i = 0; i < GOSSIP_EXCHANGE_REPLIES_MAX + 3; i++) {
       lone.hears({ type: 'exchange', wantsReply: true, facts: [] }, 1, null);
@@ -71,7 +71,7 @@ describe('an exchange', () => {
     expect(lone.gossip.counters.refusedExchanges).toBe(3);
   });
 
-  it('is begun with the dead too: they may have been behind a cut', () => {
+  it('is also started with dead members, in case a partition has healed', () => {
     const lone = new Lone({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'dead')] }).said();
     const asked = lone
@@ -92,8 +92,8 @@ describe('the addresses of the configuration', () => {
     );
   const voter = metaOf(2, 'voter').address;
 
-  /** Found by seed 106597244 of the fuzz test: what has left is not asked, nobody told of it. */
-  it('are asked even when who was there has left: it may have come again', () => {
+  /** Members that left are not contacted, and no rumour announces that they have restarted. */
+  it('are tried even after their member has left, because it may have restarted', () => {
     const lone = new Lone({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'left')] });
     expect(askedOf(lone)).toEqual(new Set([metaOf(1, 'observer').address]));
@@ -113,7 +113,7 @@ describe('the addresses of the configuration', () => {
     expect(askedOf(lone)).toEqual(new Set([SEED]));
   });
 
-  it('are asked at once when they become others and no seed has answered', () => {
+  it('are tried immediately if they change before a seed has answered', () => {
     const lone = new Lone({ ...QUIET, exchangeTicks: 10 });
     lone.acts((gossip) => gossip.join([SEED]));
     lone.acts((gossip) => gossip.keepAsking([voter]));
@@ -121,8 +121,8 @@ describe('the addresses of the configuration', () => {
   });
 });
 
-describe('what a member says of itself', () => {
-  it('is told at once if it is news, and in its own time if it is load or progress', () => {
+describe("a member's metadata", () => {
+  it('is gossiped immediately, except for load and progress', () => {
     const lone = new Lone({ ...QUIET, exchangeTicks: 1e9 }).knows(1, 2).ticks(100);
     lone.said();
     const told = () =>
@@ -137,7 +137,7 @@ describe('what a member says of itself', () => {
     expect(told()).toContainEqual(expect.objectContaining({ load: 9 }));
   });
 
-  it('has to be readable for others', () => {
+  it('must be decodable by other members', () => {
     const lone = new Lone();
     const { meta } = lone.gossip;
     expect(() => lone.gossip.setMeta({ ...meta, version: 'v'.repeat(600) })).toThrow();

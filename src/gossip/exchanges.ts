@@ -11,20 +11,20 @@ import type { Exchange } from './messages.ts';
 /** Up to this many members exchange at the full rate; each doubling beyond adds one interval. */
 const SMALL_CLUSTER = 32;
 
-/** How often a member that seems gone is asked instead of one that lives. */
+/** The probability of contacting an apparently dead member instead of a live one. */
 const REVIVAL_CHANCE = 0.5;
 
 /**
- * State exchanges: two members tell each other all they know. That is how a stranger joins, how
- * news that every rumour missed still arrives, and how two halves of a cut network meet again.
+ * State exchanges (anti-entropy): two members send each other their whole view. That is how a new
+ * member joins, how missed rumours are repaired, and how the sides of a partition find each other.
  */
 export class Exchanges {
   private readonly core: Core;
   private readonly seeds: string[] = [];
-  /** Where the configuration says that members are, whoever is known to live. */
+  /** The configured addresses, which are tried whenever no live member is known there. */
   private lasting: readonly string[] = [];
   private nextAt: number;
-  /** Nobody has told all that it knows since this member asked for it. */
+  /** A join is still waiting for its first reply. */
   private isWaiting = false;
   private repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
   private wasBlocked = false;
@@ -46,11 +46,11 @@ export class Exchanges {
 
   keepAsking(addresses: readonly string[]): void {
     this.lasting = addresses.filter((address) => address !== this.core.meta.address);
-    // Nobody may be left where the seeds were: all have moved while this member was away.
+    // The seeds may be outdated if all members moved while this one was down.
     if (this.isWaiting) this.join(this.lasting);
   }
 
-  /** Those who live now are whom to ask after everything is forgotten. */
+  /** The addresses of some live members, for rejoining after the roster is cleared. */
   pickSeeds(): string[] {
     const living = this.core.pick(GOSSIP_SEEDS_MAX / 2, () => true);
     return living.map(({ meta }) => meta.address);
@@ -59,7 +59,7 @@ export class Exchanges {
   tick(): void {
     const { core } = this;
     if (core.now % core.tuning.probeTicks === 0) this.repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
-    // What was told in packets until now has reached nobody.
+    // Packets have just turned out to be blocked, so the rumours sent so far were lost.
     const isNews = core.isBlocked && !this.wasBlocked;
     this.wasBlocked = core.isBlocked;
     if (isNews || core.now >= this.nextAt) this.turn();
@@ -70,7 +70,7 @@ export class Exchanges {
     const { tuning } = core;
     const doublings = Math.max(0, Math.ceil(Math.log2(core.size / SMALL_CLUSTER)));
     const isAlone = core.roster.size === 0;
-    // News of a few may come before the answer of the one that was asked: that is not all of them.
+    // Keep retrying until a seed replies, even if rumours have introduced some members.
     const isHasty = isAlone || this.isWaiting;
     this.nextAt = core.now + (isHasty ? tuning.joinTicks : tuning.exchangeTicks * (1 + doublings));
     const gone = isAlone || core.random() < REVIVAL_CHANCE ? this.pickGone() : null;
@@ -82,14 +82,15 @@ export class Exchanges {
     if (partner !== undefined) this.tellAll(partner.id, partner.meta.address, true);
   }
 
-  /** A dead member, or a seed that is nobody's address: it may be behind a cut that has healed. */
+  /** Picks a dead member, or a seed without a live member, in case a partition has healed. */
   private pickGone(): { readonly id: MemberId | null; readonly address: string } | null {
     const { core } = this;
     const gone: { readonly id: MemberId | null; readonly address: string }[] = [];
     for (const { id, status, meta } of core.roster.tombstones) {
       if (status === 'dead' && meta !== null) gone.push({ id, address: meta.address });
     }
-    // A seed is asked first: of those that start together, each would answer that it knows nobody.
+    // While joining, use only the seeds. Members that start together would all report an empty
+    // view.
     const seeds = new Set(this.isWaiting ? this.seeds : [...this.seeds, ...this.lasting]);
     for (const { meta } of core.roster.members) seeds.delete(meta.address);
     for (const address of seeds) gone.push({ id: null, address });
@@ -102,7 +103,7 @@ export class Exchanges {
       this.isWaiting = false;
       return;
     }
-    // The asker's own word comes first: we may hold it dead, or have no place for it.
+    // Prefer the address in the request: the sender may be dead in our view, or not in the roster.
     const own = facts.find(({ id }) => id === from)?.meta ?? core.roster.find(from)?.meta;
     if (own === undefined || own === null) return;
     if (this.repliesLeft === 0) {
@@ -113,7 +114,7 @@ export class Exchanges {
     this.tellAll(from, own.address, false);
   }
 
-  /** The last chunk asks for the reply and has what the sender says of itself. */
+  /** Sends the whole view in chunks. The last has this member's own fact and the reply flag. */
   private tellAll(to: MemberId | null, address: string, wantsReply: boolean): void {
     const { core } = this;
     let facts: Fact[] = [];

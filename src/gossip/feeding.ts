@@ -6,14 +6,14 @@ import type { Have, Push, Want } from './messages.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';
 
 /**
- * What this member gives to others: pushes to the neighbours it feeds, announcements to the rest,
- * answers to whoever asks.
+ * The sending side of the tree: pushes entries to the neighbours that it feeds, announces them to
+ * the others, and answers requests.
  */
 export class Feeding {
   private readonly core: Core;
   private readonly tail: LogTail;
   private readonly neighbours: Neighbours;
-  /** How many this member feeds at most: a leader's uplink is for its voters. */
+  /** The most neighbours to feed. A leader reserves its bandwidth for its voters. */
   fanoutMax: number;
 
   constructor(core: Core, tail: LogTail, neighbours: Neighbours) {
@@ -41,7 +41,7 @@ export class Feeding {
     }
   }
 
-  /** Begins to feed a neighbour that stands at `slot`, if there is room for one more. */
+  /** Starts feeding a neighbour whose log ends at `slot`, if the fanout limit allows. */
   begin(neighbour: Neighbour, slot: number): boolean {
     if (!neighbour.feeds && this.fanout >= this.fanoutMax) {
       this.say(neighbour);
@@ -54,7 +54,7 @@ export class Feeding {
     return true;
   }
 
-  /** New entries are here. */
+  /** Pushes or announces new entries. */
   spread(): void {
     for (const neighbour of this.neighbours.all) {
       if (neighbour.feeds) this.feed(neighbour);
@@ -62,12 +62,12 @@ export class Feeding {
     }
   }
 
-  /** Pushes what the neighbour lacks, as far ahead of its confirmations as it may get. */
+  /** Pushes the entries that the neighbour lacks, within the flow control window. */
   feed(neighbour: Neighbour): void {
     const { tail } = this;
     while (neighbour.feeds && neighbour.told < tail.last) {
       if (neighbour.told + 1 < tail.first) {
-        // It lacks what is no longer here; it has to know, and ask somebody else.
+        // Its next entry is no longer retained. Tell it, so that it asks another member.
         neighbour.feeds = false;
         this.say(neighbour);
         return;
@@ -102,7 +102,7 @@ export class Feeding {
     }
     neighbour.heardAt = core.now;
     if (feed && this.begin(neighbour, slot - 1)) return;
-    // One answer a tick: a question takes a few bytes, an answer up to a chunk.
+    // At most one answer per tick, because a small request can cost a whole chunk.
     if (slot > tail.last || core.now === neighbour.servedAt) return;
     neighbour.servedAt = core.now;
     this.push(from, slot, neighbour.feeds);

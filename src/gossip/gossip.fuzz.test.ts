@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type RunOptions, run } from './testing/chaos.ts';
 
 const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 10);
-/** Exactly so many members begin in each run; 0: 2 to 40, as the seed has it. */
+/** The initial number of members in each run. 0 lets the seed choose from 2 to 40. */
 const MEMBERS = Number(process.env.QUOLL_FUZZ_MEMBERS ?? 0);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
@@ -29,7 +29,7 @@ function runOrTell(seed: number, options: RunOptions): number {
   try {
     return run(seed, options).committed;
   } catch (error) {
-    // Above ten runs each is longer, so the one alone has to be asked for with as many.
+    // More than ten runs use larger bounds, so a replay must request as many.
     const count = Math.min(COUNT, 11);
     const members = MEMBERS > 0 ? `QUOLL_FUZZ_MEMBERS=${MEMBERS} ` : '';
     throw new Error(`seed ${seed}: QUOLL_FUZZ_SEED=${seed} ${members}QUOLL_FUZZ_COUNT=${count}`, {

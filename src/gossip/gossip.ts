@@ -12,10 +12,9 @@ import { Tree } from './tree.ts';
 export type { GossipOptions, Tuning } from './options.ts';
 
 /**
- * Gossip for one member: who is there, and the committed log for those that only read. It takes
- * events (`receive`, `tick`, `announce`…) and returns obligations (`drain`); it knows no clock,
- * socket or chance but what it is given. `README.md` has the messages and the invariants. What it
- * says informs and never decides.
+ * One member's gossip state machine: membership, and log broadcast to dynamic observers. It takes
+ * events (`receive`, `tick`, `announce`…) and returns actions (`drain`), without a clock, socket or
+ * randomness of its own. Its view is advisory. `README.md` has the messages and invariants.
  */
 export class Gossip {
   private readonly core: Core;
@@ -46,17 +45,17 @@ export class Gossip {
     return this.core.meta;
   }
 
-  /** Members that live, this one included. */
+  /** The number of live members, including this one. */
   get size(): number {
     return this.core.size;
   }
 
-  /** The others that live, suspected ones among them. */
+  /** The other live members, including suspected ones. */
   get members(): Iterable<Member> {
     return this.core.roster.members;
   }
 
-  /** Everyone that is known, the dead and the left too, this one first. */
+  /** All known members, including dead and departed ones, with this one first. */
   get rows(): MemberRow[] {
     const { core } = this;
     const { id, status, incarnation, meta } = core.ownFact();
@@ -72,7 +71,7 @@ export class Gossip {
     return this.core.roster.find(id);
   }
 
-  /** 0 is well; each step more makes it wait longer before it accuses others. */
+  /** 0 is healthy. A higher score makes this member wait longer before it suspects others. */
   get healthScore(): number {
     return this.core.health.value;
   }
@@ -81,7 +80,7 @@ export class Gossip {
     return this.core.counters;
   }
 
-  /** Where the log stands here. */
+  /** The last entry of the local log. */
   get anchor(): Anchor {
     return this.tree.anchor;
   }
@@ -100,27 +99,26 @@ export class Gossip {
     return this.tree.fanout;
   }
 
-  /** News of who lives has been told as often as it needs: whoever leaves may go. */
+  /** All membership rumours have been sent often enough, so a leaving member may stop. */
   get isQuiet(): boolean {
     return this.core.rumours.size === 0;
   }
 
-  /** Asks these addresses (`host:port`) for the members they know, again until one answers. */
+  /** Requests the member list from these addresses (`host:port`), until one answers. */
   join(seeds: readonly string[]): void {
     this.exchanges.join(seeds);
   }
 
   /**
-   * Addresses that are asked now and then for as long as no member is known there: those of the
-   * configuration's voters. They replace what was given before. Without them two parts of a cluster
-   * can lose each other for good: while a link was cut, the members of one part left and started
-   * again, which the other part heard of as leaving, and those that started know nobody there.
+   * Sets the voters' configured addresses, which are tried periodically while no live member is
+   * known there. Without them a partition could become permanent: the members of one side leave and
+   * restart, the other side sees only their departure, and the restarted ones know no peer there.
    */
   keepAsking(addresses: readonly string[]): void {
     this.exchanges.keepAsking(addresses);
   }
 
-  /** Tells everyone that this member goes; it should still tick until `isQuiet`, or a second. */
+  /** Announces that this member leaves. Keep ticking until `isQuiet`, or for up to a second. */
   leave(): void {
     const { core } = this;
     if (core.isLeaving) return;
@@ -135,23 +133,23 @@ export class Gossip {
   }
 
   /**
-   * How many neighbours this member pushes the log to at most. A leader that has other voters to
-   * be the roots sets 0, so that its egress is what Paxos takes.
+   * Limits the neighbours that this member pushes the log to. A leader with other voters sets 0, so
+   * that its bandwidth goes to Paxos.
    */
   limitFanout(max: number): void {
     this.tree.limitFanout(max);
   }
 
   /**
-   * The highest incarnation that a member can have by now; it has to rise faster than members do,
-   * and alike for all. A liar could else name the highest one that can be told, and its subject had
-   * none to answer with, for ever. So it can answer as soon as time has gone on.
+   * Sets the highest plausible incarnation. It must rise faster than real ones, and equally on all
+   * members. Without it, a forged accusation with the maximum incarnation could never be refuted.
+   * With it, the accused member can answer as soon as the limit has risen.
    */
   limitIncarnations(max: () => number): void {
     this.core.incarnationMax = max;
   }
 
-  /** Committed entries that are here already: voters announce what they decide. */
+  /** Publishes decided entries that this member already has. */
   announce(entries: readonly Entry[]): void {
     this.tree.announce(entries);
   }
@@ -161,14 +159,14 @@ export class Gossip {
     this.tree.reset(anchor);
   }
 
-  /** Somebody waits here for this slot, which is committed: it is asked for at once. */
+  /** Immediately requests a decided slot that a local client is waiting for. */
   need(slot: number): void {
     this.tree.need(slot);
   }
 
-  /** `address` is where a packet came from; null for what came over a stream. */
+  /** `address` is a packet's source, or null for a message from a stream. */
   receive(from: MemberId, message: Message, address: string | null): void {
-    // Its own words come back where an address is used by two, or by a mirror.
+    // Ignore our own messages, which return if an address is shared or reflects packets.
     if (from === this.core.id) return;
     this.core.heardAt = this.core.now;
     if ('facts' in message) this.receiveCarrier(from, message, address);
@@ -188,9 +186,9 @@ export class Gossip {
   }
 
   /**
-   * This member itself stood still for so many ticks, which are not made up for: what it did not
-   * hear meanwhile says nothing of the others. After a pause longer than the dead are
-   * remembered it knows nobody: it might raise those that all others have forgotten.
+   * This process stalled for `ticks`, so silence during that time says nothing about its peers.
+   * After a stall longer than tombstones last, it forgets all members and rejoins, or it could
+   * resurrect members that the others have forgotten.
    */
   stalled(ticks: number): void {
     const { core } = this;
@@ -238,7 +236,9 @@ export class Gossip {
     }
   }
 
-  /** News that waits does not wait for probes; news of load and progress alone goes to one. */
+  /**
+   * Sends pending rumours without waiting for a probe. Load and progress alone go to one member.
+   */
   private tellRumours(): void {
     const { core } = this;
     const fanout = core.rumours.size > 0 ? core.tuning.rumourFanout : 1;

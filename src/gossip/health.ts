@@ -1,7 +1,6 @@
 /**
- * What a member thinks of its own health (Lifeguard, section IV-A): 0 is well. One that does not
- * hear what it should hear is slow itself, more likely than all the others are, so it takes longer
- * before it accuses anybody.
+ * Lifeguard's local health multiplier (section IV-A); 0 is healthy. A member that misses expected
+ * replies is more likely slow itself, so it waits longer before it suspects others.
  */
 export class Health {
   private readonly max: number;

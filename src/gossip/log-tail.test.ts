@@ -12,7 +12,7 @@ function tail(limits = {}, isGenuine: (entry: Entry) => boolean = () => true): L
 }
 
 describe('the tail of the log', () => {
-  it('takes the next slot only, and keeps for later what comes too early', () => {
+  it('appends only the next slot, and buffers later ones', () => {
     const one = tail();
     expect(one.offer(at(1), 1)).toBe('next');
     expect(one.offer(at(3), 1)).toBe('ahead');
@@ -36,7 +36,7 @@ describe('the tail of the log', () => {
     expect(one.offer(at(2), 1)).toBe('foreign');
   });
 
-  it('drops a foreign entry that came too early, and waits for the right one', () => {
+  it('drops a mismatching buffered entry, and waits for the right one', () => {
     const one = tail();
     one.offer({ ...at(2), previous: at(9).hash }, 1);
     one.offer(at(1), 1);
@@ -44,7 +44,7 @@ describe('the tail of the log', () => {
     expect(one.offer(at(2), 1)).toBe('next');
   });
 
-  it('keeps as much as its window holds, and one entry however long', () => {
+  it('retains its window, and at least one entry of any size', () => {
     const one = tail({ windowBytes: 350 });
     for (const entry of log.slice(0, 10)) one.offer(entry, 1);
     expect([one.first, one.last, one.bytesFrom(1)]).toEqual([8, 10, 300]);
@@ -54,7 +54,7 @@ describe('the tail of the log', () => {
     expect(tail({ windowSlots: 2 }).first).toBe(1);
   });
 
-  it('keeps no more of what came too early than its bounds say', () => {
+  it('bounds the out-of-order buffer', () => {
     const bytes = tail({ aheadBytes: 250 });
     expect([3, 4, 5].map((slot) => bytes.offer(at(slot), 1))).toEqual(['ahead', 'ahead', 'full']);
     const slots = tail({ aheadSlots: 1 });
@@ -62,7 +62,7 @@ describe('the tail of the log', () => {
     expect(slots.offer(at(3), 1)).toBe('old');
   });
 
-  it('forgets what came too early once it is here by another way', () => {
+  it('drops a buffered entry once that slot is appended', () => {
     const one = tail({ aheadSlots: 1 });
     expect(one.offer(at(2), 1)).toBe('ahead');
     for (const slot of [1, 2]) one.append(at(slot), 0);
@@ -70,7 +70,7 @@ describe('the tail of the log', () => {
     expect(one.offer(at(4), 1)).toBe('ahead');
   });
 
-  it('keeps no frame for the sake of one short entry that came too early', () => {
+  it('does not pin a whole frame for one short buffered entry', () => {
     const frame = new Uint8Array(1_000_000);
     const viewed = (bytes: Uint8Array, from: number): Uint8Array => {
       frame.set(bytes, from);
@@ -87,7 +87,7 @@ describe('the tail of the log', () => {
     expect(kept.map((bytes) => bytes?.buffer.byteLength)).toEqual([32, 32, 100]);
   });
 
-  it('hands out entries up to about so many bytes, one at least', () => {
+  it('returns entries up to a size limit, and at least one', () => {
     const one = tail();
     for (const entry of log.slice(0, 5)) one.offer(entry, entry.slot);
     expect(one.from(2, 1).entries.map(({ slot }) => slot)).toEqual([2]);
@@ -95,7 +95,7 @@ describe('the tail of the log', () => {
     expect(one.from(6, 200).entries).toEqual([]);
   });
 
-  it('goes on behind a snapshot, with what came early and is still ahead', () => {
+  it('continues after a snapshot, keeping the buffered entries beyond it', () => {
     const one = tail();
     for (const slot of [3, 6, 7]) one.offer(at(slot), 1);
     one.reset({ slot: 5, hash: at(5).hash });

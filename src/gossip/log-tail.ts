@@ -21,21 +21,21 @@ export const TAIL_LIMITS: TailLimits = {
   aheadSlots: GOSSIP_AHEAD_SLOTS,
 };
 
-/** What became of an entry: `foreign` is one that belongs to another history, or to none. */
+/** The result of offering an entry. `foreign` means that its hash or predecessor does not match. */
 export type Verdict = 'next' | 'ahead' | 'old' | 'foreign' | 'full';
 
 interface Held {
   readonly entry: Entry;
-  /** Hops that it took from a root to here. */
+  /** The hops from a root to this member. */
   readonly round: number;
-  /** Bytes of all bodies up to this one, since the tail began. */
+  /** The cumulative size of the bodies, up to and including this one. */
   readonly bytesSoFar: number;
 }
 
 /**
- * The end of the log as far as it is here: the last entries, kept for others, and behind the end
- * those that came too early. Nothing enters it but the next slot, with the hash of the last one,
- * so it is always a prefix of what was committed.
+ * The newest log entries, retained for other members, plus entries that arrived out of order. Only
+ * the next slot with the right predecessor hash is appended, so the log stays a prefix of the
+ * decided one.
  */
 export class LogTail {
   private readonly isGenuine: (entry: Entry) => boolean;
@@ -58,7 +58,7 @@ export class LogTail {
     this.firstSlot = anchor.slot + 1;
   }
 
-  /** The last slot that is here with everything before it. */
+  /** The last entry received without a gap. */
   get anchor(): Anchor {
     return this.end;
   }
@@ -67,7 +67,7 @@ export class LogTail {
     return this.end.slot;
   }
 
-  /** The first slot that others can have from here; one behind the last if there is none. */
+  /** The first retained slot, or `last + 1` if there is none. */
   get first(): number {
     return this.firstSlot;
   }
@@ -76,7 +76,7 @@ export class LogTail {
     return this.early.size;
   }
 
-  /** The lowest slot that came too early; 0 without any. */
+  /** The lowest slot that arrived out of order, or 0. */
   get firstEarly(): number {
     let lowest = 0;
     for (const slot of this.early.keys()) if (lowest === 0 || slot < lowest) lowest = slot;
@@ -103,7 +103,7 @@ export class LogTail {
     return 'next';
   }
 
-  /** Entries that came too early and whose turn it is now; a foreign one among them is dropped. */
+  /** Appends the out-of-order entries that are now next. Drops one that does not match. */
   absorb(round: number): Entry[] {
     const taken: Entry[] = [];
     for (;;) {
@@ -116,7 +116,7 @@ export class LogTail {
     }
   }
 
-  /** For entries that this member itself holds for committed, whatever their hash. */
+  /** Appends without verification, for entries known to be decided. */
   append(entry: Entry, round: number): void {
     const { windowBytes, windowSlots } = this.limits;
     this.dropEarly(entry.slot);
@@ -137,7 +137,7 @@ export class LogTail {
     return entry.slot === slot + 1 && equalBytes(entry.previous, 0, hash, 0, hash.length);
   }
 
-  /** Bytes of bodies from `slot` up to and including `last`, as far as they are here. */
+  /** The size of the retained bodies from `slot` to `last`, inclusive. */
   bytesFrom(slot: number, last: number = this.end.slot): number {
     const first = this.held.get(Math.max(slot, this.firstSlot));
     const end = this.held.get(last);
@@ -145,7 +145,7 @@ export class LogTail {
     return Math.max(0, end.bytesSoFar - first.bytesSoFar + first.entry.body.length);
   }
 
-  /** Entries from `slot` on, up to about so many bytes; one at least. */
+  /** Entries from `slot` on: about `bytesMax`, and at least one. */
   from(slot: number, bytesMax: number): { readonly entries: Entry[]; readonly round: number } {
     const entries: Entry[] = [];
     let [bytes, round] = [0, 0];
@@ -179,7 +179,7 @@ export class LogTail {
   }
 }
 
-/** Hashes and body are views of the frame they came in, which may be far longer. */
+/** Copies an entry, whose fields are views that would pin a much larger frame. */
 function copyOf({ slot, previous, hash, body }: Entry): Entry {
   return { slot, previous: previous.slice(), hash: hash.slice(), body: body.slice() };
 }

@@ -1,7 +1,7 @@
-/** A member's identity: 16 bytes as 32 hexadecimal digits. Neither its name nor its address. */
+/** A member's identity: 16 bytes as 32 hexadecimal digits, independent of its address. */
 export type MemberId = string;
 
-/** In the order in which they overrule each other within one incarnation. */
+/** Within one incarnation, a later status in this list overrides an earlier one. */
 export const STATUSES = ['alive', 'suspect', 'dead', 'left'] as const;
 
 export type Status = (typeof STATUSES)[number];
@@ -10,12 +10,12 @@ export const ROLES = ['voter', 'observer'] as const;
 
 export type Role = (typeof ROLES)[number];
 
-/** What a member says of itself. Hearsay: nothing that is agreed on may depend on it. */
+/** A member's self-reported metadata. It is advisory: no replicated state may depend on it. */
 export interface Meta {
   readonly role: Role;
   /** The id in zoo.cfg; 0 for those that have none, and 2^31 for server 0. */
   readonly serverId: number;
-  /** Where gossip reaches it, by packets and by streams: `host:port`. */
+  /** Its gossip address for packets and streams: `host:port`. */
   readonly address: string;
   /** Where log and snapshots are fetched from: `host:port`, or empty. */
   readonly bulkAddress: string;
@@ -25,35 +25,35 @@ export interface Meta {
   readonly leader: number;
   /** The leader's ballot round: of two hints the higher one is newer. */
   readonly leaderRound: number;
-  /** In thousandths of what it can bear. */
+  /** In thousandths of its capacity. */
   readonly load: number;
   readonly appliedSlot: number;
   readonly appliedZxid: number;
 }
 
-/** True for those that have the log from the consensus: voters, and whoever is configured. */
+/** True for members that receive the log from Paxos: voters and configured observers. */
 export function isRoot({ role, serverId }: Pick<Meta, 'role' | 'serverId'>): boolean {
   return role === 'voter' || serverId > 0;
 }
 
-/** Says which of two things a member said of itself is newer, across its restarts too. */
+/** Orders a member's metadata, across restarts too. */
 export interface MetaVersion {
-  /** The incarnation its process began with. */
+  /** The incarnation at which its process started. */
   readonly life: number;
-  /** Counts what it said in that life. */
+  /** Counts the metadata updates since then. */
   readonly counter: number;
 }
 
-/** One statement about one member, as it travels. */
+/** A statement about one member, as it is sent. */
 export interface Fact extends MetaVersion {
   readonly id: MemberId;
   readonly status: Status;
   readonly incarnation: number;
-  /** Null where only the status is news; never for `alive`, which has to reach strangers. */
+  /** Null if only the status is news. Never null for `alive`, which can introduce the member. */
   readonly meta: Meta | null;
-  /** Whose probe failed, for `suspect`: only independent accusers confirm a suspicion. */
+  /** For `suspect`, the member whose probe failed. Only distinct accusers confirm a suspicion. */
   readonly accuser: MemberId | null;
-  /** Since when it is dead or left, so that no tombstone outlives the others by being told. */
+  /** Ticks since it died or left, so that passing on a tombstone does not extend its life. */
   readonly ageTicks: number;
 }
 
@@ -69,7 +69,7 @@ export function isNewerMeta(a: MetaVersion, b: MetaVersion): boolean {
   return a.life > b.life || (a.life === b.life && a.counter > b.counter);
 }
 
-/** True if the first statement overrules the second: a total order, so that all views converge. */
+/** Whether `a` overrides `b`. This is a total order, so all views converge. */
 export function overrules(
   a: { readonly incarnation: number; readonly status: Status },
   b: { readonly incarnation: number; readonly status: Status },
@@ -78,7 +78,7 @@ export function overrules(
   return STATUSES.indexOf(a.status) > STATUSES.indexOf(b.status);
 }
 
-/** True if nothing but load and progress differ, which change all the time. */
+/** True if only load and progress differ, which change constantly. */
 export function isPassingChange(a: Meta, b: Meta): boolean {
   return (
     a.role === b.role &&

@@ -30,14 +30,14 @@ describe('a member', () => {
     expect(lone.hears(rumours(statusFact(2, 'dead', 4))).statusOf(2)).toBe('alive 5');
   });
 
-  it('that is dead rises with a higher incarnation only', () => {
+  it('that is dead returns only with a higher incarnation', () => {
     const lone = new Lone().knows(1, 2).hears(rumours(statusFact(2, 'dead', 3)));
     expect(lone.statusOf(2)).toBe('dead 3');
     expect(lone.hears(rumours(aliveFact(2, 3))).statusOf(2)).toBe('dead 3');
     expect(lone.hears(rumours(aliveFact(2, 4))).statusOf(2)).toBe('alive 4');
   });
 
-  it('that left is told from one that died, whichever is heard first', () => {
+  it('that left is distinguished from one that died, in either order of facts', () => {
     const died = new Lone()
       .knows(1, 2)
       .hears(rumours(statusFact(2, 'dead'), statusFact(2, 'left')));
@@ -47,7 +47,7 @@ describe('a member', () => {
     expect([died.statusOf(2), left.statusOf(2)]).toEqual(['left 1', 'left 1']);
   });
 
-  it('keeps what it last said of itself, whatever others say of it', () => {
+  it('keeps its latest metadata, whatever its status', () => {
     const newer = { ...aliveFact(2, 1, 7), meta: { ...metaOf(2, 'observer'), load: 500 } };
     const lone = new Lone().knows(1).hears(rumours(newer));
     lone.hears(rumours(aliveFact(2, 1, 6), statusFact(2, 'suspect')));
@@ -57,7 +57,7 @@ describe('a member', () => {
     expect(lone.gossip.find(idOf(2))).toMatchObject({ status: 'suspect', meta: { load: 600 } });
   });
 
-  it('is the same for all who heard the same, in whatever order', () => {
+  it('has the same state in all views that received the same facts in any order', () => {
     const fact = fc
       .record({
         status: fc.constantFrom(...STATUSES),
@@ -87,7 +87,7 @@ describe('a member', () => {
 });
 
 describe('a member that is accused itself', () => {
-  it('raises its incarnation above the accusation and tells so', () => {
+  it('raises its incarnation above the accusation and announces that', () => {
     const lone = new Lone().knows(1, 2);
     lone.said();
     lone.hears(rumours(statusFact(0, 'suspect', 1)));
@@ -98,12 +98,12 @@ describe('a member that is accused itself', () => {
     expect(lone.gossip.counters.refutations).toBe(1);
   });
 
-  it('is held to be slower than the others', () => {
+  it('worsens its own health score', () => {
     const lone = new Lone().knows(1).hears(rumours(statusFact(0, 'suspect', 1)));
     expect(lone.gossip.healthScore).toBe(1);
   });
 
-  it('does not rise for what it has refuted, but tells the one who has not heard', () => {
+  it('answers an accusation that it has refuted, without raising its incarnation', () => {
     const lone = new Lone().knows(1, 2).hears(rumours(statusFact(0, 'dead', 4)));
     expect(lone.gossip.incarnation).toBe(5);
     lone.said();
@@ -112,7 +112,7 @@ describe('a member that is accused itself', () => {
     expect(lone.said('rumours')).toMatchObject([{ to: idOf(2) }]);
   });
 
-  it('rises above an earlier life that had a higher incarnation, and so does what it says', () => {
+  it('overrides the incarnation and metadata of an earlier run', () => {
     const earlier = { ...aliveFact(0, 9, 30), life: 7 };
     const lone = new Lone().knows(1).hears(rumours(earlier));
     expect(lone.gossip.incarnation).toBe(10);
@@ -152,7 +152,7 @@ describe('a suspicion', () => {
     expect(at([1, 1, 1, 1])).toBe(at([1]));
   });
 
-  it('is told on for each new accuser, as often as confirmations count', () => {
+  it('is gossiped again for each new accuser that counts', () => {
     const lone = new Lone().knows(...others).ticks(4);
     lone.said();
     for (const accuser of [1, 2, 3, 4, 5, 6]) {
@@ -179,7 +179,7 @@ describe('the dead', () => {
     expect(lone.changes.some(({ kind, id }) => kind === 'forgotten' && id === idOf(2))).toBe(true);
   });
 
-  it('are as old as the one says who tells of them, so that no tombstone is handed round for ever', () => {
+  it('keep the age that the sender reports, so that no tombstone circulates forever', () => {
     const lone = new Lone({ tombstoneTicks: 300 }).knows(1);
     lone.hears(rumours({ ...statusFact(2, 'dead'), ageTicks: 299 }));
     expect(lone.statusOf(2)).toBe('dead 1');
@@ -189,7 +189,7 @@ describe('the dead', () => {
     );
   });
 
-  it('of the other half of a network that was cut are suspected first', () => {
+  it('of the other side of a partition are only suspected at first', () => {
     const lone = new Lone().knows(1, 2);
     lone.hears({ type: 'exchange', wantsReply: false, facts: [statusFact(2, 'dead')] });
     expect(lone.statusOf(2)).toBe('suspect 1');
@@ -205,14 +205,14 @@ describe('the dead', () => {
   });
 });
 
-describe('an incarnation that nobody can have yet', () => {
+describe('an implausibly high incarnation', () => {
   const highest = 2 ** 52 - 1;
 
   function timely(max = () => 1_000): Lone {
     return new Lone().knows(1, 2).acts((gossip) => gossip.limitIncarnations(max));
   }
 
-  it('is not believed, of oneself or of others, and counted', () => {
+  it('is ignored and counted, for any member', () => {
     const lone = timely();
     const lies = [statusFact(0, 'dead', highest), statusFact(2, 'dead', highest)];
     lone.hears(rumours(...lies, { ...aliveFact(0), life: highest }));
@@ -220,7 +220,7 @@ describe('an incarnation that nobody can have yet', () => {
     expect(lone.gossip.counters.refusedFacts).toBe(3);
   });
 
-  it('leaves whoever is accused an answer that others believe a moment later', () => {
+  it('leaves the accused member a refutation that is accepted a moment later', () => {
     const accused = timely();
     accused.hears(rumours(statusFact(0, 'dead', 1_000)));
     expect(accused.statusOf(0)).toBe('alive 1001');
@@ -234,13 +234,13 @@ describe('an incarnation that nobody can have yet', () => {
 });
 
 describe('members', () => {
-  it('are bounded in number; those that find no place are counted', () => {
+  it('are bounded in number, and the rejected ones are counted', () => {
     const lone = new Lone().knows(...Array.from({ length: GOSSIP_MEMBERS_MAX }, (_, i) => i + 1));
     expect(lone.gossip.size).toBe(GOSSIP_MEMBERS_MAX);
     expect(lone.gossip.counters.refusedMembers).toBe(1);
   });
 
-  it('are all forgotten by one that stood still for longer than the dead are remembered', () => {
+  it('are all forgotten after a stall longer than tombstones last', () => {
     const lone = new Lone({ tombstoneTicks: 300 }).knows(1, 2);
     lone.acts((gossip) => gossip.stalled(299));
     expect(lone.gossip.size).toBe(3);

@@ -15,31 +15,33 @@ type Said = Pick<Fact, 'life' | 'counter' | 'meta'>;
 const REAP_EVERY_TICKS = 100;
 
 /**
- * What a statement about a member does to what is known of it. For each member, statements are
- * ordered by incarnation, then alive < suspect < dead < left; the highest one heard stands. So all
- * who heard the same know the same, in whatever order it came.
+ * Merges facts into the roster. A member's facts are ordered by incarnation, then by alive <
+ * suspect < dead < left, and the highest wins. Members that received the same facts therefore have
+ * the same view, whatever the order.
  */
 export class Membership {
   private readonly core: Core;
-  /** No suspicion ends before: a look at hundreds of them each tick costs more than all else. */
+  /**
+   * No suspicion ends before this tick. Checking hundreds on every tick would dominate the cost.
+   */
   private nextEnd = 0;
-  /** Called with every member that lives now and did not before. */
+  /** Called for each member that becomes live. */
   onArrival: (member: Member) => void = () => {};
-  /** Called with every member that lives no more. */
+  /** Called for each member that dies, leaves or is forgotten. */
   onDeparture: (id: MemberId) => void = () => {};
 
   constructor(core: Core) {
     this.core = core;
   }
 
-  /** Hearsay from `from`; `bulk` if it came with all that the sender knows. */
+  /** Merges a fact received from `from`. `bulk` says that it came in a state exchange. */
   hear(fact: Fact, from: MemberId | null, bulk: boolean): void {
     const { core } = this;
     if (Math.max(fact.incarnation, fact.life) > core.incarnationMax()) {
       core.counters.refusedFacts += 1;
       return;
     }
-    // What the sender says of itself is news, with whatever else it comes.
+    // The sender's fact about itself is treated as news, even in an exchange.
     const inBulk = bulk && fact.id !== from;
     if (fact.id === core.id) this.hearOfMyself(fact, from);
     else if (fact.status === 'alive') this.hearAlive(fact, inBulk);
@@ -47,7 +49,7 @@ export class Membership {
     else this.hearDead(fact, from, inBulk);
   }
 
-  /** A probe of our own failed. */
+  /** Suspects a member after our own probe has failed. */
   accuse(member: Member): void {
     const { core } = this;
     const { id, incarnation, life, counter } = member;
@@ -84,7 +86,7 @@ export class Membership {
     for (const suspicion of this.core.suspicions.values()) suspicion.restart(this.core.now);
   }
 
-  /** Forgets everyone: what is known is too old to be told to others. */
+  /** Forgets all members, because the view is too old to be passed on. */
   forgetAll(): void {
     const { core } = this;
     const known = [...core.roster.members];
@@ -99,7 +101,7 @@ export class Membership {
     }
   }
 
-  /** Nobody but the subject answers an accusation, and nobody else raises its incarnation. */
+  /** Only a member itself refutes an accusation and raises its incarnation. */
   private hearOfMyself(fact: Fact, from: MemberId | null): void {
     const { core } = this;
     if (core.isLeaving) return;
@@ -112,7 +114,7 @@ export class Membership {
       core.health.worsen(1);
       core.refute(fact);
     }
-    // Whoever still says so has not heard it refuted, and may be the last one to hear of it.
+    // Answer the sender directly: it has missed the refutation, and may be the last to have.
     const accuser = from === null ? undefined : core.roster.find(from);
     if (accuser === undefined) return;
     core.carry(accuser.id, accuser.meta.address, { type: 'rumours', facts: [core.ownFact()] });
@@ -137,14 +139,14 @@ export class Membership {
     if (known.status === 'suspect') core.change('cleared', id, fact.incarnation);
   }
 
-  /** What a member says of itself is merged apart from whether it lives. */
+  /** Metadata is merged independently of status. */
   private takeMeta(known: Member, fact: Fact): void {
     const { core } = this;
     const { meta, life, counter } = fact;
     if (meta === null) return;
     core.roster.put({ ...known, meta, life, counter });
     const member = core.roster.find(known.id) as Member;
-    // A suspicion is told without what its subject says of itself; that goes by the next exchange.
+    // A suspicion carries no metadata, so a suspect's update waits for the next exchange.
     const rumours = isPassingChange(known.meta, meta) ? core.passing : core.rumours;
     if (known.status === 'alive') rumours.put(core.factOf(member));
     core.change('updated', known.id, known.incarnation);
@@ -160,7 +162,7 @@ export class Membership {
     }
     const member: Member = { id, status: 'alive', incarnation, life, counter, meta };
     core.roster.put(member);
-    // A newcomer learns of everyone in bulk: to the others that is no news.
+    // A newcomer does not gossip the members from its first exchange, which the others know.
     if (!inBulk || !this.isNewcomer) core.rumours.put(core.factOf(member));
     core.change('joined', id, incarnation);
     this.onArrival(member);
@@ -175,7 +177,7 @@ export class Membership {
     const { id, incarnation } = fact;
     const tombstone = core.roster.tombstone(id);
     if (tombstone !== undefined && incarnation <= tombstone.incarnation) return;
-    // Whoever is suspected with a higher incarnation has risen since it died.
+    // A suspicion above the tombstone's incarnation means that the member has come back.
     const life = fact.meta === null && tombstone !== undefined ? tombstone : fact;
     if (core.roster.find(id) === undefined) this.arrive({ ...fact, ...partOf(life) }, inBulk);
     const known = core.roster.find(id);
@@ -183,7 +185,7 @@ export class Membership {
     const accuser = fact.accuser ?? core.id;
     const suspicion = core.suspicions.get(id);
     if (suspicion !== undefined && incarnation === known.incarnation) {
-      // Lifeguard tells of confirmations too, so that everyone's suspicion shrinks.
+      // Lifeguard gossips confirmations too, so that every member's timeout shrinks.
       if (!suspicion.confirm(accuser)) return;
       this.nextEnd = Math.min(this.nextEnd, suspicion.deadline);
       this.tellSuspicion(known, accuser);
@@ -219,8 +221,8 @@ export class Membership {
     }
     if (fact.incarnation < known.incarnation) return;
     if (fact.status === 'dead' && inBulk && from !== null) {
-      // Two halves of a network that was cut hold each other dead. They meet again alive, and have
-      // the time of a suspicion to say so; at once they would all be dead on both sides.
+      // The sides of a healed partition consider each other dead. Only suspect the member, so that
+      // it has time to refute. Otherwise the first exchange would mark all members dead.
       this.hearSuspect({ ...fact, status: 'suspect', meta: null, accuser: from }, inBulk);
       return;
     }
@@ -261,7 +263,7 @@ export class Membership {
   }
 }
 
-/** What a member said of itself, and when. */
+/** A member's metadata and its version. */
 function partOf({ life, counter, meta }: Said): Said {
   return { life, counter, meta };
 }

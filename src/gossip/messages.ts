@@ -1,12 +1,12 @@
 import type { Entry } from './entry.ts';
 import type { Fact, MemberId } from './member.ts';
 
-/** What rides on every message of the failure detector. */
+/** The facts that are piggybacked on every membership message. */
 interface Carrier {
   readonly facts: readonly Fact[];
 }
 
-/** Are you there? Whoever is not `target` keeps silent: addresses are used again. */
+/** A probe. Only `target` answers, because another member may have taken over its address. */
 export interface Ping extends Carrier {
   readonly type: 'ping';
   readonly number: number;
@@ -18,7 +18,7 @@ export interface Ack extends Carrier {
   readonly number: number;
 }
 
-/** I asked for you and got no answer; at least you can hear me. */
+/** The indirect probe got no answer. It shows the requester that the helper is reachable. */
 export interface Nack extends Carrier {
   readonly type: 'nack';
   readonly number: number;
@@ -35,19 +35,19 @@ export interface Rumours extends Carrier {
   readonly type: 'rumours';
 }
 
-/** All that the sender knows, in one or more chunks, which are merged one by one. */
+/** One chunk of the sender's whole view. Each chunk is merged on arrival. */
 export interface Exchange extends Carrier {
   readonly type: 'exchange';
-  /** Set on the last chunk of whoever began. */
+  /** Set on the initiator's last chunk. */
   readonly wantsReply: boolean;
 }
 
-/** Let us be neighbours. */
+/** A request to become neighbours. */
 export interface Link {
   readonly type: 'link';
-  /** The sender has next to no neighbours: make room if there is none. */
+  /** The sender has almost no neighbours, so evict one if necessary. */
   readonly isUrgent: boolean;
-  /** The sender has nobody to feed it; it stands at `slot`. */
+  /** The sender has no feeder. Its log ends at `slot`. */
   readonly wantsFeed: boolean;
   readonly slot: number;
 }
@@ -66,32 +66,32 @@ export interface Push {
   readonly type: 'push';
   /** Hops from a root. */
   readonly round: number;
-  /** More follows without being asked for; otherwise this answers one `want`. */
+  /** More pushes will follow unrequested. Otherwise this answers one `want`. */
   readonly isFeed: boolean;
   readonly entries: readonly Entry[];
 }
 
-/** I hold `first` to `last`. Announces, confirms, and keeps a link alive. */
+/** The sender holds `first` to `last`. Serves as announcement, acknowledgement and keepalive. */
 export interface Have {
   readonly type: 'have';
   readonly first: number;
   readonly last: number;
   /** Hops that `last` took from a root to the sender. */
   readonly round: number;
-  /** The sender takes the receiver for its neighbour. */
+  /** The sender considers the receiver a neighbour. */
   readonly isNeighbour: boolean;
-  /** The sender pushes to the receiver what comes. */
+  /** The sender pushes new entries to the receiver. */
   readonly isFeed: boolean;
 }
 
-/** Send me `slot` and what follows; with `feed`, all that comes from now on (Plumtree's graft). */
+/** Requests entries from `slot` on. With `feed`, also all future ones (Plumtree's graft). */
 export interface Want {
   readonly type: 'want';
   readonly slot: number;
   readonly feed: boolean;
 }
 
-/** Feed me no more: somebody else is faster. */
+/** Asks the receiver to stop pushing, because another neighbour is faster. */
 export interface Prune {
   readonly type: 'prune';
 }
@@ -102,12 +102,12 @@ export type LogMessage = Link | Linked | Unlink | Push | Have | Want | Prune;
 
 export type Message = CarrierMessage | LogMessage;
 
-/** A message that leaves. */
+/** An outgoing message. */
 export interface Envelope {
-  /** Null for an address of which only `join` spoke. */
+  /** Null for a seed address whose member is not known. */
   readonly to: MemberId | null;
   readonly address: string;
   readonly message: Message;
-  /** Bulk, or where packets seem not to pass: over a stream, in order with the others there. */
+  /** Send over the ordered stream: for bulk data, or when packets are blocked. */
   readonly stream: boolean;
 }

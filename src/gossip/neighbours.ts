@@ -2,39 +2,39 @@ import type { Core } from './core.ts';
 import { isRoot, type Member, type MemberId } from './member.ts';
 import type { Link } from './messages.ts';
 
-/** How long the answer to a request for a link may take. */
+/** The timeout of a link request. */
 const LINK_TICKS = 10;
 
-/** Who refused a link is not asked again for this long. */
+/** A member that refused a link is not asked again for this long. */
 const REFUSED_TICKS = 100;
 
-/** Below this many neighbours a member asks others to make room for it. */
+/** With fewer neighbours than this, a link request is urgent. */
 const URGENT_BELOW = 2;
 
-/** Another end of a link. */
+/** The other end of a link. */
 export interface Neighbour {
   readonly id: MemberId;
-  /** We push to it what comes. */
+  /** We push new entries to it. */
   feeds: boolean;
   /** The last slot that was pushed to it. */
   told: number;
-  /** What it holds, as it last said; `last` is also what it confirms. */
+  /** The slots that it last reported holding. `last` is also its acknowledgement. */
   first: number;
   last: number;
   /** Hops that `last` took to it. */
   round: number;
-  /** It would not feed us before this tick. */
+  /** It has refused to feed us, so prefer others until this tick. */
   refusesUntil: number;
   heardAt: number;
   saidAt: number;
   saidLast: number;
-  /** When it was last sent what it asked for. */
+  /** When its last `want` was answered. */
   servedAt: number;
 }
 
-/** What the tree does about links that come and go. */
+/** The tree's callbacks for link changes. */
 export interface LinkHooks {
-  /** Nobody feeds us. */
+  /** True if this member has no feeder. */
   wantsFeed(): boolean;
   isFeeder(id: MemberId): boolean;
   slot(): number;
@@ -43,9 +43,9 @@ export interface LinkHooks {
 }
 
 /**
- * A random subset of the members, the same number for each, as HyParView keeps it: whoever has too
- * few neighbours asks a random member, who accepts as long as it has room; one with next to none
- * makes the other give up a random neighbour. Links are mutual; one that thinks so alone is told.
+ * A small random set of neighbours, like HyParView's active view. A member with too few asks a
+ * random member, which accepts if it has a free place. An urgent request evicts a random neighbour.
+ * Links are symmetric, and a one-sided link is answered with `unlink`.
  */
 export class Neighbours {
   private readonly core: Core;
@@ -87,9 +87,9 @@ export class Neighbours {
   }
 
   /**
-   * A cut leaves each half with as many neighbours as it wants, all of its own half. When it heals
-   * everyone knows everyone again, and yet no link would lead from one half to the other: one had
-   * the log and the other one did not, for ever (seed 118 of the fuzz test).
+   * Replaces a link periodically. During a partition, each side fills its links from its own
+   * members. Without this, no link would cross after the partition heals, and one side would never
+   * get the log.
    */
   private refresh(): void {
     this.refreshAt = this.nextRefresh();
@@ -109,7 +109,7 @@ export class Neighbours {
     for (const { id } of [...this.links.values()]) this.remove(id, true);
   }
 
-  /** Roots have the log from each other already. */
+  /** Roots do not link to each other, since they get the log from Paxos. */
   private suits({ id, status, meta }: Member): boolean {
     if (status !== 'alive' || this.links.has(id) || this.refused.has(id)) return false;
     return !(this.core.isRoot && isRoot(meta));
@@ -150,7 +150,7 @@ export class Neighbours {
     return true;
   }
 
-  /** A random link that is no part of the tree. */
+  /** A random link that is not part of the tree. */
   private pickSpare(except: MemberId | null): MemberId | undefined {
     const spare = [...this.links.values()].filter(
       ({ id, feeds }) => !feeds && id !== except && !this.hooks.isFeeder(id),
@@ -169,7 +169,7 @@ export class Neighbours {
     if (this.core.roster.find(from) === undefined) return;
     this.hooks.added(this.links.get(from) ?? this.add(from), null);
     if (asked.feed) this.onFeeder(from);
-    // A link that was refreshed takes the place of another.
+    // A refresh adds a link, so drop another.
     const spare = this.links.size > this.core.tuning.degree ? this.pickSpare(from) : undefined;
     if (spare !== undefined) this.remove(spare, true);
   }

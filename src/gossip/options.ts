@@ -2,55 +2,55 @@ import type { Anchor, Entry } from './entry.ts';
 import type { MemberId, Meta } from './member.ts';
 
 /**
- * How fast and how much, in ticks. All members of a cluster have the same, and ticks of the same
- * length: ages of tombstones travel in ticks. The figures suit ticks of 50 ms.
+ * Timing and fanout, in ticks. All members must use the same values and tick length, because
+ * tombstone ages are sent in ticks. The defaults assume ticks of 50 ms.
  */
 export interface Tuning {
-  /** One member is asked per period. Shorter finds the dead sooner and costs more messages. */
+  /** The probe period. A shorter one detects failures sooner and costs more messages. */
   readonly probeTicks: number;
-  /** How long an answer may take before others are asked to ask; well above a round trip. */
+  /** The wait for an ack before indirect probes are requested; well above a round trip. */
   readonly probeTimeoutTicks: number;
-  /** How many others are asked to ask. Three bring a lost packet's harm below a per mille. */
+  /** The number of indirect probes. Three keep false suspicions from packet loss below 0.1 %. */
   readonly indirectProbes: number;
-  /** Rumours that wait leave at most this often by themselves; they ride on probes anyway. */
+  /** The interval of dedicated rumour packets. Rumours are also piggybacked on probes. */
   readonly rumourTicks: number;
   readonly rumourFanout: number;
-  /** Each rumour is sent this many times log10 of the members by each who hears it. */
+  /** Each member sends a new rumour this many times log10 of the member count. */
   readonly retransmitFactor: number;
-  /** The shortest suspicion, in probe periods times log10 of the members. */
+  /** The minimum suspicion timeout, in probe periods times log10 of the member count. */
   readonly suspicionFactor: number;
-  /** The longest, for a suspicion that nobody confirms, as a multiple of the shortest. */
+  /** The timeout of an unconfirmed suspicion, as a multiple of the minimum. */
   readonly suspicionMaxFactor: number;
-  /** Independent confirmations that bring it down to the shortest. */
+  /** The independent confirmations that reduce the timeout to the minimum. */
   readonly suspicionConfirmations: number;
-  /** The worst that a member can think of its own health; times grow by up to this plus one. */
+  /** The highest health score. Probe periods and timeouts are multiplied by the score plus one. */
   readonly healthMax: number;
-  /** Whole states are exchanged this often, less often the more members there are. */
+  /** The interval of state exchanges in a small cluster. It grows with the member count. */
   readonly exchangeTicks: number;
-  /** A stranger asks a seed this often until somebody answers. */
+  /** The retry interval while a member is joining. */
   readonly joinTicks: number;
-  /** How long the dead are remembered. Whoever stood still for longer has to join anew. */
+  /** How long tombstones are kept. A member that stalls for longer must rejoin. */
   readonly tombstoneTicks: number;
-  /** Load and progress are told at most this often, and less often the more members there are. */
+  /** The minimum interval of load and progress updates. It grows with the member count. */
   readonly metaTicks: number;
-  /** Neighbours that one looks for, and that one bears. */
+  /** The target and the maximum number of neighbours. */
   readonly degree: number;
   readonly degreeMax: number;
-  /** One link is exchanged for a new one this often, so that links never part into two networks. */
+  /** One link is replaced this often, so that the links cannot stay split into two networks. */
   readonly refreshTicks: number;
-  /** A neighbour unheard of for this long is given up. */
+  /** A neighbour that is silent for this long is dropped. */
   readonly silentTicks: number;
-  /** What came is announced at most this often to one neighbour. */
+  /** The minimum interval between announcements to one neighbour. */
   readonly haveTicks: number;
-  /** And without news this often, which also keeps the link. */
+  /** The interval of announcements without new entries, which keep the link alive. */
   readonly digestTicks: number;
-  /** How long something announced may be missing before it is asked for. */
+  /** How long an announced entry may be missing before it is requested. */
   readonly graftTicks: number;
-  /** How long an answer to that may take. */
+  /** The timeout of that request. */
   readonly wantTicks: number;
   /** A neighbour is preferred to the one that feeds if it is this many hops nearer to a root. */
   readonly optimiseRounds: number;
-  /** Lifeguard as a whole; off only to measure what it is worth. */
+  /** Enables Lifeguard. It is disabled only to measure its effect. */
   readonly lifeguard: boolean;
 }
 
@@ -83,10 +83,10 @@ export const TUNING: Tuning = {
 
 export interface GossipOptions {
   readonly id: MemberId;
-  /** Higher than any that this id had before: kept on disk, or from a clock that goes forward. */
+  /** Higher than any that this id has used: stored on disk, or taken from a monotonic source. */
   readonly incarnation: number;
   readonly meta: Meta;
-  /** Where the replica's log stands. */
+  /** The last entry of the replica's log. */
   readonly anchor: Anchor;
   /** Recomputes an entry's hash over its predecessor's, its slot and its body. */
   readonly isGenuine: (entry: Entry) => boolean;

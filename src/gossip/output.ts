@@ -2,7 +2,7 @@ import type { Entry } from './entry.ts';
 import type { Member, MemberId, Status } from './member.ts';
 import type { Envelope } from './messages.ts';
 
-/** `joined` is a stranger, or one that was dead and came back; `forgotten` a tombstone's end. */
+/** `joined` covers new and returning members. `forgotten` means that all record of one is gone. */
 export type ChangeKind =
   | 'joined'
   | 'updated'
@@ -28,14 +28,14 @@ export interface MemberRow {
   readonly meta: Member['meta'] | null;
 }
 
-/** What must be done after a step: obligations, not mechanisms. */
+/** The actions that the driver must perform after a step. */
 export interface Output {
-  /** May be lost, doubled and overtaken, but for those over one stream. */
+  /** Packets may be lost, duplicated or reordered. Messages on one stream stay in order. */
   sends: Envelope[];
   changes: Change[];
-  /** Contiguous, in order, each once: to be handed to whoever applies. */
+  /** Entries to apply: contiguous, in order, and each once. */
   deliveries: Entry[];
-  /** Nobody's window reaches back to what is lacking: fetch a snapshot, from this member first. */
+  /** No neighbour retains the next entry, so fetch a snapshot, from this member first. */
   fetchFrom: MemberId | null;
 }
 
@@ -43,7 +43,7 @@ export function emptyOutput(): Output {
   return { sends: [], changes: [], deliveries: [], fetchFrom: null };
 }
 
-/** Shared by all steps that ask for nothing: most ticks are such. */
+/** Shared by all steps without output, which are most ticks. */
 export const NOTHING: Output = Object.freeze({
   sends: [],
   changes: [],

@@ -17,7 +17,7 @@ function ping(lone: Lone) {
 
 /** SWIM 3.1 and 4.3. */
 describe('a probe', () => {
-  it('asks each member once before it asks one again', () => {
+  it('visits every member once before any is probed again', () => {
     const lone = new Lone().knows(1, 2, 3, 4, 5);
     for (let round = 0; round < 3; round++) {
       const asked = [1, 2, 3, 4, 5].map(() => {
@@ -29,14 +29,14 @@ describe('a probe', () => {
     }
   });
 
-  it('that is answered accuses nobody', () => {
+  it('that is answered raises no suspicion', () => {
     const lone = new Lone().knows(1);
     const { message } = ping(lone);
     lone.hears({ type: 'ack', number: message.number, facts: [] }).ticks(probeTicks - 1);
     expect(lone.statusOf(1)).toBe('alive 1');
   });
 
-  it('without answer has others ask, and tries a stream, before it accuses', () => {
+  it('without an answer tries indirect probes and a stream before it suspects', () => {
     const lone = new Lone().knows(1, 2, 3, 4, 5);
     const { to, message } = ping(lone);
     lone.ticks(probeTimeoutTicks);
@@ -55,7 +55,7 @@ describe('a probe', () => {
     expect(message.target).toBe(to);
   });
 
-  it('accuses nobody where nobody is heard, until a whole round has failed', () => {
+  it('raises no suspicion during total silence, until a whole round has failed', () => {
     const others = [1, 2, 3, 4, 5];
     const lone = new Lone({ healthMax: 0 }).knows(...others);
     const suspects = () => others.filter((index) => lone.statusOf(index) !== 'alive 1').length;
@@ -65,7 +65,7 @@ describe('a probe', () => {
     expect(suspects()).toBe(others.length);
   });
 
-  it('is answered through another', () => {
+  it('can be answered through a helper', () => {
     const lone = new Lone().knows(1, 2, 3);
     const { to, message } = ping(lone);
     lone.ticks(probeTimeoutTicks);
@@ -75,7 +75,7 @@ describe('a probe', () => {
     expect(lone.statusOf(Number(`0x${to}`) - 1)).toBe('alive 1');
   });
 
-  it('proves nothing after a pause of the one who asks', () => {
+  it('is discarded after a stall of the prober', () => {
     const lone = new Lone().knows(1);
     ping(lone);
     lone.acts((gossip) => gossip.stalled(probeTicks)).ticks(probeTicks);
@@ -105,7 +105,7 @@ describe('a ping', () => {
     expect(lone.said('ack')).toEqual([]);
   });
 
-  it('for a third is passed on, and so is the answer', () => {
+  it('request is relayed, and so is its answer', () => {
     const lone = new Lone().knows(1, 2);
     const { address } = metaOf(2, 'observer');
     lone.hears({ type: 'pingRequest', number: 9, target: idOf(2), address, facts: [] });
@@ -115,7 +115,7 @@ describe('a ping', () => {
     expect(lone.said('ack')).toMatchObject([{ to: idOf(1), message: { number: 9 } }]);
   });
 
-  it('for a third that is silent is answered by a nack, in time for the asker', () => {
+  it('request for a silent target gets a nack before the requester times out', () => {
     const lone = new Lone({ probeTicks: 1000 }).knows(1, 2);
     const { address } = metaOf(2, 'observer');
     lone.hears({ type: 'pingRequest', number: 9, target: idOf(2), address, facts: [] });
@@ -124,7 +124,7 @@ describe('a ping', () => {
   });
 });
 
-describe('where packets do not pass', () => {
+describe('when packets are blocked', () => {
   /** A probe whose answer comes over a stream, if `address` is null, or by a packet. */
   function answered(lone: Lone, address: string | null): void {
     const { to, message } = ping(lone);
@@ -138,7 +138,7 @@ describe('where packets do not pass', () => {
     return lone.said('linked').map(({ stream }) => stream);
   };
 
-  it('the rest takes streams too, until a probe is answered by a packet', () => {
+  it('other messages use streams too, until a probe is answered by packet', () => {
     const lone = new Lone().knows(1, 2, 3);
     for (const expected of [false, false, true]) {
       answered(lone, null);
@@ -161,13 +161,13 @@ describe('health', () => {
     lone.ticks(probeTicks * (lone.gossip.healthScore + 1) - probeTimeoutTicks);
   }
 
-  it('is not in doubt while helpers say that they had no answer either', () => {
+  it('stays good while the helpers send nacks', () => {
     const lone = new Lone().knows(1, 2, 3, 4, 5);
     failedProbe(lone, 3);
     expect(lone.gossip.healthScore).toBe(0);
   });
 
-  it('is worse by each helper that says nothing, and better with each answer', () => {
+  it('worsens with each silent helper, and improves with each ack', () => {
     const lone = new Lone().knows(1, 2, 3, 4, 5);
     failedProbe(lone, 1);
     expect(lone.gossip.healthScore).toBe(2);
@@ -176,7 +176,7 @@ describe('health', () => {
     expect(lone.gossip.healthScore).toBe(1);
   });
 
-  it('that is bad makes it wait longer before it asks others', () => {
+  it('that is bad delays indirect probes', () => {
     const lone = new Lone().knows(1, 2, 3, 4, 5);
     failedProbe(lone, 1);
     ping(lone);
@@ -187,8 +187,8 @@ describe('health', () => {
 });
 
 /** Lifeguard, section IV-C: the buddy system. */
-describe('whoever is accused', () => {
-  it('hears it from the first that talks to it, however often it has been told', () => {
+describe('an accused member', () => {
+  it('gets the accusation with any message, however often it has been gossiped', () => {
     const lone = new Lone({ probeTicks: 1_000_000 }).knows(1, 2, 3);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'suspect')] }).ticks(200);
     lone.said();
@@ -196,7 +196,7 @@ describe('whoever is accused', () => {
     expect(lone.said('ack')[0]?.message.facts).toMatchObject([{ id: idOf(2), status: 'suspect' }]);
   });
 
-  it('hears that it is held dead', () => {
+  it('is notified that it is considered dead', () => {
     const lone = new Lone({ probeTicks: 1_000_000 }).knows(1, 2, 3);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'dead')] }).ticks(200);
     lone.said();

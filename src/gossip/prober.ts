@@ -4,20 +4,20 @@ import type { Member, MemberId } from './member.ts';
 import type { Membership } from './membership.ts';
 import type { Ack, Nack, Ping, PingRequest } from './messages.ts';
 
-/** One member asked, this period. */
+/** This period's probe. */
 interface Probe {
   readonly target: MemberId;
   readonly number: number;
-  /** When others are asked to ask, and when it has failed. */
+  /** The ticks at which indirect probes are requested, and at which the probe fails. */
   readonly askAt: number;
   readonly failAt: number;
   isAsked: boolean;
   isAnswered: boolean;
-  /** Nacks that healthy helpers still owe. */
+  /** Nacks still expected from the helpers. */
   nacksOwed: number;
 }
 
-/** A ping on behalf of another. */
+/** An indirect probe on behalf of another member. */
 interface Relay {
   readonly asker: MemberId;
   readonly address: string;
@@ -28,12 +28,12 @@ interface Relay {
   isNacked: boolean;
 }
 
-/** A helper answers in time for the asker, who waits as long as it asks for in all. */
+/** A helper sends its nack after this fraction of the timeout, so that it arrives in time. */
 const NACK_SHARE = 0.8;
 
 /**
- * SWIM's failure detector: one member a period, all of them in a shuffled order before the order is
- * drawn anew, so that nobody waits longer than two rounds for its turn.
+ * SWIM's failure detector. It probes one member per period, in a shuffled round-robin order, so
+ * every member is probed at least once in two rounds.
  */
 export class Prober {
   private readonly core: Core;
@@ -52,7 +52,7 @@ export class Prober {
     this.nextAt = 1 + Math.floor(core.random() * core.tuning.probeTicks);
   }
 
-  /** A newcomer is probed within this round, at a random place of what is left of it. */
+  /** Inserts a new member at a random position in the current round. */
   arrived({ id }: Member): void {
     const at = Math.floor(this.core.random() * (this.order.length + 1));
     this.order.splice(at, 0, id);
@@ -69,7 +69,7 @@ export class Prober {
     this.tickRelays();
   }
 
-  /** What was asked before the pause and not answered proves nothing. */
+  /** Discards the probes in flight, which prove nothing after a stall. */
   stalled(): void {
     this.probe = null;
     this.answeredAt = this.core.now;
@@ -117,8 +117,8 @@ export class Prober {
   }
 
   /**
-   * Others may reach it where we do not. A stream may pass where packets do not: with UDP blocked
-   * everything works, half a period later.
+   * Requests indirect probes, since others may reach the target. Also pings over a stream, so that
+   * probes still succeed, half a period later, when UDP is blocked.
    */
   private askOthers(probe: Probe): void {
     const { core } = this;
@@ -141,7 +141,7 @@ export class Prober {
       };
       core.carry(id, meta.address, request);
     }
-    // With nobody to ask, the one who gets no answer is as suspect as the one who gives none.
+    // Without helpers the fault is as likely ours, so a failure still worsens our health.
     probe.nacksOwed = Math.max(1, helpers.length);
     this.ping(target.id, address, number, true);
   }
@@ -150,17 +150,16 @@ export class Prober {
     const { core } = this;
     this.probe = null;
     if (probe.isAnswered) return;
-    // Helpers that do not even say that they had no answer: the fault may be our own (Lifeguard).
+    // Missing nacks suggest that the fault is our own (Lifeguard).
     core.health.worsen(probe.nacksOwed);
     const target = core.roster.find(probe.target);
     if (target !== undefined && !this.isDeaf) this.membership.accuse(target);
   }
 
   /**
-   * Not one of the others has been heard for a period: it is rather this member that hears nothing
-   * than all of them that say nothing. It was cut off, or stood still, and would be the one to
-   * accuse the healthy when it is back. They may be gone after all if no probe has been answered
-   * for a whole round, or for as long as a suspicion that nobody confirms.
+   * True if no message at all has arrived for a period. This member is then probably partitioned or
+   * stalled itself, and must not suspect healthy peers. The exemption ends when no probe has been
+   * answered for a whole round, or for the longest suspicion timeout.
    */
   private get isDeaf(): boolean {
     const { now, heardAt, roster, suspicionTicks, tuning } = this.core;
@@ -172,7 +171,7 @@ export class Prober {
 
   onPing(from: MemberId, { number, target }: Ping, address: string | null): void {
     const { core } = this;
-    // The member that was meant had this address before us.
+    // The ping is for a previous owner of this address.
     if (target !== core.id) return;
     const to = address ?? core.roster.find(from)?.meta.address;
     if (to === undefined) return;

@@ -3,25 +3,25 @@ import type { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';
 
-/** Announcements of slots that have not come; when there are more, the last one is moved on. */
+/** The most missing-slot marks that are tracked. Beyond that, the last one is advanced. */
 const MARKS_MAX = 64;
 
-/** Members that are no neighbours and are asked before the log is given up. */
+/** How many non-neighbours are asked before falling back to a snapshot. */
 const STRANGERS_MAX = 3;
 
-/** Whoever would not feed us is asked last for this long: a leader feeds nobody. */
+/** A neighbour that refused to feed us, such as a leader, is asked last for this long. */
 const REFUSED_TICKS = 600;
 
-/** While a snapshot is fetched, the driver is not told again. */
+/** `fetchFrom` is not repeated for this long, while the snapshot is fetched. */
 const FETCH_TICKS = 200;
 
-/** Whoever lags this many times a graft's patience behind what is announced changes feeders. */
+/** A member that lags by this many graft timeouts changes its feeder, even if entries arrive. */
 const LAGGING = 10;
 
 /**
- * What this member lacks, and whom it asks. The tree brings what comes; whatever was announced and
- * is missing after a while is asked of a neighbour that has it, who feeds us from then on; that
- * heals the tree (Plumtree, section 3.4.2).
+ * Tracks missing entries and requests them. An announced entry that does not arrive in time is
+ * requested from a neighbour that has it, which then becomes the feeder. That repairs the tree
+ * (Plumtree, section 3.4.2).
  */
 export class Repair {
   private readonly core: Core;
@@ -43,7 +43,7 @@ export class Repair {
     this.neighbours = neighbours;
   }
 
-  /** Somebody has this slot. */
+  /** Records that some member has this slot. */
   mark(slot: number): void {
     const last = this.marks[this.marks.length - 1];
     if (slot <= this.tail.last || (last !== undefined && slot <= last.slot)) return;
@@ -52,7 +52,7 @@ export class Repair {
     else this.marks.push({ slot, at: this.core.now });
   }
 
-  /** This slot exists, and somebody waits for it here: no time for the tree to bring it. */
+  /** Requests a slot without waiting for the tree, because a local client is waiting for it. */
   need(slot: number): void {
     if (slot <= this.tail.last) return;
     this.marks.unshift({ slot, at: this.core.now - this.core.tuning.graftTicks });
@@ -78,7 +78,7 @@ export class Repair {
     this.movedAt = this.core.now;
   }
 
-  /** `from` does not have what comes next. */
+  /** `from` does not have the next entry. */
   lacks(from: MemberId): void {
     if (this.wanted?.to !== from) return;
     this.wanted = null;
@@ -92,7 +92,7 @@ export class Repair {
     this.seekFeeder();
   }
 
-  /** `from` has sent what it was asked for, and no more. */
+  /** `from` answered a request, but did not start feeding us. */
   answeredOnce(from: MemberId): void {
     if (this.wanted?.to === from && this.wanted.feed) this.refusedBy(from);
   }
@@ -106,7 +106,7 @@ export class Repair {
     this.seekFeeder();
   }
 
-  /** Does not wait for something to be missing. Only from one that is no further from a root. */
+  /** Grafts to a neighbour that is nearer to a root, without waiting for a missing entry. */
   private seekFeeder(): void {
     const { core, tail } = this;
     if (core.isRoot) return;
@@ -119,7 +119,9 @@ export class Repair {
     if (best !== null) this.ask(best.id, true);
   }
 
-  /** A neighbour is much nearer to a root than the one that feeds us: let the faster one win. */
+  /**
+   * Grafts to a neighbour that is much nearer to a root than the feeder. The slower gets pruned.
+   */
   considers({ id, last, round, refusesUntil }: Neighbour): void {
     const { core, tail } = this;
     if (core.isRoot || id === this.feeder || this.marks.length > 0) return;
@@ -155,14 +157,14 @@ export class Repair {
     let bestRank = Number.POSITIVE_INFINITY;
     for (const each of this.neighbours.all) {
       if (each.last <= tail.last || each.first > tail.last + 1 || this.tried.has(each.id)) continue;
-      // One that will not feed still answers.
+      // A neighbour that refuses to feed still answers single requests.
       const rank = each.round + (core.now < each.refusesUntil ? 1000 : 0);
       if (rank < bestRank) [best, bestRank] = [each, rank];
     }
     return best;
   }
 
-  /** Members beyond the neighbours may hold more of the log; voters keep it longest. */
+  /** Asks a non-neighbour, which may retain more of the log. Voters retain the most. */
   private askStranger(): boolean {
     const { core, tail } = this;
     if (this.strangers >= STRANGERS_MAX) return false;
@@ -184,7 +186,7 @@ export class Repair {
     const lost = ahead.filter(({ first }) => first > last + 1);
     this.tried.clear();
     this.strangers = 0;
-    // Whoever has it and did not answer in time is asked again.
+    // If a neighbour has the entry and only timed out, ask it again instead of fetching.
     if (lost.length === 0 || lost.length < ahead.length) return;
     const best = lost.reduce((a, b) => (b.last > a.last ? b : a));
     this.quietUntil = core.now + FETCH_TICKS;
@@ -200,7 +202,7 @@ export class Repair {
     core.send(to, member.meta.address, { type: 'want', slot: tail.last + 1, feed });
   }
 
-  /** An entry came before the one in front of it: its sender has that one too. */
+  /** An entry arrived after a gap. Requests the missing ones from its sender. */
   fill(from: MemberId): void {
     if (this.core.isRoot || (this.wanted !== null && this.wanted.to !== from)) return;
     if (this.wanted !== null && this.core.now - this.wanted.at < this.core.tuning.wantTicks) return;

@@ -1,7 +1,7 @@
 import { GOSSIP_MEMBERS_MAX, GOSSIP_TOMBSTONES_MAX } from '../base/limits.ts';
 import type { Member, MemberId, Meta, MetaVersion } from './member.ts';
 
-/** A member that is dead or left, remembered so that old news can't raise it. */
+/** A member that died or left, remembered so that old facts cannot resurrect it. */
 export interface Tombstone extends MetaVersion {
   readonly id: MemberId;
   readonly status: 'dead' | 'left';
@@ -11,7 +11,7 @@ export interface Tombstone extends MetaVersion {
   readonly since: number;
 }
 
-/** Everyone but oneself: those that live, for picking one at random, and those that do not. */
+/** All other members: the live ones, indexed for random selection, and the tombstones. */
 export class Roster {
   private readonly living = new Map<MemberId, Member>();
   private readonly ids: MemberId[] = [];
@@ -28,7 +28,7 @@ export class Roster {
   }
 
   get isFull(): boolean {
-    // One place is its own.
+    // The limit includes this member.
     return this.ids.length >= GOSSIP_MEMBERS_MAX - 1;
   }
 
@@ -52,7 +52,7 @@ export class Roster {
     return this.buried.get(id);
   }
 
-  /** Adds a member, or replaces what is known of it; its tombstone goes. */
+  /** Adds or replaces a live member, and removes its tombstone. */
   put(member: Member): void {
     if (!this.living.has(member.id)) {
       this.places.set(member.id, this.ids.length);
@@ -74,7 +74,7 @@ export class Roster {
     this.buried.set(tombstone.id, tombstone);
   }
 
-  /** Forgets the dead that died before `tick`, and returns them. */
+  /** Removes and returns the tombstones from before `tick`. */
   reap(tick: number): Tombstone[] {
     const reaped = [...this.buried.values()].filter(({ since }) => since < tick);
     for (const { id } of reaped) this.buried.delete(id);
@@ -100,12 +100,11 @@ export class Roster {
     this.living.delete(id);
   }
 
-  /** Up to `count` members that fit, each as likely as any other. */
+  /** Up to `count` members that satisfy `fits`, chosen uniformly. */
   pick(count: number, fits: (member: Member) => boolean): Member[] {
     const { ids } = this;
     const found: Member[] = [];
-    // The first places of a shuffle that is never finished, undone at the end by nobody: the order
-    // of the list means nothing.
+    // A partial Fisher-Yates shuffle in place. The order of `ids` does not matter.
     for (let at = 0; at < ids.length && found.length < count; at++) {
       const other = at + Math.floor(this.random() * (ids.length - at));
       this.swap(at, other);

@@ -9,7 +9,7 @@ import { idOf } from './testing/world.ts';
 const ROOM = 10_000;
 
 describe('rumours', () => {
-  it('are told as often as the limit says, then dropped', () => {
+  it('are sent up to the limit, then dropped', () => {
     const rumours = new Rumours();
     rumours.put(statusFact(1, 'dead'));
     for (let i = 0; i < 3; i++) expect(rumours.take(ROOM, 3, null).length).toBe(1);
@@ -17,7 +17,7 @@ describe('rumours', () => {
     expect(rumours.size).toBe(0);
   });
 
-  it('take the place of older ones about the same member, and begin anew', () => {
+  it('replace older ones about the same member, and restart the count', () => {
     const rumours = new Rumours();
     rumours.put(statusFact(1, 'suspect'));
     rumours.take(ROOM, 2, null);
@@ -27,7 +27,7 @@ describe('rumours', () => {
     expect(rumours.take(ROOM, 2, null)).toMatchObject([{ status: 'dead' }]);
   });
 
-  it('that were told least go first, and never beyond the room there is', () => {
+  it('that were sent least go first, within the available space', () => {
     const rumours = new Rumours();
     const room = 2 * factBytes(statusFact(1, 'dead'));
     rumours.put(statusFact(1, 'dead'));
@@ -40,7 +40,7 @@ describe('rumours', () => {
     ]);
   });
 
-  it('cost a look at a few of them where thousands wait and a packet is nearly full', () => {
+  it('are searched only briefly when thousands wait and a packet is nearly full', () => {
     const rumours = new Rumours();
     let looks = 0;
     for (let index = 0; index < 2000; index++) {
@@ -58,7 +58,7 @@ describe('rumours', () => {
     expect(looks).toBeLessThan(30);
   });
 
-  it('are not told to the one they are about', () => {
+  it('are not sent to the member that they describe', () => {
     const rumours = new Rumours();
     rumours.put(statusFact(1, 'dead'));
     expect(rumours.take(ROOM, 2, idOf(1))).toEqual([]);
@@ -67,17 +67,17 @@ describe('rumours', () => {
 });
 
 /** Lifeguard, section IV-B, equation 1. */
-describe('the time of a suspicion', () => {
+describe('the suspicion timeout', () => {
   it('goes from the longest to the shortest with the logarithm of the confirmations', () => {
     const times = [0, 1, 2, 3].map((confirmations) => suspicionTicks(80, 480, confirmations, 3));
     expect(times).toEqual([480, 280, 163, 80]);
   });
 
-  it('is the shortest where nobody could confirm', () => {
+  it('is the minimum if no member could confirm', () => {
     expect(suspicionTicks(80, 480, 0, 0)).toBe(80);
   });
 
-  it('counts from its beginning, and an accuser once', () => {
+  it('runs from the first accusation, and counts each accuser once', () => {
     const suspicion = new Suspicion(idOf(1), 1000, 80, 480, 3);
     expect(suspicion.deadline).toBe(1480);
     expect([suspicion.confirm(idOf(1)), suspicion.confirm(idOf(2))]).toEqual([false, true]);

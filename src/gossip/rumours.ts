@@ -2,11 +2,11 @@ import { factBytes } from './codec-facts.ts';
 import type { Fact, MemberId } from './member.ts';
 
 /**
- * News that still has to be told, one fact a member: a newer one takes the place of the older. What
- * was told least goes first, so that one piece of news never waits for another's last repetition.
+ * The facts that still have to be spread, one per member; a newer fact replaces an older one. The
+ * least sent go first, so that news never waits for another fact's retransmissions.
  */
 export class Rumours {
-  /** By how often they have been told. */
+  /** Indexed by how often each fact has been sent. */
   private readonly told: Map<MemberId, Fact>[] = [];
   private readonly times = new Map<MemberId, number>();
 
@@ -32,8 +32,8 @@ export class Rumours {
   }
 
   /**
-   * Facts that fit `room` bytes together, for one packet, and counts them as told; after `limit`
-   * times a fact is dropped. `except` is told about otherwise, or not at all.
+   * Takes facts that fit into `room` bytes, and counts them as sent. A fact is dropped after
+   * `limit` sends. Facts about `except`, the recipient, are skipped.
    */
   take(room: number, limit: number, except: MemberId | null): Fact[] {
     const taken: Fact[] = [];
@@ -70,8 +70,8 @@ export class Rumours {
   }
 }
 
-/** No fact is shorter: below it the search can end. */
+/** The minimum size of a fact, below which the search stops. */
 const FACT_BYTES_LOWEST = 21;
 
-/** When thousands are waiting, a packet that is nearly full must not cost a look at all of them. */
+/** Bounds the search when a packet is nearly full and thousands of facts are waiting. */
 const MISFITS_MAX = 8;

@@ -1,9 +1,9 @@
 import type { MemberId } from './member.ts';
 
 /**
- * How long a suspicion lasts (Lifeguard, section IV-B): from `maxTicks` without confirmation down
- * to `minTicks` with `wanted`, and most of the way with the first one, because two independent
- * accusers are seldom both slow.
+ * The suspicion timeout (Lifeguard, section IV-B): `maxTicks` without confirmations, falling to
+ * `minTicks` with `wanted` of them. The first has the largest effect, because two independent
+ * accusers are rarely both slow.
  */
 export function suspicionTicks(
   minTicks: number,
@@ -24,7 +24,7 @@ export class Suspicion {
   private readonly maxTicks: number;
   private readonly wanted: number;
   private since: number;
-  /** When the suspicion ends. Looked at each tick, so it is not computed there. */
+  /** The tick at which the suspicion ends. Cached, because it is checked often. */
   deadline: number;
 
   constructor(accuser: MemberId, now: number, minTicks: number, maxTicks: number, wanted: number) {
@@ -46,7 +46,7 @@ export class Suspicion {
     return this.since + suspicionTicks(minTicks, maxTicks, this.accusers.size - 1, wanted);
   }
 
-  /** True if this accuser is new and counts: as many as are wanted are remembered, no more. */
+  /** Returns true if this accuser is new and counts. At most `wanted` confirmations are kept. */
   confirm(accuser: MemberId): boolean {
     if (this.accusers.size > this.wanted || this.accusers.has(accuser)) return false;
     this.accusers.add(accuser);
@@ -54,7 +54,7 @@ export class Suspicion {
     return true;
   }
 
-  /** The time up to now does not count: the one who measured it stood still. */
+  /** Restarts the timeout after a stall of this process. */
   restart(now: number): void {
     this.since = now;
     this.deadline = this.end();

@@ -48,7 +48,7 @@ describe('the tree', () => {
     expect(told[0]).toMatchObject({ stream: false, message: { first: 1, last: 2, round: 2 } });
   });
 
-  it('tells the slower of two that push that it was slower', () => {
+  it('prunes the slower of two feeders', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 1)), 1)
       .hears(push(log.slice(0, 1)), 2);
@@ -57,7 +57,7 @@ describe('the tree', () => {
     expect(lone.deliveries.length).toBe(1);
   });
 
-  it('takes nothing at a root, whoever pushes it: the consensus says what is decided', () => {
+  it('ignores pushes at a root, which gets the log only from Paxos', () => {
     const lone = new Lone({ ...QUIET, degree: 0 }, metaOf(0, 'voter')).knows(1);
     lone.hears({ type: 'link', isUrgent: false, wantsFeed: false, slot: 0 }, 1).said();
     lone.hears(push(log.slice(0, 1)), 1);
@@ -67,14 +67,14 @@ describe('the tree', () => {
     expect(lone.gossip.anchor.slot).toBe(2);
   });
 
-  it('stops pushing to one that has said so', () => {
+  it('stops pushing after a prune', () => {
     const lone = linked(2, [2])
       .hears({ type: 'prune' }, 2)
       .hears(push(log.slice(0, 1)), 1);
     expect(lone.said('push')).toEqual([]);
   });
 
-  it('asks for what was announced and does not come, the nearest to a root first', () => {
+  it('requests an announced entry that does not arrive, from the nearest to a root first', () => {
     const lone = linked(3)
       .hears(have(1, 1, 5), 1)
       .hears(have(1, 1, 2), 2)
@@ -90,14 +90,14 @@ describe('the tree', () => {
     expect(lone.gossip.feeder).toBe(idOf(3));
   });
 
-  it('asks at once for what somebody waits for here', () => {
+  it('immediately requests a slot that a local client waits for', () => {
     const lone = linked(1)
       .hears(have(3), 1)
       .acts((gossip) => gossip.need(3));
     expect(lone.said('want')).toMatchObject([{ to: idOf(1), message: { slot: 1 } }]);
   });
 
-  it('fills a gap from the one that pushed what is behind it', () => {
+  it('fills a gap from the neighbour that pushed the later entry', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 1)), 1)
       .hears(push(log.slice(4, 5)), 2);
@@ -117,7 +117,7 @@ describe('the tree', () => {
     expect(lone.said('want')).toMatchObject([{ to: idOf(2), message: { slot: 2, feed: true } }]);
   });
 
-  it('feeds who asks, from the slot that it asks for, and goes on', () => {
+  it('feeds a requester from the requested slot on', () => {
     const lone = linked(2).hears(push(log.slice(0, 3)), 1);
     lone.said();
     lone.hears({ type: 'want', slot: 2, feed: true }, 2);
@@ -128,7 +128,7 @@ describe('the tree', () => {
     ]);
   });
 
-  it('feeds no more than it may, but answers', () => {
+  it('keeps to its fanout limit, but still answers requests', () => {
     const lone = linked(3, [3]).acts((gossip) => gossip.limitFanout(1));
     lone.hears(push(log.slice(0, 1)), 1);
     lone.said();
@@ -141,7 +141,7 @@ describe('the tree', () => {
     expect(lone.said('have')).toMatchObject([{ to: idOf(3), message: { isFeed: false } }]);
   });
 
-  it('asks one that did not feed after all others', () => {
+  it('asks a neighbour that refused to feed last', () => {
     const lone = linked(2)
       .hears(have(1, 1, 0), 1)
       .hears(have(1, 1, 4), 2);
@@ -155,7 +155,7 @@ describe('the tree', () => {
     expect(lone.said('want')).toMatchObject([{ to: idOf(2) }]);
   });
 
-  it('looks for another when the one that fed it says that it does not any more', () => {
+  it('looks for another feeder when its own stops', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 1), true, 3), 1)
       .hears(have(1, 1, 2), 2);
@@ -164,7 +164,7 @@ describe('the tree', () => {
     expect(lone.said('want')).toMatchObject([{ to: idOf(2), message: { feed: true } }]);
   });
 
-  it('says that it is behind when nobody has what comes next', () => {
+  it('requests a fetch when no member retains the next entry', () => {
     const lone = linked(2).hears(have(50, 20), 1).hears(have(60, 30), 2).ticks(30);
     expect(lone.fetchFrom).toBe(idOf(2));
     lone.acts((gossip) => gossip.reset({ slot: 60, hash: log[0]?.hash as Uint8Array }));
@@ -172,7 +172,7 @@ describe('the tree', () => {
     expect(lone.said('have').map(({ message }) => message.last)).toContain(60);
   });
 
-  it('asks voters that are no neighbours before it says so', () => {
+  it('asks voters that are not neighbours before it requests a fetch', () => {
     const lone = linked(1);
     const voter = { ...aliveFact(5), meta: metaOf(5, 'voter') };
     lone.hears({ type: 'rumours', facts: [voter] }).hears(have(50, 20), 1);
@@ -182,7 +182,7 @@ describe('the tree', () => {
   });
 });
 
-describe('what is pushed', () => {
+describe('a push', () => {
   it('that belongs to another history ends the link, and none of it is delivered', () => {
     const foreign = { ...(log[1] as Entry), previous: (log[7] as Entry).hash };
     const lone = linked(2).hears(push([log[0] as Entry, foreign]), 1);
@@ -191,11 +191,11 @@ describe('what is pushed', () => {
     expect(lone.said('unlink')).toMatchObject([{ to: idOf(1) }]);
   });
 
-  it('by a stranger is not looked at', () => {
+  it('from a non-member is ignored', () => {
     expect(linked(1).hears(push(log.slice(0, 1)), 9).deliveries).toEqual([]);
   });
 
-  it('to one that does not confirm stops at a bound, and goes on with its confirmation', () => {
+  it('stream stops at the flow control limit, and resumes with an acknowledgement', () => {
     const big = someLog(40, GOSSIP_CHUNK_BYTES);
     const lone = linked(1, [1]).acts((gossip) => gossip.announce(big));
     const before = lone.said('push').length;
@@ -204,7 +204,7 @@ describe('what is pushed', () => {
     expect(lone.said('push').length).toBe(10);
   });
 
-  it('answers one question a tick', () => {
+  it('answers at most one request per tick', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 3)), 1)
       .ticks(1);
@@ -215,13 +215,13 @@ describe('what is pushed', () => {
 });
 
 describe('an announced log', () => {
-  it('is not delivered to whoever announced it', () => {
+  it('is not delivered back to the member that announced it', () => {
     const lone = linked(1, [1]).acts((gossip) => gossip.announce(log.slice(0, 2)));
     expect(lone.deliveries).toEqual([]);
     expect(lone.said('push')).toMatchObject([{ message: { round: 0 } }]);
   });
 
-  it('must have no gap: whoever announces has decided it', () => {
+  it('must have no gap', () => {
     const lone = linked(1);
     expect(() => lone.gossip.announce(log.slice(1, 2))).toThrow('no gap');
   });
@@ -229,7 +229,7 @@ describe('an announced log', () => {
 
 /** HyParView's active view. */
 describe('links', () => {
-  it('are asked for until there are as many as wanted', () => {
+  it('are requested until the target number is reached', () => {
     const lone = new Lone(QUIET).knows(1, 2, 3, 4, 5, 6, 7, 8);
     for (let i = 0; i < 20; i++) {
       for (const { to } of lone.ticks(1).said('link')) {
@@ -239,7 +239,7 @@ describe('links', () => {
     expect(lone.gossip.neighbours.length).toBe(TUNING.degree);
   });
 
-  it('beyond what one bears are refused, unless the asker is all alone', () => {
+  it('beyond the maximum are refused, unless the request is urgent', () => {
     const lone = linked(TUNING.degreeMax + 2);
     expect(lone.gossip.neighbours.length).toBe(TUNING.degreeMax);
     lone.hears({ type: 'link', isUrgent: true, wantsFeed: false, slot: 0 }, TUNING.degreeMax + 2);
@@ -248,7 +248,7 @@ describe('links', () => {
     expect(lone.said('unlink').length).toBe(1);
   });
 
-  it('end with silence, with death, and when the other one does not know of them', () => {
+  it('end on silence, on death, and when they are one-sided', () => {
     const lone = linked(3).ticks(TUNING.silentTicks);
     lone.hears(have(0), 1).hears(have(0), 2).ticks(1);
     expect(lone.gossip.neighbours).toEqual([idOf(1), idOf(2)]);
@@ -259,7 +259,7 @@ describe('links', () => {
     expect(lone.said('unlink')).toMatchObject([{ to: idOf(3) }]);
   });
 
-  it('are not kept between voters: they have the log from each other', () => {
+  it('are not made between voters, which get the log from Paxos', () => {
     const lone = new Lone(QUIET, metaOf(0, 'voter'));
     const voter = { ...aliveFact(1), meta: metaOf(1, 'voter') };
     lone.hears({ type: 'rumours', facts: [voter] }).ticks(20);

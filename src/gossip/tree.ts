@@ -9,10 +9,9 @@ import { type LinkHooks, type Neighbour, Neighbours } from './neighbours.ts';
 import { Repair } from './repair.ts';
 
 /**
- * The epidemic broadcast tree (Plumtree) over random links: committed entries are pushed along the
- * links that were fastest and announced on the others. It has no shape of its own: a link belongs
- * to it until the receiver says that another one was faster, and becomes part of it when something
- * announced is missing.
+ * The epidemic broadcast tree (Plumtree) over random links. Decided entries are pushed along the
+ * fastest links and announced on the others. A link leaves the tree when its receiver prunes it,
+ * and joins when an announced entry is missing.
  */
 export class Tree implements LinkHooks {
   private readonly core: Core;
@@ -53,7 +52,7 @@ export class Tree implements LinkHooks {
     this.feeding.limit(max);
   }
 
-  /** Entries that are committed and here already, by whatever way: they are not delivered. */
+  /** Adds decided entries that this member already has, without delivering them. */
   announce(entries: readonly Entry[]): void {
     const { tail } = this;
     const before = tail.last;
@@ -65,7 +64,7 @@ export class Tree implements LinkHooks {
     if (tail.last > before) this.grew(null, tail.absorb(0));
   }
 
-  /** A snapshot was installed: the log goes on behind it. */
+  /** Continues after an installed snapshot. */
   reset(anchor: Anchor): void {
     if (anchor.slot <= this.tail.last) return;
     this.tail.reset(anchor);
@@ -116,7 +115,7 @@ export class Tree implements LinkHooks {
     }
   }
 
-  // What the links need to know.
+  // The `LinkHooks` interface.
 
   wantsFeed(): boolean {
     return this.repair.feeder === null && !this.core.isRoot;
@@ -151,8 +150,8 @@ export class Tree implements LinkHooks {
     const neighbour = this.neighbours.find(from);
     if (core.roster.find(from) === undefined) return;
     if (core.isRoot) {
-      // Its log comes from the consensus. Whatever a hash covers, only that says what is decided:
-      // an entry taken here would part the tail from the log that is announced next.
+      // A root gets its log only from Paxos. A valid hash does not prove that an entry is decided,
+      // so accepting one could make the tail diverge from the entries that are announced next.
       if (isFeed) this.refuse(from);
       return;
     }
@@ -176,7 +175,7 @@ export class Tree implements LinkHooks {
     else if (fresh.length === 0 && isFeed) this.refuse(from);
   }
 
-  /** What a neighbour has pushed need not be pushed to it. */
+  /** Records what a neighbour has pushed, so that it is not pushed back. */
   private heardUpTo(neighbour: Neighbour, entries: readonly Entry[]): void {
     const slot = entries[entries.length - 1]?.slot ?? 0;
     neighbour.heardAt = this.core.now;
@@ -184,7 +183,7 @@ export class Tree implements LinkHooks {
     neighbour.told = Math.max(neighbour.told, slot);
   }
 
-  /** Somebody else was faster. A feeder may repeat what it was asked for. */
+  /** Prunes a slower sender. The feeder is exempt, because a request can cause duplicates. */
   private refuse(from: MemberId): void {
     const member = this.core.roster.find(from);
     if (from === this.repair.feeder || member === undefined) return;
@@ -202,7 +201,7 @@ export class Tree implements LinkHooks {
     if (have.first > tail.last + 1 || have.last <= tail.last) repair.lacks(from);
     if (neighbour === undefined) {
       const member = core.roster.find(from);
-      // It takes us for its neighbour, and we do not know it as ours.
+      // The link is one-sided.
       if (have.isNeighbour && member !== undefined) {
         core.send(from, member.meta.address, { type: 'unlink' });
       }

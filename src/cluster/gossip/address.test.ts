@@ -8,7 +8,7 @@ describe('the address of a member', () => {
   });
 
   it.each(['', 'zk1', 'zk1:0', 'zk1:65536', ':3888', '::1:3888', 'a b:1', '[zk1]:1', 'a:1:2'])(
-    '%j is none',
+    '%j is invalid',
     (text) => expect(parseAddress(text)).toBeNull(),
   );
 

@@ -2,12 +2,12 @@ import type { Peer } from '../../io/network.ts';
 
 const HOST_CHARS_MAX = 255;
 
-/** `host:port`, as members tell it; an IPv6 address stands in brackets. */
+/** Formats an address as `host:port`, with an IPv6 address in brackets. */
 export function addressText({ host, port }: Peer): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Null for what is no such text. It comes from others: nothing is believed of it. */
+/** Parses an untrusted `host:port`. Returns null if it is invalid. */
 export function parseAddress(text: string): Peer | null {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2] ?? '';

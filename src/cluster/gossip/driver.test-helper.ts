@@ -42,7 +42,7 @@ interface MachineOptions {
   readonly cluster?: number;
   readonly anchor?: Anchor;
   readonly port?: number;
-  /** Happens while its ports are being opened. */
+  /** Runs while its ports are being opened. */
   readonly whileOpening?: (driver: GossipDriver) => Promise<void>;
 }
 
@@ -58,7 +58,7 @@ export class Machine {
   readonly failures: Error[] = [];
   process!: SimProcess;
   driver!: GossipDriver;
-  /** What its disk holds. */
+  /** The incarnation on its disk. */
   incarnation = 0;
   /** Saving the incarnation takes this long. */
   saveMs = 0;
@@ -151,7 +151,7 @@ export class Machine {
     this.host.network.closeAllOf(this.process, this.host);
   }
 
-  /** What this one takes another one for. */
+  /** The status and incarnation of `other` in this machine's view. */
   statusOf(other: Machine): string {
     const row = this.driver.members().find(({ id }) => id === other.id);
     return row === undefined ? 'unknown' : `${row.status} ${row.incarnation}`;
@@ -174,7 +174,7 @@ export class Machines {
     this.network = new NetworkWorld(this.world);
   }
 
-  /** Starts one more, which asks all that there are. */
+  /** Starts another machine, with all existing ones as its seeds. */
   async add(options: MachineOptions = {}): Promise<Machine> {
     const machine = new Machine(this.world, this.network, this.all.length + 1, options);
     this.all.push(machine);
@@ -199,7 +199,7 @@ export class Machines {
     return this.world.run(ms * 1_000);
   }
 
-  /** Runs until it is so; the virtual milliseconds that it took. */
+  /** Runs until the condition holds. Returns the virtual milliseconds that this took. */
   async until(isSo: () => boolean, limitMs = 60_000): Promise<number> {
     const fromUs = this.world.nowUs;
     while (!isSo()) {

@@ -22,7 +22,7 @@ describe('drivers', () => {
     expect(all.map(({ dropped }) => dropped)).toEqual([{}, {}, {}, {}, {}]);
   });
 
-  it('notice who dies, and that it is back under a higher incarnation', async () => {
+  it('detect a crash, and the restart under a higher incarnation', async () => {
     const machines = new Machines();
     const [a, b, c] = (await machines.addMany(3)) as [Machine, Machine, Machine];
     await machines.until(() => everyoneKnows([a, b, c]));
@@ -38,7 +38,7 @@ describe('drivers', () => {
     expect(a.statusOf(b)).toBe('alive 2');
   });
 
-  it('say goodbye within a second', async () => {
+  it('leave within a second', async () => {
     const machines = new Machines();
     const [a, b, c] = (await machines.addMany(3)) as [Machine, Machine, Machine];
     await machines.until(() => everyoneKnows([a, b, c]));
@@ -54,7 +54,7 @@ describe('drivers', () => {
     await machines.until(() => everyoneKnows([a, b, c]));
   });
 
-  it('leave at once when there is nobody to tell', async () => {
+  it('leave immediately if there are no other members', async () => {
     const machines = new Machines();
     const alone = await machines.add();
     await machines.run(1_000);
@@ -67,7 +67,7 @@ describe('drivers', () => {
     expect(hasLeft).toBe(true);
   });
 
-  it('accuse nobody after they stood still themselves', async () => {
+  it('suspect no member after their own stall', async () => {
     const machines = new Machines();
     const [a, b, c] = (await machines.addMany(3)) as [Machine, Machine, Machine];
     await machines.until(() => everyoneKnows([a, b, c]));
@@ -82,7 +82,7 @@ describe('drivers', () => {
     await machines.until(() => everyoneKnows([a, b, c]));
   });
 
-  it('go on without UDP', async () => {
+  it('work without UDP', async () => {
     const machines = new Machines();
     const packets = machines.network;
     packets.duplication = 0;
@@ -114,7 +114,7 @@ describe('a free port', () => {
 });
 
 describe('keys', () => {
-  it('rotate while everybody talks', async () => {
+  it('rotate without interrupting gossip', async () => {
     const machines = new Machines();
     const all = await machines.addMany(3, { keys: [key(1)] });
     await machines.until(() => everyoneKnows(all));
@@ -129,7 +129,7 @@ describe('keys', () => {
     expect(all.map(({ dropped }) => dropped)).toEqual([{}, {}, {}]);
   });
 
-  it('that are taken back while a driver starts let nobody in', async () => {
+  it('that are revoked while a driver starts are not accepted', async () => {
     const machines = new Machines();
     const thief = await machines.add({ keys: [key(1)] });
     const whileOpening = async (driver: GossipDriver): Promise<void> => driver.setKeys([key(2)]);
@@ -142,24 +142,21 @@ describe('keys', () => {
     ['no key', {}, 'noKey'],
     ['another key', { keys: [key(9)] }, 'wrongKey'],
     ['another cluster', { keys: [key(1)], cluster: 2 }, 'otherCluster'],
-  ])(
-    'keep strangers out that have %s, and remember nothing of them',
-    async (_, options, reason) => {
-      const machines = new Machines();
-      const [a, b] = (await machines.addMany(2, { keys: [key(1)] })) as [Machine, Machine];
-      const stranger = await machines.add(options);
-      await machines.run(5_000);
-      expect([a.statusOf(b), b.statusOf(a)]).toEqual(['alive 1', 'alive 1']);
-      expect([a, b].map((one) => one.statusOf(stranger))).toEqual(['unknown', 'unknown']);
-      expect(stranger.driver.members()).toHaveLength(1);
-      expect(Object.keys({ ...a.dropped, ...b.dropped })).toEqual([reason]);
-      for (const { driver } of [a, b]) expect(driver.frames?.sendersKnown).toBeLessThanOrEqual(1);
-    },
-  );
+  ])('exclude outsiders that have %s, and keep no state for them', async (_, options, reason) => {
+    const machines = new Machines();
+    const [a, b] = (await machines.addMany(2, { keys: [key(1)] })) as [Machine, Machine];
+    const stranger = await machines.add(options);
+    await machines.run(5_000);
+    expect([a.statusOf(b), b.statusOf(a)]).toEqual(['alive 1', 'alive 1']);
+    expect([a, b].map((one) => one.statusOf(stranger))).toEqual(['unknown', 'unknown']);
+    expect(stranger.driver.members()).toHaveLength(1);
+    expect(Object.keys({ ...a.dropped, ...b.dropped })).toEqual([reason]);
+    for (const { driver } of [a, b]) expect(driver.frames?.sendersKnown).toBeLessThanOrEqual(1);
+  });
 });
 
 describe('an incarnation', () => {
-  it('is durable before anybody hears of it', async () => {
+  it('is durable before it is sent', async () => {
     const machines = new Machines();
     const [a, b] = (await machines.addMany(2)) as [Machine, Machine];
     await machines.until(() => everyoneKnows([a, b]));
@@ -192,14 +189,14 @@ describe('an incarnation', () => {
     await machines.start(b);
     await machines.until(() => a.statusOf(b) === 'alive 5');
     expect(b.incarnation).toBe(5);
-    // Its packets are no old ones any more.
+    // Its packets are no longer dropped as replays.
     const before = a.dropped.replayed ?? 0;
     await machines.run(10_000);
     expect((a.dropped.replayed ?? 0) - before).toBe(0);
     expect([a.statusOf(b), b.statusOf(a)]).toEqual(['alive 5', 'alive 1']);
   });
 
-  it('that can not be kept ends the driver, not the process', async () => {
+  it('that cannot be saved stops the driver, not the process', async () => {
     const machines = new Machines();
     const [a, b] = (await machines.addMany(2)) as [Machine, Machine];
     await machines.until(() => everyoneKnows([a, b]));
@@ -220,7 +217,7 @@ describe('the log', () => {
     for (const entry of LOG.slice(from - 1, to)) machine.driver.announce(entry);
   };
 
-  it('is not kept by voters while nobody reads it', async () => {
+  it('is not retained by voters while no member reads it by gossip', async () => {
     const machines = new Machines();
     const [a] = (await machines.addMany(3)) as [Machine];
     announce(a, 1, 20);
@@ -228,7 +225,7 @@ describe('the log', () => {
     expect(a.driver.gossip?.anchor.slot).toBe(0);
   });
 
-  it('comes to those that read, whole and in order, from whatever slot they are at', async () => {
+  it('reaches readers completely and in order, from any starting slot', async () => {
     const machines = new Machines();
     const voters = await machines.addMany(3, { keys: [key(1)] });
     await machines.run(2_000);
@@ -250,7 +247,7 @@ describe('the log', () => {
     expect(voters.every(({ delivered }) => delivered.length === 0)).toBe(true);
   });
 
-  it('that begins too late for somebody is fetched from who has it', async () => {
+  it('is fetched from a member that has it if the retained part starts too late', async () => {
     const machines = new Machines();
     const voters = await machines.addMany(3);
     await machines.run(2_000);
@@ -264,7 +261,7 @@ describe('the log', () => {
     expect(reader.delivered.map(({ slot }) => slot)).toEqual([11, 12]);
   });
 
-  it('is not asked for where it came by another way', async () => {
+  it('is not requested if it arrived by another route', async () => {
     const machines = new Machines();
     const voters = await machines.addMany(3);
     const reader = await machines.add({ role: 'observer' });
@@ -276,7 +273,7 @@ describe('the log', () => {
     expect(reader.afters).toEqual([5]);
   });
 
-  it('goes on to be handed to others when some of it came while the driver started', async () => {
+  it('is still passed on if some of it arrived while the driver started', async () => {
     const machines = new Machines();
     const whileOpening = async (driver: GossipDriver): Promise<void> => {
       for (const entry of LOG.slice(0, 10)) driver.announce(entry);
@@ -289,7 +286,7 @@ describe('the log', () => {
     expect(reader.driver.gossip?.anchor.slot).toBe(20);
   });
 
-  it('that was made up ends the driver of who took it, once the decided one is there', async () => {
+  it("that was forged stops the receiver's driver once the decided entry arrives", async () => {
     const machines = new Machines();
     const [liar] = (await machines.addMany(3)) as [Machine];
     const reader = await machines.add({ role: 'observer' });

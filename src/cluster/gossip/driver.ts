@@ -21,16 +21,16 @@ import { LogPublisher } from './log-publisher.ts';
 import { Streams } from './streams.ts';
 
 export const GOSSIP_TICK_MS = 50;
-/** A pause of so many ticks is told, and not made up for. */
+/** A gap of this many ticks is reported as a stall. */
 const STALLED_TICKS = 4;
-/** Free ports that are tried. */
+/** How many ephemeral ports to try. */
 const PORT_ATTEMPTS = 8;
-/** Whoever leaves waits no longer than this for the news to be told. */
+/** The longest wait for the leave announcement to spread. */
 const LEAVE_TICKS_MAX = 20;
 
 /** Where the incarnation is kept. */
 export interface Incarnations {
-  /** A higher one than any that this replica may have had, and durable. */
+  /** Durably allocates an incarnation above any that this replica may have used. */
   next(): Promise<number>;
   save(incarnation: number): Promise<void>;
 }
@@ -46,20 +46,20 @@ export interface DriverOptions {
   readonly incarnations: Incarnations;
   readonly id: MemberId;
   readonly clusterId: Uint8Array;
-  /** Where it listens for packets and for streams; undefined: on all addresses. */
+  /** The address to listen on for packets and streams; undefined for all addresses. */
   readonly host: string | undefined;
   /** 0 picks a free one. */
   readonly port: number;
   readonly keys: readonly Uint8Array[];
-  /** What it says of itself, once its port is known. */
+  /** This member's metadata, given the port that it listens on. */
   readonly metaAt: (port: number) => Meta;
-  /** Where the log stands here. */
+  /** The last entry of the local log. */
   readonly anchor: Anchor;
-  /** Gossip can't go on, by a fault of its own or of the disk; the driver has stopped. */
+  /** The driver has stopped after an internal error or a disk error. */
   readonly onFailed: (error: Error) => void;
 }
 
-/** What runs between `start` and the end. */
+/** The parts that exist only while the driver runs. */
 interface Running {
   readonly gossip: Gossip;
   readonly frames: Frames;
@@ -69,8 +69,8 @@ interface Running {
 }
 
 /**
- * The loop around the gossip core: packets, streams, ticks, and what is to be done. It informs and
- * never decides, so nothing here may end the server: what goes wrong ends the driver.
+ * Connects the gossip core to packets, streams and timers. Gossip is advisory, so an error here
+ * stops only the driver, never the server.
  */
 export class GossipDriver implements Flushable {
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
@@ -84,7 +84,7 @@ export class GossipDriver implements Flushable {
   private running: Running | null = null;
   private stopTicks: () => void = () => {};
   private lastTickMs = 0;
-  /** The highest incarnation that is durable, and one that is on its way to be. */
+  /** The highest durable incarnation. `isSaving` is set while a higher one is being written. */
   private saved = 0;
   private isSaving = false;
   private isStopped = false;
@@ -95,7 +95,7 @@ export class GossipDriver implements Flushable {
     this.publisher = new LogPublisher(options.anchor, isRoot(options.metaAt(options.port)));
   }
 
-  /** Opens its ports and begins to talk. Nothing is open any more if it fails. */
+  /** Opens the ports and starts gossiping. Leaves nothing open if it fails. */
   async start(): Promise<void> {
     const { options } = this;
     const { io, clock, secrets, ciphers, id, clusterId, host, port } = options;
@@ -110,7 +110,7 @@ export class GossipDriver implements Flushable {
       receive: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
     });
     const socket = await this.open(streams, host, port);
-    // They may have changed meanwhile, because one of them was stolen.
+    // The keys may have been rotated while the ports were opening.
     encryption.setKeys(this.keys);
     try {
       const gossip = this.newGossip(incarnation, socket.port);
@@ -127,7 +127,7 @@ export class GossipDriver implements Flushable {
     this.stopTicks = clock.every(GOSSIP_TICK_MS, () => this.tick());
   }
 
-  /** Says goodbye, as long as that takes and no longer than a second, and ends. */
+  /** Announces that this member leaves, waits up to a second for that to spread, and stops. */
   async leave(): Promise<void> {
     const { clock } = this.options;
     this.step((gossip) => gossip.leave());
@@ -137,7 +137,7 @@ export class GossipDriver implements Flushable {
     await this.stop();
   }
 
-  /** Ends at once. */
+  /** Stops immediately. */
   async stop(): Promise<void> {
     const { running } = this;
     this.isStopped = true;
@@ -168,14 +168,14 @@ export class GossipDriver implements Flushable {
     this.running?.encryption.setKeys(keys);
   }
 
-  /** A decided entry that is here, by whatever way it came: every one, in order. */
+  /** Must be called for every decided entry in order, however it arrived. */
   announce(entry: Entry): void {
-    // Until it runs there is nobody to tell: it will begin where the log stands then.
+    // Before the start, only track the position at which gossip will begin.
     if (this.running === null) this.publisher.reset(entry);
     else if (this.publisher.announce(entry)) this.options.io.turn.add(this);
   }
 
-  /** Somebody waits here for this slot, which is decided. */
+  /** Requests a decided slot that a local client is waiting for. */
   need(slot: number): void {
     this.step((gossip) => gossip.need(slot));
   }
@@ -186,7 +186,7 @@ export class GossipDriver implements Flushable {
     this.step((gossip) => gossip.reset(anchor));
   }
 
-  /** This one first; empty unless it runs. */
+  /** The known members, this one first. Empty unless the driver runs. */
   members(): MemberRow[] {
     return this.running?.gossip.rows ?? [];
   }
@@ -203,7 +203,7 @@ export class GossipDriver implements Flushable {
     return this.running?.frames ?? null;
   }
 
-  /** Where it listens; 0 until it does. */
+  /** The port that it listens on; 0 before it starts. */
   get port(): number {
     return this.running?.socket.port ?? 0;
   }
@@ -212,7 +212,7 @@ export class GossipDriver implements Flushable {
     return this.running?.streams.count ?? 0;
   }
 
-  /** At the end of a turn: what was announced in it, as one. */
+  /** Publishes this turn's announced entries as one batch. */
   flush(): void {
     this.step((gossip) => this.publisher.publish(gossip));
   }
@@ -237,7 +237,7 @@ export class GossipDriver implements Flushable {
         return socket;
       } catch (error) {
         await socket.close();
-        // What is free for packets may be taken for streams.
+        // A free UDP port may be in use for TCP.
         const isTaken = wanted === 0 && /EADDRINUSE/.test(String(error));
         if (!isTaken || attempt === PORT_ATTEMPTS) throw error;
       }
@@ -266,8 +266,8 @@ export class GossipDriver implements Flushable {
   }
 
   /**
-   * Ticks that were missed are told as one pause: a driver that made up for them would let a slow
-   * process accuse the healthy, whose answers wait in its sockets.
+   * Reports missed ticks as one stall. Replaying them would make a slow process suspect healthy
+   * members, whose replies are waiting in its sockets.
    */
   private tick(): void {
     const nowMs = this.options.clock.monotonicMs();
@@ -299,7 +299,7 @@ export class GossipDriver implements Flushable {
     this.emit(gossip, output);
   }
 
-  /** Nobody hears of an incarnation that a crash could make this replica forget. */
+  /** Holds all output until the new incarnation is durable, so that a restart cannot reuse it. */
   private save(incarnation: number): void {
     this.isSaving = true;
     this.options.incarnations.save(incarnation).then(
@@ -335,7 +335,7 @@ export class GossipDriver implements Flushable {
     if (source !== undefined) this.onFetchFrom(source);
   }
 
-  /** Runs without a gap, one by one: in between others may have come by another way. */
+  /** Delivers each contiguous run separately. The slots in a gap arrived by another route. */
   private deliver(deliveries: readonly Carried[]): void {
     let run: Entry[] = [];
     let after: Anchor | null = null;
@@ -364,7 +364,7 @@ export class GossipDriver implements Flushable {
   }
 }
 
-/** Whether anybody reads the log by gossip. */
+/** Whether any member receives the log by gossip. */
 function hasReaders(gossip: Gossip): boolean {
   for (const { meta } of gossip.members) if (!isRoot(meta)) return true;
   return false;

@@ -27,11 +27,11 @@ function contentOf(opened: ReturnType<Encryption['open']>): number[] | string {
   return typeof opened === 'string' ? opened : [...opened.content];
 }
 
-describe('a seal', () => {
+describe('gossip encryption', () => {
   it.each([
     ['with a key', [key(1)]],
     ['without', []],
-  ])('is opened by another one %s, and takes no more than its room', (_, keys) => {
+  ])('is opened by a peer %s, within the allowed overhead', (_, keys) => {
     const [one, other] = [newSeal(keys), newSeal(keys)];
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 1_360 }), (content) => {
@@ -42,7 +42,7 @@ describe('a seal', () => {
     );
   });
 
-  it('goes from no key to one in three steps, and is opened by whoever is one step off', () => {
+  it('can be enabled in three steps, with peers one step apart', () => {
     const plain = new Uint8Array(0);
     const steps = [[], [plain, key(1)], [key(1), plain], [key(1)]].map((keys) => newSeal(keys));
     for (const [i, one] of steps.entries()) {
@@ -54,7 +54,7 @@ describe('a seal', () => {
     expect(steps[3]?.open(steps[1]?.seal(CONTENT, NONE) ?? NONE, NONE)).toBe('noKey');
   });
 
-  it('tells which life a content is from, and the how manieth it is', () => {
+  it("reports the sender's incarnation and counter", () => {
     const [one, other] = [newSeal([key(1)], 7), newSeal([key(1)])];
     const opened = [1, 2].map(() => other.open(one.seal(CONTENT, NONE), NONE));
     expect(opened).toMatchObject([
@@ -63,12 +63,12 @@ describe('a seal', () => {
     ]);
   });
 
-  it('hides what it holds', () => {
+  it('hides the content', () => {
     const ciphertext = newSeal([key(1)]).seal(CONTENT, NONE);
     expect(Buffer.from(ciphertext).includes('content')).toBe(false);
   });
 
-  it('opens for no other key, no other company, and with no byte changed', () => {
+  it('fails with another key, other associated data, or any changed byte', () => {
     const [one, other] = [newSeal([key(1)]), newSeal([key(1)])];
     const ciphertext = one.seal(CONTENT, new Uint8Array([1]));
     expect(newSeal([key(2)]).open(ciphertext, new Uint8Array([1]))).toBe('wrongKey');
@@ -81,7 +81,7 @@ describe('a seal', () => {
     expect(contentOf(other.open(ciphertext, new Uint8Array([1])))).toEqual([...CONTENT]);
   });
 
-  it('says why it opens nothing', () => {
+  it('gives the reason for a failure', () => {
     const [keyed, plain] = [newSeal([key(1)]), newSeal([])];
     expect(keyed.open(plain.seal(CONTENT, NONE), NONE)).toBe('noKey');
     expect(plain.open(keyed.seal(CONTENT, NONE), NONE)).toBe('unexpectedKey');
@@ -95,7 +95,7 @@ describe('a seal', () => {
     }
   });
 
-  it('never encrypts two contents under one key and nonce, in however many lives', () => {
+  it('never reuses a key and nonce, across any number of restarts', () => {
     const used = new Set<string>();
     const node = new NodeCiphers();
     const watching: Ciphers = {
@@ -109,7 +109,7 @@ describe('a seal', () => {
       },
     };
     for (let incarnation = 0; incarnation < 20; incarnation++) {
-      // A disk that was lost and a file that was restored begin with a life that there was.
+      // After a lost or restored disk, a member can reuse an incarnation.
       const encryption = newSeal([key(1), key(2)], 1, watching);
       for (let i = 0; i < 300; i++) encryption.seal(CONTENT, NONE);
       encryption.setKeys([key(2), key(1)]);
@@ -120,7 +120,7 @@ describe('a seal', () => {
     expect(used.size).toBe(20 * 900);
   });
 
-  it('rotates keys one member after the other, and everyone understands everyone', () => {
+  it('rotates keys one member at a time, without a gap', () => {
     const seals = [newSeal([key(1)]), newSeal([key(1)]), newSeal([key(1)])];
     const everyoneUnderstands = (): void => {
       for (const from of seals) {
@@ -137,7 +137,7 @@ describe('a seal', () => {
     expect(seals[0]?.open(newSeal([key(1)]).seal(CONTENT, NONE), NONE)).toBe('wrongKey');
   });
 
-  it('refuses keys where nothing can encrypt', () => {
+  it('refuses keys if no cipher is available', () => {
     const encryption = new Encryption({ ciphers: null, checksums, secrets, incarnation: 1 });
     expect(() => encryption.setKeys([key(1)])).toThrow(/encryption is not available/);
   });

@@ -3,7 +3,7 @@ import type { Checksums } from '../../io/checksums.ts';
 import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../../io/ciphers.ts';
 import type { Secrets } from '../../io/secrets.ts';
 
-/** First byte of what travels. A number is never used again for something else. */
+/** The first byte on the wire. Never reuse a value for another format. */
 const PLAIN = 0x10;
 const ENCRYPTED = 0x11;
 
@@ -14,43 +14,43 @@ const INCARNATION_BYTES = 5;
 const INCARNATION_MAX = 2 ** 40 - 1;
 const CRC_BYTES = 4;
 const ENCRYPTED_BYTES_MIN = HEADER_BYTES + INCARNATION_BYTES + CIPHER_TAG_BYTES;
-/** Keys of others' lives that are remembered, so that each packet costs one decryption. */
+/** The number of peers' derived keys that are cached, so that a packet costs one decryption. */
 const KEYS_KNOWN_MAX = 8_192;
 const PURPOSE = new Uint8Array([...'quoll gossip 1'].map((letter) => letter.charCodeAt(0)));
 
-/** Why something that came was not even read. */
+/** Why incoming data could not be opened. */
 export type Refusal = 'malformed' | 'noKey' | 'unexpectedKey' | 'wrongKey';
 
 export interface Opened {
   readonly content: Uint8Array;
-  /** Which life of its sender it comes from, and the how manieth that life has sealed; 0: plain. */
+  /** The sender's incarnation, and its counter of encrypted messages. Both are 0 for plaintext. */
   readonly incarnation: number;
   readonly number: number;
 }
 
 export interface EncryptionOptions {
-  /** Null where there is no encryption: then there may be no keys. */
+  /** Null if encryption is unavailable, in which case no keys may be set. */
   readonly ciphers: Ciphers | null;
   readonly checksums: Checksums;
   readonly secrets: Secrets;
-  /** Higher than in any earlier life of this replica. */
+  /** Higher than any that this replica used before its last start. */
   readonly incarnation: number;
 }
 
 /**
- * Seals what leaves and opens what comes, packets and streams' frames alike.
+ * Encrypts and decrypts packets and stream frames.
  *
  * ```
  * plain  := 0x10 crc32:u32 content
  * sealed := 0x11 salt:12 number:u48 gcm(life:u40 content) tag:16
  * ```
- * The salt is drawn once in a life. Each life encrypts under a key of its own, HMAC-SHA-256(key,
- * "quoll gossip 1" ‖ salt), and counts what it seals; so no nonce comes twice under one key, however
- * many members share that key and however long they run. Random nonces alone would be used up: of
- * 2^32 under one key a thousand members make that many in five days.
+ * Each start draws a salt, encrypts under its own key HMAC-SHA-256(key, "quoll gossip 1" ‖ salt),
+ * and uses a counter as the nonce. No nonce repeats under one key, however many members share the
+ * cluster key. Random nonces are safe for only 2^32 messages per key, which a thousand members send
+ * in five days.
  */
 export class Encryption {
-  /** Whoever finds that it had a higher one, as after a disk was restored, says so from then on. */
+  /** Raised when the member learns of a higher earlier one, for example after a disk restore. */
   incarnation: number;
   private readonly options: EncryptionOptions;
   private readonly salt: Uint8Array;
@@ -67,8 +67,9 @@ export class Encryption {
   }
 
   /**
-   * The first key seals, all open. None: nothing is encrypted, and nothing encrypted is read. One
-   * of no bytes stands for that among others, so that all can go from none to one without a gap.
+   * The first key encrypts, and all keys decrypt. Without keys, only plaintext is sent and
+   * accepted. An empty key in the list stands for plaintext, so that encryption can be enabled
+   * without an outage.
    */
   setKeys(keys: readonly Uint8Array[]): void {
     const [first] = keys;
@@ -78,7 +79,7 @@ export class Encryption {
     this.known.clear();
   }
 
-  /** `associatedData` has to be the same at the other end: what the content belongs to. */
+  /** The receiver must pass the same `associatedData`, which binds the content to its context. */
   seal(content: Uint8Array, associatedData: Uint8Array): Uint8Array {
     const { own, options } = this;
     if (own === null || options.ciphers === null) return this.plain(content);
@@ -138,7 +139,7 @@ export class Encryption {
       const inner = ciphers.open(known, nonce, associated, body);
       if (inner !== null) return inner;
     }
-    // Another life, or one that seals with another key since; or somebody without any.
+    // A newly started sender, one that has changed its key, or one without a valid key.
     for (const key of this.keys) {
       const derived = this.derive(key, salt);
       if (known !== undefined && equalBytes(known, 0, derived, 0, derived.length)) continue;
@@ -150,7 +151,7 @@ export class Encryption {
     return null;
   }
 
-  /** Only what has opened something is remembered: strangers take no memory. */
+  /** Only keys that decrypted something are cached, so outsiders cannot consume memory. */
   private remember(name: string, key: Uint8Array): void {
     this.known.delete(name);
     if (this.known.size >= KEYS_KNOWN_MAX) {
@@ -171,7 +172,7 @@ export class Encryption {
   }
 }
 
-/** The number at the end; the key is the salt's already. */
+/** The counter, padded with leading zeros. The salt is already part of the key. */
 function nonceOf(header: Uint8Array): Uint8Array {
   const nonce = new Uint8Array(CIPHER_NONCE_BYTES);
   nonce.set(header.subarray(1 + SALT_BYTES), CIPHER_NONCE_BYTES - NUMBER_BYTES);

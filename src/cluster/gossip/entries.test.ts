@@ -34,7 +34,7 @@ describe('an entry that gossip carries', () => {
     );
   });
 
-  it('is not genuine with any byte changed, in another slot, or behind another one', () => {
+  it('fails verification with a changed byte, another slot or another predecessor', () => {
     fc.assert(
       fc.property(entries, fc.nat(), (entry, at) => {
         const carried = toCarried(entry, GENESIS_HASH);
@@ -47,7 +47,7 @@ describe('an entry that gossip carries', () => {
     );
   });
 
-  it('refers to nothing of the one it was made of: a leader uses those bytes again', () => {
+  it('shares no memory with the original, whose buffer a leader reuses', () => {
     const body = new Uint8Array([1, 2, 3]);
     const hash = chain(GENESIS_HASH, 1, 1, 0, 1, body);
     const carried = toCarried({ slot: 1, round: 1, replica: 1, kind: 0, body, hash }, GENESIS_HASH);
@@ -56,7 +56,7 @@ describe('an entry that gossip carries', () => {
     expect(isGenuine(chain, carried)).toBe(true);
   });
 
-  it('is none if it is too short, or under no round that there can be', () => {
+  it('is rejected if it is too short, or has an invalid round', () => {
     const carried = { slot: 1, previous: GENESIS_HASH, hash: GENESIS_HASH };
     expect(fromCarried({ ...carried, body: new Uint8Array(12) })).toBeNull();
     expect(isGenuine(chain, { ...carried, body: new Uint8Array(12) })).toBe(false);

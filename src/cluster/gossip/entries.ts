@@ -6,8 +6,8 @@ import type { ChainHash, Entry } from '../../paxos/entry.ts';
 const HEAD_BYTES = 13;
 
 /**
- * An entry of the log as gossip carries it. Nothing of it refers to the entry any more: `slice` of a
- * hash would, for those of Node.js are Buffers.
+ * Converts a log entry to gossip's form, copying its body and hash. The hash is not copied with
+ * `slice`, which on a Node.js Buffer returns a view.
  */
 export function toCarried(entry: Entry, previous: Uint8Array): Carried {
   const body = new Uint8Array(HEAD_BYTES + entry.body.length);
@@ -19,7 +19,7 @@ export function toCarried(entry: Entry, previous: Uint8Array): Carried {
   return { slot: entry.slot, previous, hash: new Uint8Array(entry.hash), body };
 }
 
-/** Null for what no entry of the log looks like. */
+/** Returns null if the body is not a valid log entry. */
 export function fromCarried({ slot, hash, body }: Carried): Entry | null {
   if (body.length < HEAD_BYTES) return null;
   const view = viewOf(body);
@@ -29,7 +29,7 @@ export function fromCarried({ slot, hash, body }: Carried): Entry | null {
   return { slot, round, replica, kind, body: body.subarray(HEAD_BYTES), hash };
 }
 
-/** Whether an entry's hash covers what it says, and what it follows. */
+/** Whether an entry's hash matches its content and its predecessor's hash. */
 export function isGenuine(chain: ChainHash, carried: Carried): boolean {
   const entry = fromCarried(carried);
   if (entry === null) return false;

@@ -55,7 +55,7 @@ describe.each([
     expect(droppedBy(other)).toEqual({});
   });
 
-  it('survive whatever comes, and remember nothing of it', () => {
+  it('survive arbitrary input, and keep no state for it', () => {
     const frames = newFrames(options);
     const bytes = fc.uint8Array({ maxLength: 2_000 });
     const likely = fc
@@ -73,8 +73,8 @@ describe.each([
   });
 });
 
-/** A checksum keeps no one out: everything behind it has to bear whatever comes. */
-it('content that makes no sense is dropped behind a good seal, too', () => {
+/** A checksum does not authenticate, so the decoder must handle any content. */
+it('are dropped if their content is invalid, even with a valid tag or checksum', () => {
   const [ciphertext, open] = [newFrames(), newFrames(plain)];
   const checksums = new NodeChecksums();
   const secrets = new NodeSecrets();
@@ -98,7 +98,7 @@ it('content that makes no sense is dropped behind a good seal, too', () => {
       for (const [i, frames] of [ciphertext, open].entries()) {
         const packet = makers[i]?.seal(bytes, new Uint8Array(0)) ?? bytes;
         const frame = frames.openPacket(packet);
-        // By chance it may be a message: then a whole one.
+        // If it happens to decode, it must be a valid message.
         if (frame !== null) expect(newFrames(plain).packet(frame.message)).not.toBeNull();
       }
     }),
@@ -135,13 +135,13 @@ describe('what is dropped is counted by its reason', () => {
     expect(to.sendersKnown).toBe(0);
   });
 
-  it('a packet that is too long, before anything is done with it', () => {
+  it('an oversized packet, before it is processed', () => {
     const frames = newFrames();
     expect(frames.openPacket(new Uint8Array(1_401).fill(0x11))).toBeNull();
     expect(droppedBy(frames)).toEqual({ oversized: 1 });
   });
 
-  it('a packet that has come before', () => {
+  it('a replayed packet', () => {
     const [from, to] = [newFrames(), newFrames()];
     const packet = packetOf(from);
     expect(to.openPacket(packet)).not.toBeNull();
@@ -159,7 +159,7 @@ describe('what is dropped is counted by its reason', () => {
     expect(droppedBy(to)).toEqual({ wrongKey: 3 });
   });
 
-  it('a greeting that is none', () => {
+  it('an invalid greeting', () => {
     const [from, to] = [newFrames(), newFrames()];
     expect(to.isGreeting(from.greeting(COMPANY), COMPANY)).toBe(true);
     expect(to.isGreeting(from.streamed(rumours, COMPANY), COMPANY)).toBe(false);

@@ -11,7 +11,7 @@ import { Replays } from './replays.ts';
 
 export type DropReason = Refusal | 'otherCluster' | 'oversized' | 'replayed';
 
-/** Why something that came was dropped; each has a counter. */
+/** The reasons for dropping incoming data. Each has a counter. */
 export const DROP_REASONS: readonly DropReason[] = [
   'noKey',
   'unexpectedKey',
@@ -24,7 +24,7 @@ export const DROP_REASONS: readonly DropReason[] = [
 
 const WRITER_BYTES_MAX = 1_048_576;
 const NO_ASSOCIATED_DATA = new Uint8Array(0);
-/** Where a gossip frame has its cluster: behind the format. */
+/** The offset of the cluster field, after the format byte. */
 const CLUSTER_AT = 1;
 
 export interface FramesOptions {
@@ -34,7 +34,7 @@ export interface FramesOptions {
   readonly encryption: Encryption;
 }
 
-/** From bytes to messages and back, and a count of what was dropped on the way. */
+/** Encodes and decodes messages, and counts the incoming data that is dropped. */
 export class Frames {
   readonly dropped: Record<DropReason, number> = {
     noKey: 0,
@@ -57,7 +57,7 @@ export class Frames {
     this.cluster = checksums.crc32(clusterId, 0, clusterId.length, 0) | 0;
   }
 
-  /** Members whose packets are remembered. */
+  /** The number of members that the replay filter tracks. */
   get sendersKnown(): number {
     return this.replays.size;
   }
@@ -72,7 +72,7 @@ export class Frames {
     return this.options.encryption.seal(this.encoded(message), associatedData);
   }
 
-  /** Null for what was dropped. */
+  /** Returns null if the packet is dropped. */
   openPacket(bytes: Uint8Array): Frame | null {
     if (bytes.length > GOSSIP_PACKET_BYTES_MAX) return this.drop('oversized');
     const opened = this.options.encryption.open(bytes, NO_ASSOCIATED_DATA);
@@ -83,13 +83,13 @@ export class Frames {
     return isNew ? frame : this.drop('replayed');
   }
 
-  /** A frame of a stream: old ones have another company, and do not open. */
+  /** Needs no replay filter: a replayed frame has other associated data, and fails to decrypt. */
   openStreamed(bytes: Uint8Array, associatedData: Uint8Array): Frame | null {
     const opened = this.options.encryption.open(bytes, associatedData);
     return typeof opened === 'string' ? this.drop(opened) : this.decoded(opened.content);
   }
 
-  /** What a stream begins with, so that strangers can't send long frames: the cluster's identity. */
+  /** A stream's first frame, with the cluster id. Long frames are accepted only after it. */
   greeting(associatedData: Uint8Array): Uint8Array {
     return this.options.encryption.seal(this.options.clusterId, associatedData);
   }
@@ -114,7 +114,7 @@ export class Frames {
   }
 
   private encoded(message: Message): Uint8Array {
-    // A buffer that one long entry blew up is not kept.
+    // Do not keep a buffer that a long entry enlarged.
     if (this.writer.bytes.length > WRITER_BYTES_MAX) this.writer = new Writer();
     const { writer } = this;
     writer.clear();

@@ -5,17 +5,17 @@ import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { toCarried } from './entries.ts';
 
 /**
- * Hands decided entries on to the tree, one batch a turn. Without anybody who reads by gossip it
- * remembers where the log stands and copies nothing: that is what most ensembles pay for each slot.
+ * Passes decided entries to the broadcast tree, one batch per turn. If no member receives the log
+ * by gossip, as in most ensembles, it only tracks the position and copies nothing.
  */
 export class LogPublisher {
   private isRoot: boolean;
   private hasReaders = false;
   private slot: number;
   private hash: Uint8Array;
-  /** The tree has stood still while the log went on: it has to begin anew, where the log is. */
+  /** The log has advanced without the tree, which must be reset to the current position. */
   private isBehind = false;
-  /** The tree keeps entries for others. */
+  /** The tree retains entries for other members. */
   private isHolding = false;
   private isWrong = false;
   private batch: Carried[] = [];
@@ -27,12 +27,12 @@ export class LogPublisher {
     this.isRoot = isRoot;
   }
 
-  /** Where the log stands. */
+  /** The last entry of the log. */
   get anchor(): Anchor {
     return { slot: this.slot, hash: this.hash };
   }
 
-  /** True if `publish` has to be called at the end of this turn, and nobody was told so before. */
+  /** Returns true if the caller must schedule `publish` for the end of this turn. */
   announce(entry: Entry): boolean {
     const { slot, hash } = entry;
     if (!this.isHeard) {
@@ -50,7 +50,7 @@ export class LogPublisher {
     return this.wake();
   }
 
-  /** These came by the tree and are on their way to the log. */
+  /** Records entries that the tree delivered, and that are about to be logged. */
   delivered({ slot, hash }: Anchor): void {
     if (slot <= this.slot) return;
     this.slot = slot;
@@ -70,7 +70,7 @@ export class LogPublisher {
     this.isRoot = isRoot;
   }
 
-  /** Somebody reads by gossip, or nobody any more. Returns what `announce` does. */
+  /** Sets whether any member receives the log by gossip. Returns the same as `announce`. */
   setReaders(hasReaders: boolean): boolean {
     if (hasReaders === this.hasReaders) return false;
     this.hasReaders = hasReaders;
@@ -94,12 +94,12 @@ export class LogPublisher {
     gossip.announce(batch);
   }
 
-  /** A member that has the log from gossip keeps its end for others, whoever there is. */
+  /** A member that receives the log by gossip always retains its tail for others. */
   private get isHeard(): boolean {
     return this.hasReaders || !this.isRoot;
   }
 
-  /** Whoever holds a key could have made up what was delivered: the log's word counts. */
+  /** Checks a delivered entry against the decided one, since a key holder could have forged it. */
   private compare({ slot, hash }: Entry): boolean {
     if (slot < this.slot || equalBytes(hash, 0, this.hash, 0, hash.length)) return false;
     this.isWrong = true;

@@ -9,13 +9,13 @@ import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.t
 import type { PeerIo } from '../transport/listener.ts';
 import type { Frames } from './frames.ts';
 
-/** What an acceptor draws for each connection. */
+/** The size of the random challenge that the accepting side sends on each connection. */
 export const CHALLENGE_BYTES = 16;
 const DIAL_MS_MAX = 2_000;
 
 /**
- * What the frame number `index` of a stream is sealed with: nothing that was recorded opens on
- * another connection, at another place, or twice.
+ * The associated data for a stream's frame number `index`. A recorded frame therefore cannot be
+ * replayed on another connection, or at another position.
  */
 export function associatedDataOf(challenge: Uint8Array, index: number): Uint8Array {
   const associatedData = new Uint8Array(CHALLENGE_BYTES + 8);
@@ -29,13 +29,13 @@ export interface OutStreamOptions {
   readonly clock: Clock;
   readonly frames: Frames;
   readonly address: Peer;
-  /** Exactly once; whether anybody had answered. */
+  /** Called exactly once. `wasOpen` says whether the peer had sent its challenge. */
   readonly onClosed: (wasOpen: boolean) => void;
 }
 
-/** A connection for what this member has to say to another one. It is not dialled again. */
+/** An outgoing connection to one member. It does not reconnect. */
 export class OutStream implements FrameHandler {
-  /** When something was last said. */
+  /** The time of the last `send`. */
   usedMs: number;
   private readonly options: OutStreamOptions;
   private readonly giveUp: () => void;
@@ -59,7 +59,7 @@ export class OutStream implements FrameHandler {
       },
       () => this.onClose(),
     );
-    // Whoever accepts and does not say anything is given up, too.
+    // Also give up on a peer that accepts the connection but sends no challenge.
     const stopWaiting = clock.after(DIAL_MS_MAX, () => {
       if (this.challenge === null) this.close();
     });
@@ -81,7 +81,7 @@ export class OutStream implements FrameHandler {
   send(message: Message): void {
     if (this.isClosed) return;
     this.usedMs = this.options.io.nowMs();
-    // Somebody who does not read gets a gap, and asks for what is missing when it reads again.
+    // Disconnect a peer that does not read. It requests the missing entries when it recovers.
     if (this.waitingBytes > GOSSIP_STREAM_BYTES_MAX) this.close();
     else if (this.challenge === null) {
       this.queue.push(message);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Replays } from './replays.ts';
 
 describe('replays', () => {
-  it('are told from what is new, in any order within the window', () => {
+  it('are distinguished from new packets, in any order within the window', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 3_000 }), { maxLength: 300 }), (numbers) => {
         const replays = new Replays();
@@ -23,7 +23,7 @@ describe('replays', () => {
     );
   });
 
-  it('from an earlier life are old, from a later one new', () => {
+  it('include all packets of an earlier incarnation, and none of a later one', () => {
     const replays = new Replays();
     expect(replays.isNew('a', 2, 500)).toBe(true);
     expect(replays.isNew('a', 1, 501)).toBe(false);
@@ -32,7 +32,7 @@ describe('replays', () => {
     expect(replays.isNew('a', 3, 1)).toBe(false);
   });
 
-  it('are counted for each sender by itself', () => {
+  it('are tracked per sender', () => {
     const replays = new Replays();
     expect([replays.isNew('a', 1, 1), replays.isNew('b', 1, 1), replays.isNew('a', 1, 1)]).toEqual([
       true,

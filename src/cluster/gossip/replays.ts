@@ -1,23 +1,22 @@
 import type { MemberId } from '../../gossip/member.ts';
 
-/** Packets that overtake each other within so many of one sender are no replays. */
+/** Reordering within this many packets of one sender is tolerated. */
 const WINDOW = 1_024;
 const WORD_BITS = 32;
-/** Twice the members that are known: those that come and go are remembered for a while. */
+/** Twice the member limit, so that departed members are remembered for a while. */
 const SENDERS_MAX = 10_000;
 
 interface Sender {
   incarnation: number;
   highest: number;
-  /** A ring of bits: which of the last `WINDOW` numbers have come. */
+  /** A ring of bits: which of the last `WINDOW` numbers have been received. */
   readonly seen: Uint32Array;
 }
 
 /**
- * Tells packets that came before from new ones, by the life of their sender and their number in it.
- * Ask only about what the seal has vouched for: then what is remembered is of members only. Whoever
- * has just started remembers nothing, and may take an old packet for a new one: facts are ordered
- * by incarnation and entries by slot, so it learns nothing from it that was not true.
+ * Detects replayed packets by the sender's incarnation and counter. Pass only authenticated
+ * packets, so that outsiders cannot fill it. After a restart it may accept an old packet, which is
+ * harmless: facts are ordered by incarnation, and entries by slot.
  */
 export class Replays {
   private readonly senders = new Map<MemberId, Sender>();

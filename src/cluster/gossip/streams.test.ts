@@ -75,7 +75,7 @@ beforeEach(() => {
 });
 
 describe('streams', () => {
-  it('carry what is said, in order, however long it is', async () => {
+  it('carry messages of any length in order', async () => {
     const [a, b] = [await new End('a').open(), await new End('b').open()];
     const said = [want(1), push(100_000), want(2), rumours];
     for (const message of said) a.streams.send(`b:${PORT}`, message);
@@ -86,7 +86,7 @@ describe('streams', () => {
     expect([a.streams.count, b.streams.count]).toEqual([1, 1]);
   });
 
-  it('end when nothing is said for a while, and are there again when something is', async () => {
+  it('close when idle, and reopen on demand', async () => {
     const [a, b] = [await new End('a').open(), await new End('b').open()];
     a.streams.send(`b:${PORT}`, want(1));
     await run(17_000);
@@ -96,7 +96,7 @@ describe('streams', () => {
     expect(b.got).toEqual([want(1), want(2)]);
   });
 
-  it('are not dialled again at once where nobody is, and nothing waits for them', async () => {
+  it('are not redialled immediately after a failure, and queue nothing meanwhile', async () => {
     const a = await new End('a').open();
     network.addHost('b');
     a.streams.send(`b:${PORT}`, want(1));
@@ -111,7 +111,7 @@ describe('streams', () => {
     expect(b.got).toEqual([want(3)]);
   });
 
-  it('end when the other side does not read: no memory without bound', async () => {
+  it('close if the peer does not read, so that memory stays bounded', async () => {
     const [a, b] = [await new End('a').open(), await new End('b').open()];
     a.streams.send(`b:${PORT}`, want(1));
     await run(100);
@@ -130,7 +130,7 @@ describe('streams', () => {
     expect(b.got.filter(({ type }) => type === 'want')).toEqual([want(1), want(2)]);
   });
 
-  it('end when what was said is not taken for a minute, as by a process that is stopped', async () => {
+  it('close if queued data is not read for a minute, as by a stopped process', async () => {
     const [a] = [await new End('a').open(), await new End('b').open()];
     a.streams.send(`b:${PORT}`, want(1));
     await run(100);
@@ -146,14 +146,14 @@ describe('streams', () => {
     expect(a.streams.count).toBe(0);
   });
 
-  it('to no address at all are not tried', async () => {
+  it('to an invalid address are not dialled', async () => {
     const a = await new End('a').open();
     for (const address of ['', 'b', 'b:0', ':1', 'b:99999']) a.streams.send(address, rumours);
     expect(a.streams.count).toBe(0);
   });
 });
 
-/** Says what it likes, as often as it likes. */
+/** A peer that sends arbitrary bytes. */
 class Rude implements StreamHandler {
   heard = 0;
   isClosed = false;
@@ -183,8 +183,8 @@ class Rude implements StreamHandler {
   }
 }
 
-describe('strangers', () => {
-  it('who have another key, or none, say nothing that is read', async () => {
+describe('outsiders', () => {
+  it('with another key, or none, get no message through', async () => {
     const b = await new End('b').open();
     for (const [i, keys] of [[], [new Uint8Array(32).fill(2)]].entries()) {
       const stranger = await new End(`s${i}`, keys).open();
@@ -195,7 +195,7 @@ describe('strangers', () => {
     expect(b.frames.dropped).toMatchObject({ noKey: 1, wrongKey: 1 });
   });
 
-  it('who replay what a member has said are not heard: each connection has its own challenge', async () => {
+  it("cannot replay a member's frames, because each connection has its own challenge", async () => {
     const [a, b] = [await new End('a').open(), await new End('b').open()];
     const recorded: Uint8Array[] = [];
     const { connect } = a.network;
@@ -225,7 +225,7 @@ describe('strangers', () => {
     expect(b.frames.dropped.wrongKey).toBe(1);
   });
 
-  it('who say nothing are sent away after a while, and are few', async () => {
+  it('that stay silent time out, and are limited in number', async () => {
     const b = await new End('b').open();
     const end = new End('r');
     const all = Array.from({ length: 80 }, () => new Rude(end, 'b'));
@@ -236,12 +236,12 @@ describe('strangers', () => {
     expect(b.streams.count).toBe(0);
   });
 
-  it('who come in crowds do not keep out all members that are far away', async () => {
+  it('that flood the port do not exclude all distant members', async () => {
     const b = await new End('b').open();
     const end = new End('r');
     const members = Array.from({ length: 40 }, (_, i) => new End(`m${i}`));
     const names = members.map(({ host }) => host.name);
-    // A greeting takes a round trip: here as long as 100 others need to come.
+    // A greeting takes a round trip, during which 100 other connections arrive.
     network.links.change(names, ['b'], { latencyUs: 50_000 });
     network.links.change(['b'], names, { latencyUs: 50_000 });
     for (let i = 0; i < 500; i++) {
@@ -252,7 +252,7 @@ describe('strangers', () => {
     expect(b.got.length).toBeGreaterThan(2);
   });
 
-  it('who never end their greeting keep no member out', async () => {
+  it('that never finish their greeting exclude no member', async () => {
     const b = await new End('b').open();
     const end = new End('r');
     const all = Array.from({ length: 64 }, () => new Rude(end, 'b'));
@@ -268,7 +268,7 @@ describe('strangers', () => {
     expect(b.got).toEqual([want(1)]);
   });
 
-  it('who announce a long frame are sent away before it comes', async () => {
+  it('that announce a long frame are disconnected before it arrives', async () => {
     const b = await new End('b').open();
     const rude = new Rude(new End('r'), 'b');
     await run(10);
@@ -277,7 +277,7 @@ describe('strangers', () => {
     expect([rude.isClosed, b.streams.count]).toEqual([true, 0]);
   });
 
-  it('who listen and never greet are given up', async () => {
+  it('that accept a connection and send no challenge time out', async () => {
     const a = await new End('a').open();
     const silent = new End('b');
     await silent.network.listen({ host: undefined, port: PORT, backlog: undefined }, () => ({

@@ -11,15 +11,15 @@ import { parseAddress } from './address.ts';
 import type { Frames } from './frames.ts';
 import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 
-/** Connections that have not shown that they belong here, and those that have. */
+/** Limits of incoming connections before and after authentication, and of outgoing ones. */
 const UNAUTHENTICATED_MAX = 64;
 const INCOMING_MAX = 1_024;
 const OUTGOING_MAX = 256;
 const GREETING_MS_MAX = 5_000;
-/** A connection is made anew in a moment; open ones cost each side a descriptor. */
+/** Idle connections are closed: reconnecting is quick, and each uses a descriptor on both sides. */
 const IDLE_MS_MAX = 15_000;
 const SILENT_MS_MAX = 60_000;
-/** Where nobody answered, nobody is asked again for so long. */
+/** How long to wait before dialling an address that did not answer. */
 const RETRY_MS = 1_000;
 const SWEEP_MS = 1_000;
 
@@ -31,7 +31,7 @@ export interface StreamsOptions {
   readonly receive: (frame: Frame) => void;
 }
 
-/** Gossip's streams: one for each direction, opened when there is something to say. */
+/** Gossip's TCP streams: one per peer and direction, opened on demand. */
 export class Streams {
   private readonly options: StreamsOptions;
   private readonly outgoing = new Map<string, OutStream>();
@@ -99,8 +99,9 @@ export class Streams {
 
   private accept(stream: Stream): FrameStream | null {
     if (this.known.size >= INCOMING_MAX) return null;
-    // One goes, so that those who never end their greeting can't keep out those who would. Not the
-    // oldest: where a thousand come at once nobody who is far away would have the time to greet.
+    // Evict one, so that connections that never authenticate cannot block the others. Choose at
+    // random: evicting the oldest would leave a distant peer no time to authenticate during a
+    // flood.
     if (this.unauthenticated.size >= UNAUTHENTICATED_MAX)
       this.lots.pick([...this.unauthenticated]).destroy();
     const { io, secrets, frames, receive } = this.options;
@@ -133,7 +134,7 @@ export class Streams {
     const nowMs = this.options.io.nowMs();
     for (const [text, untilMs] of this.refused) if (nowMs >= untilMs) this.refused.delete(text);
     for (const stream of [...this.outgoing.values()]) {
-      // A process that is stopped keeps its connections, and would keep what waits for it here.
+      // A stopped process keeps its connections open, which would pin the data queued for it.
       const quietMsMax = stream.isIdle ? IDLE_MS_MAX : SILENT_MS_MAX;
       if (nowMs - stream.usedMs > quietMsMax) stream.close();
     }
@@ -153,7 +154,7 @@ interface IncomingHooks {
   receive(frame: Frame): void;
 }
 
-/** What another member says on a connection that it has dialled. */
+/** Handles the frames of an incoming connection. */
 class Incoming implements FrameHandler {
   private readonly challenge: Uint8Array;
   private readonly frames: Frames;

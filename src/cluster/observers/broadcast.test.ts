@@ -26,7 +26,7 @@ describe('an observer', () => {
     expect([broadcast.changes(5, true), broadcast.isUsed]).toEqual([true, true]);
   });
 
-  it('does not try it alone, nor while it has yet to fetch what it lacks', () => {
+  it('does not try the tree without neighbours, or before it has caught up', () => {
     const broadcast = new Broadcast(tree, () => nowMs);
     nowMs = 10_000;
     expect(broadcast.changes(5, false)).toBe(false);
@@ -43,7 +43,7 @@ describe('an observer', () => {
     expect([broadcast.changes(6, false), broadcast.isUsed]).toEqual([true, false]);
   });
 
-  it('stays with the tree as long as that brings what is decided', () => {
+  it('stays with the tree while it delivers the decided entries', () => {
     const broadcast = used();
     for (let slot = 6; slot < 100; slot++) {
       broadcast.heard(slot, slot - 1);
@@ -53,13 +53,13 @@ describe('an observer', () => {
     expect(broadcast.isUsed).toBe(true);
   });
 
-  it('goes back at once when nobody is there any more', () => {
+  it('returns to its voter immediately when it has no neighbours', () => {
     const broadcast = used();
     tree.isThere = false;
     expect(broadcast.changes(5, false)).toBe(true);
   });
 
-  it('tries again, more seldom each time', () => {
+  it('retries the tree with exponential backoff', () => {
     const broadcast = used();
     const pauses: number[] = [];
     for (let i = 0; i < 3; i++) {

@@ -1,19 +1,19 @@
-/** How long slots that are decided may be missing here before the tree counts as too slow. */
+/** How long a decided slot may be missing before the tree counts as too slow. */
 const LAG_MS_MAX = 1_000;
-/** The tree is tried again after so long, and after twice as long each time that it fails. */
+/** The delay before the tree is tried again. It doubles with each failure. */
 const TRIAL_MS_MIN = 2_000;
 const TRIAL_MS_MAX = 64_000;
 
 /** The broadcast tree, as one observer sees it. */
 export interface Tree {
-  /** It has neighbours from which the log may come, and goes on where the log here ends. */
+  /** The observer has neighbours in the tree, and the tree continues from the local log. */
   readonly isThere: boolean;
 }
 
 /**
- * Whether an observer has the log from the tree or from its voter. The voter feeds it while the
- * tree does not: at first, without gossip, and whenever what the voter calls decided has not come
- * for a second. A tree that works costs the voters nothing, however many observers there are.
+ * Chooses whether an observer receives the log from the broadcast tree or from its voter. The voter
+ * sends it at first, without gossip, and whenever a decided slot is a second late. While the tree
+ * works, additional observers cost the voters nothing.
  */
 export class Broadcast {
   isUsed = false;
@@ -30,13 +30,13 @@ export class Broadcast {
     this.trialAtMs = nowMs() + TRIAL_MS_MIN;
   }
 
-  /** The voter says that this slot is decided; here is all up to `decidedSlot`. */
+  /** The voter reports that `slot` is decided. The local log reaches `decidedSlot`. */
   heard(slot: number, decidedSlot: number): void {
     if (slot <= decidedSlot) return;
     this.missing ??= { slot, sinceMs: this.nowMs() };
   }
 
-  /** Looks what has come; true if the voter has to begin or to end feeding. */
+  /** Reevaluates the source. Returns true if the voter must start or stop sending entries. */
   changes(decidedSlot: number, isFed: boolean): boolean {
     const nowMs = this.nowMs();
     if (this.missing !== null && this.missing.slot <= decidedSlot) this.missing = null;
@@ -50,7 +50,7 @@ export class Broadcast {
   private failed(nowMs: number): boolean {
     const isLate = this.missing !== null && nowMs - this.missing.sinceMs > LAG_MS_MAX;
     if (this.tree.isThere && !isLate) {
-      // It has lasted: the next failure is no reason to mistrust it for long.
+      // The tree has worked for a long time, so reset the backoff.
       if (nowMs - this.trialAtMs > TRIAL_MS_MAX) this.trialMs = TRIAL_MS_MIN;
       return false;
     }

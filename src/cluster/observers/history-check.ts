@@ -4,17 +4,16 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import { ObserverDigestCheck } from './observer-digest-check.ts';
 
 /**
- * Whether the log of an observer is still the voters'. They may have been set back: all were
- * restored from an old copy, or their disks had called durable what a power cut took. Who had it
- * already is ahead of them in a history of its own, and no entry will ever fit again; nor will a
- * digest of the state tell, for it never gets to the next slot that has one.
+ * Detects an observer whose log has diverged from the voters'. That happens if they were rolled
+ * back: all were restored from an old copy, or lost synced data in a power failure. No further
+ * entry then fits the observer's log, so it never reaches the next slot with a state digest.
  */
 export class HistoryCheck {
   private readonly digestCheck = new ObserverDigestCheck();
 
   /**
-   * What this one has of a voter's log follows `theirs`, and the log here ends with `ours`. True if
-   * a majority of the voters has another entry there.
+   * Entries from `voter` follow `theirs`, and the local log ends at `ours`. Returns true if a
+   * majority of the voters has a different entry at that slot.
    */
   compare(voter: number, theirs: Anchor, ours: Anchor, voters: readonly number[]): boolean {
     if (theirs.slot !== ours.slot) return false;
@@ -29,7 +28,7 @@ export class HistoryCheck {
   }
 }
 
-/** An entry's hash covers all that came before it: a part of it tells two logs apart. */
+/** An entry's hash covers the whole log before it, so 64 bits of it can serve as a digest. */
 function digestOf({ slot, hash }: Anchor): StateDigest {
   const view = viewOf(hash);
   return { slot, high: view.getInt32(0), low: view.getInt32(4) };

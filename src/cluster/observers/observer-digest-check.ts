@@ -1,18 +1,17 @@
 import { DigestVotes, type StateDigest } from '../../replica/digests/digest-votes.ts';
 
-/** Among the votes of the voters, this observer's own. */
+/** The id under which this observer's own digests are recorded. */
 const SELF = 0;
 
 /**
- * Whether an observer's state is the one that the voters have. The leader compares the voters' and
- * knows of no observer that joined, so each of those looks for itself: its voter tells the digests
- * of its own state. Where they differ either may be wrong, and the next voter is asked, until a
- * majority of them says who it is.
+ * Compares a dynamic observer's state with the voters'. The leader does not know these observers,
+ * so each checks itself against its voter's digests. After a mismatch either could be wrong, so it
+ * asks further voters until a majority decides.
  */
 export class ObserverDigestCheck {
   private readonly votes = new DigestVotes();
 
-  /** Of the state here. */
+  /** Records the local state's digests. */
   own(digests: readonly StateDigest[]): void {
     this.record(SELF, digests);
   }
@@ -21,12 +20,12 @@ export class ObserverDigestCheck {
     for (const digest of digests) this.votes.note(voter, digest);
   }
 
-  /** Whether that voter has another state than this observer, at some slot. */
+  /** Whether that voter's digest differs from this observer's at any slot. */
   differs(voter: number): boolean {
     return this.votes.differ(SELF, voter);
   }
 
-  /** What a majority of the voters has where this observer has something else; null: nothing. */
+  /** The majority's digest at a slot where this observer differs, or null. */
   judge(voters: readonly number[]): StateDigest | null {
     const { mismatches } = this.votes.judge(voters);
     return mismatches.find(({ id }) => id === SELF)?.digest ?? null;

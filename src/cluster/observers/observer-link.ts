@@ -37,9 +37,9 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   readonly level: number;
   readonly address: string;
   private readonly options: ObserverLinkOptions;
-  /** The last slot that it has or was sent; null while it is sent nothing. */
+  /** The last slot that the observer has or was sent. Null while no entries are being sent. */
   private sentSlot: number | null = null;
-  /** It has the log by another way, and hears only where that stands. */
+  /** The observer receives the log by gossip, and is sent only the last decided slot. */
   private isResting = false;
   private announcedSlot = 0;
   private readonly pending: Pending[] = [];
@@ -55,7 +55,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     options.frames.onRoom = () => this.push();
   }
 
-  /** It has been welcomed. */
+  /** Call after the welcome frame has been sent. */
   open(): void {
     const { relay, digests } = this.options.replica;
     relay.add(this);
@@ -67,7 +67,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.options.frames.destroy();
   }
 
-  /** Sends what is decided and what it lacks, as far as it keeps up. */
+  /** Sends the decided entries that the observer lacks, as fast as it reads them. */
   push(): void {
     const { frames, tail } = this.options;
     while (this.sentSlot !== null && frames.bufferedBytes < OBSERVER_AHEAD_BYTES) {
@@ -90,7 +90,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     frames.begin(FrameType.alive);
     frames.end();
     if (this.isResting) this.sendProgress(this.options.tail.last.slot, false);
-    // What is not read can't be heard.
+    // Silence means nothing after a local stall, or while reading is paused.
     if (wasStalled || this.isPaused) return;
     if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
   }
@@ -134,7 +134,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
 
   sendRelayEpoch(relayEpoch: number, leader: number | null, ballot: Ballot): void {
     const { frames } = this.options;
-    // It sends everything again.
+    // The observer resends all its chunks in the new epoch.
     this.pending.length = 0;
     this.pendingBytes = 0;
     this.readOn();
@@ -145,7 +145,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     frames.end();
   }
 
-  /** Its clients wait for that slot. */
+  /** The observer's clients are waiting for `slot`, so report it at once. */
   marked(number: number, slot: number): void {
     if (this.isResting) this.sendProgress(slot, true);
     const index = this.pending.findIndex((one) => one.number === number);
@@ -169,7 +169,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
 
   private readonly onDigest = (digest: StateDigest): void => this.sendDigests([digest]);
 
-  /** Of this replica's own state, for the observer to compare. */
+  /** Sends this replica's state digests, for the observer to compare. */
   private sendDigests(digests: readonly StateDigest[]): void {
     const { frames } = this.options;
     putDigests(frames.begin(FrameType.voterDigests), digests);
@@ -186,7 +186,9 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     frames.end();
   }
 
-  /** Some slots, once. What is not in memory any more it will follow for, or fetch. */
+  /**
+   * Sends the slots after `from` once, if they are in memory. Otherwise the observer catches up.
+   */
   private sendOnce(from: number, to: number): void {
     const { frames, tail } = this.options;
     if (frames.bufferedBytes >= OBSERVER_AHEAD_BYTES) return;
@@ -218,10 +220,10 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   }
 
   /**
-   * Sessions that do not exist are nobody's to keep alive, and take memory if they are noted. But
-   * the observer may be ahead of this replica, which has yet to apply their opening: were they left
-   * out, the leader would let them expire, and confirm the report by which they are answered.
-   * Closed sessions from ZooKeeper may pass too; their number is fixed at the import.
+   * Drops unknown sessions from a report, because tracking them would only use memory. Sessions
+   * opened after this replica's zxid are kept, since the observer may be ahead of it. Otherwise the
+   * leader would confirm the report, and yet expire those sessions. Closed sessions from ZooKeeper
+   * may pass too, but their number is fixed at the import.
    */
   private known(payload: Reader): Touch[] {
     const { sessions, zxid } = this.options.replica.state;

@@ -14,7 +14,7 @@ const CHECK_EVERY_MS = 500;
 const DISK_HUNG = 'disk is hung; the observer must use another server';
 const LAGGING = 'server is catching up; the observer must use another server';
 const UNREACHED = 'leader is unreachable; the observer must use another server';
-/** A connection that broke is back before so many checks, by the second address if need be. */
+/** A broken connection is reestablished within this many checks, even by a second address. */
 const UNREACHED_CHECKS = 6;
 
 export interface ObserversOptions {
@@ -22,17 +22,17 @@ export interface ObserversOptions {
   readonly clock: Clock;
   readonly listener: PeerListener;
   readonly identity: Uint8Array;
-  /** Why a replica may not connect; null: it may. */
+  /** The reason to reject a replica, or null to accept it. */
   readonly refuse: (hello: Hello) => string | null;
-  /** What has been applied at the start. */
+  /** The last applied entry at startup. */
   readonly applied: Anchor;
-  /** Log or a snapshot is being fetched here. */
+  /** Whether this server is fetching the log or a snapshot. */
   readonly isCatchingUp: () => boolean;
-  /** Nothing that observers want of the leader gets there otherwise, though it is heard here. */
+  /** Whether this server can send to the leader. A one-way link would lose observers' requests. */
   readonly reachesLeader: () => boolean;
 }
 
-/** A member's side of the observers that hang on it and that nobody has configured. */
+/** A member's side of the dynamic observers that are connected to it. */
 export class Observers {
   readonly levelLimit: LevelLimit;
   private readonly options: ObserversOptions;
@@ -41,7 +41,7 @@ export class Observers {
   private stopChecks: () => void = () => {};
   private lastCheckMs = 0;
   private unreachedChecks = 0;
-  /** Why observers are better off elsewhere: they get what is durable here, and nothing comes. */
+  /** Why observers should use another server, because this one is not making progress. */
   private unavailableReason: string | null = null;
 
   constructor(options: ObserversOptions) {
@@ -69,7 +69,7 @@ export class Observers {
     for (const link of [...this.links.values()]) link.close();
   }
 
-  /** Entries are decided and durable here. */
+  /** Called with entries that are decided and locally durable. */
   decided(entries: readonly Entry[]): void {
     if (this.links.size === 0) {
       const last = entries[entries.length - 1];
@@ -103,9 +103,9 @@ export class Observers {
   }
 
   /**
-   * Marks name their observer by a number of 31 bits, so two with the same one can't hang here. One
-   * that comes back while its former connection seems alive waits until that has been found dead:
-   * it may just as well be a copy of its directory.
+   * Chunk markers identify an observer by its 31-bit number, so two with the same number cannot
+   * connect here. One that reconnects must wait until its old connection times out, because it
+   * could also be a copy of the data directory.
    */
   private refuse(hello: Greeting, level: number): string | null {
     if (hello.level < level)
@@ -123,10 +123,10 @@ export class Observers {
 
   private check(replica: Replica): void {
     const nowMs = this.options.io.nowMs();
-    // After a stall of this process signs of life wait in the sockets: they are heard first.
+    // After a local stall, keepalives are still in the sockets, so skip the timeouts once.
     const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
-    // The disk's answer, too, may lie ready.
+    // A completed disk write may be waiting too.
     if (!wasStalled) this.unavailableReason = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
       this.holdLevel(replica, link);

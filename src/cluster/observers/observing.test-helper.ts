@@ -26,7 +26,7 @@ export function testEntry(slot: number): Entry {
   return { slot, round: 1, replica: 1, kind: 0, body, hash: new Uint8Array(32).fill(slot) };
 }
 
-/** A voter, as far as observers have to do with it. */
+/** The parts of a voter that observers interact with. */
 export class TestVoter {
   readonly id: number;
   readonly relay: Relay = new Relay();
@@ -70,7 +70,7 @@ export class TestVoter {
     this.observers.decided(slots.map(testEntry));
   }
 
-  /** Its state behind a slot. */
+  /** Publishes its state digest for a slot. */
   digest(digest: StateDigest): void {
     this.digests.own.push(digest);
     for (const listener of this.digests.listeners) listener(digest);
@@ -84,7 +84,7 @@ export class TestVoter {
   }
 }
 
-/** An observer, as far as its voter has to do with it. */
+/** The parts of an observer that its voter interacts with. */
 export class TestObserver {
   readonly upstream: Upstream;
   readonly told: string[] = [];
@@ -148,7 +148,7 @@ export class TestObserver {
   }
 }
 
-/** Three voters in one memory. */
+/** Three voters on an in-memory network. */
 export class TestWorld {
   readonly clock: SimClock = new SimClock();
   readonly network: MemoryNetwork = new MemoryNetwork(this.clock);
@@ -184,13 +184,13 @@ export class TestWorld {
     return found;
   }
 
-  /** Everyone hears that this one leads. */
+  /** Tells all voters that this server leads. */
   lead(id: number | null, ballot: Ballot = NO_BALLOT): void {
     for (const { relay } of this.voters) relay.leaderIs(id, ballot);
     this.clock.settle();
   }
 
-  /** One that greets and says nothing more; the result gathers why it is refused. */
+  /** An observer that sends only its hello. The returned array collects the rejection reasons. */
   silentObserver(voter: number, clusterId: Uint8Array): string[] {
     const { clock, network } = this;
     const refusals: string[] = [];

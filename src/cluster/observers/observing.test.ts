@@ -26,7 +26,7 @@ function worldLedBy(leader: number | null) {
 }
 
 describe('an observer', () => {
-  it('hangs on a voter that does not lead, and hears from it who does', () => {
+  it('connects to a follower, and learns the leader from it', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -35,7 +35,7 @@ describe('an observer', () => {
     expect(world.voter(observer.voter).observers.count).toBe(1);
   });
 
-  it('stays with the leader where there is no other', () => {
+  it('stays with the leader if there is no other voter', () => {
     const world = worldLedBy(1);
     world.network.cut('zk2');
     world.network.cut('zk3');
@@ -44,7 +44,7 @@ describe('an observer', () => {
     expect([observer.voter, observer.leaderId]).toEqual([1, 1]);
   });
 
-  it('goes to another when its voter is gone, and hears of the way anew', () => {
+  it('moves to another voter when its own is gone, and gets a new relay epoch', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -125,7 +125,7 @@ describe('an observer', () => {
     expect(observer.voter).not.toBe(former);
   });
 
-  it('leaves a voter that hears the leader and does not reach it', () => {
+  it('leaves a voter that receives from the leader but cannot send to it', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -138,7 +138,7 @@ describe('an observer', () => {
     expect(observer.voter).not.toBe(former);
   });
 
-  it('is sent what is decided, in order, and what was decided while it was away', () => {
+  it('receives decided entries in order, including those from while it was away', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -161,7 +161,7 @@ describe('an observer', () => {
     expect(observer.paxos.decidedSlot).toBe(5);
   });
 
-  it('that has the log by gossip is sent none of it, but what its clients wait for', () => {
+  it('that uses gossip is sent only the entries that its clients wait for', () => {
     const world = worldLedBy(1);
     world.tree.isThere = true;
     const observer = world.observer(300);
@@ -176,7 +176,7 @@ describe('an observer', () => {
     expect(observer.paxos.decidedSlot).toBe(2);
   });
 
-  it('is fed again when gossip is late', () => {
+  it('receives entries from its voter again when gossip is late', () => {
     const world = worldLedBy(1);
     world.tree.isThere = true;
     const observer = world.observer(300);
@@ -201,12 +201,12 @@ describe('the state of an observer', () => {
     return { observer, wrong: observer.told.filter((line) => line.startsWith('wrong')) };
   }
 
-  it('is wrong when a majority of the voters has another one, whom it asks one by one', () => {
+  it('has diverged if a majority of the voters, asked one by one, differs', () => {
     expect(compared([1, 2, 3]).wrong).toEqual(['wrong at 128']);
     expect(compared([2, 3]).wrong).toEqual(['wrong at 128']);
   });
 
-  it('is not wrong because its voter is: it turns to another', () => {
+  it('has not diverged if only its voter differs, and moves to another', () => {
     for (const id of [1, 2, 3]) {
       const { observer, wrong } = compared([id]);
       expect([wrong, observer.voter === id]).toEqual([[], false]);
@@ -215,7 +215,7 @@ describe('the state of an observer', () => {
 });
 
 describe('the log of an observer', () => {
-  /** It ends with slot 2, where some voters have another entry; then all of them go on. */
+  /** The log ends at slot 2, where some voters have another entry. Then all voters continue. */
   function goingOn(others: readonly number[]) {
     const world = worldLedBy(1);
     const other = { ...testEntry(2), hash: new Uint8Array(32).fill(7) };
@@ -233,17 +233,17 @@ describe('the log of an observer', () => {
     return [observer.paxos.decidedSlot, observer.told.includes('alone with slot 2')];
   }
 
-  it('is another one when the voters have been set back: no entry would ever fit again', () => {
+  it('has diverged if the voters were rolled back', () => {
     expect(goingOn([1, 2, 3])).toEqual([2, true]);
   });
 
-  it('goes on where one of them has', () => {
+  it('continues if only one voter differs', () => {
     for (const id of [1, 2, 3]) expect(goingOn([id])).toEqual([3, false]);
   });
 });
 
 describe('a voter', () => {
-  it('relays chunks under the way that was told last, and no others', () => {
+  it('relays only chunks of the current relay epoch', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -258,7 +258,7 @@ describe('a voter', () => {
     expect(voter.chunks).toEqual(['300: 7']);
   });
 
-  it('reads no more from one whose commands are not applied, until they are', () => {
+  it('stops reading from an observer until its pending commands are applied', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -274,7 +274,7 @@ describe('a voter', () => {
     expect(voter.chunks).toEqual(['300: 1', '300: 2']);
   });
 
-  it('takes no report for sessions that do not exist', () => {
+  it('drops unknown sessions from a report', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -291,7 +291,7 @@ describe('a voter', () => {
     expect(observer.told.at(-1)).toBe('confirmed 4');
   });
 
-  it('reports sessions that it has yet to hear of, or they would expire while they are answered', () => {
+  it('relays sessions that it has not applied yet, so that they do not expire', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
@@ -301,7 +301,7 @@ describe('a voter', () => {
     expect(world.voter(observer.voter).relay.takeReport(1)).toEqual([newer]);
   });
 
-  it('ends the connection of one that sends what are no commands, and nobody else’s', () => {
+  it('disconnects only the observer that sends invalid commands', () => {
     const world = worldLedBy(1);
     const [bad, good] = [world.observer(300), world.observer(301)];
     world.clock.advance(20_000);
@@ -317,7 +317,7 @@ describe('a voter', () => {
     expect(good.told.slice(before)).not.toContain('leader null');
   });
 
-  it('refuses a second one of the same identity, and keeps the first', () => {
+  it('rejects a second observer with the same identity, and keeps the first', () => {
     const world = worldLedBy(1);
     world.network.cut('zk2');
     world.network.cut('zk3');
@@ -331,7 +331,7 @@ describe('a voter', () => {
     expect(String(world.warnings.at(-1))).toContain('do not start a copy of a data directory');
   });
 
-  it('refuses another one with the same number', () => {
+  it('rejects another observer with the same number', () => {
     const world = worldLedBy(1);
     world.network.cut('zk2');
     world.network.cut('zk3');
@@ -343,7 +343,7 @@ describe('a voter', () => {
     expect(world.warnings).toContain('another observer already uses id 300');
   });
 
-  it('lets one go that gives no sign of life', () => {
+  it('disconnects a silent observer', () => {
     const world = worldLedBy(1);
     const { observers } = world.voter(1);
     const refusals = world.silentObserver(1, CLUSTER);
@@ -354,7 +354,7 @@ describe('a voter', () => {
     expect(observers.count).toBe(0);
   });
 
-  it('refuses one of another ensemble, and says why', () => {
+  it('rejects an observer of another ensemble, with the reason', () => {
     const world = worldLedBy(1);
     const refusals = world.silentObserver(1, new Uint8Array(16).fill(8));
     expect(refusals).toEqual(['it belongs to another ensemble']);

@@ -7,7 +7,7 @@ import type { Hello } from '../transport/hello.ts';
 const ORIGIN_MIN = 256;
 const ORIGINS = 2 ** 31 - ORIGIN_MIN;
 
-/** The number of an observer that joined, from its identity in hexadecimal. */
+/** A dynamic observer's number, derived from its identity in hexadecimal. */
 export function originOf(identity: string): number {
   return ORIGIN_MIN + (Number.parseInt(identity.slice(0, 8), 16) % ORIGINS);
 }

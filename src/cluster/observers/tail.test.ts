@@ -19,7 +19,7 @@ function slotsOf(tail: Tail, slot: number, bytesMax = 1_000): number[] | undefin
 }
 
 describe('the newest entries', () => {
-  it('are handed out behind any slot that they reach back to, with what they follow', () => {
+  it('are returned after any retained slot, with their predecessor', () => {
     const tail = new Tail(ANCHOR);
     tail.add([entry(11), entry(12), entry(13)]);
     expect(slotsOf(tail, 10)).toEqual([11, 12, 13]);
@@ -29,14 +29,14 @@ describe('the newest entries', () => {
     expect(tail.last.slot).toBe(13);
   });
 
-  it('come in pieces, a long one alone', () => {
+  it('are returned in pieces, and a long one singly', () => {
     const tail = new Tail(ANCHOR);
     tail.add([entry(11, 600), entry(12, 600), entry(13, 5_000)]);
     expect(slotsOf(tail, 10)).toEqual([11, 12]);
     expect(slotsOf(tail, 12)).toEqual([13]);
   });
 
-  it('keep what they were when the buffer that they came in is used again', () => {
+  it('are unaffected when their original buffer is reused', () => {
     const tail = new Tail(ANCHOR);
     const one = entry(11);
     tail.add([one]);
@@ -44,7 +44,7 @@ describe('the newest entries', () => {
     expect(tail.after(10, 1_000)?.entries[0]?.body[0]).toBe(11);
   });
 
-  it('are forgotten while nobody follows', () => {
+  it('are dropped while no observer is connected', () => {
     const tail = new Tail(ANCHOR);
     tail.add([entry(11)]);
     tail.skip(entry(12));
@@ -64,7 +64,7 @@ describe('the newest entries', () => {
     expect(slotsOf(many, 2 * OBSERVER_TAIL_SLOTS - 1)).toEqual([2 * OBSERVER_TAIL_SLOTS]);
   });
 
-  it('hold one that is longer than all of the room', () => {
+  it('keep a single entry that exceeds the size limit', () => {
     const tail = new Tail(ANCHOR);
     tail.add([entry(11), entry(12, OBSERVER_TAIL_BYTES + 1)]);
     expect(slotsOf(tail, 11)).toEqual([12]);

@@ -1,19 +1,19 @@
 import { OBSERVER_TAIL_BYTES, OBSERVER_TAIL_SLOTS } from '../../base/limits.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 
-/** Entries in a row, and what they follow. */
+/** Contiguous entries, and the entry that they follow. */
 export interface Piece {
   readonly after: Anchor;
   readonly entries: readonly Entry[];
 }
 
-/** The newest decided entries, for observers that follow; kept only while there are some. */
+/** The newest decided entries, for connected observers. Empty while there are none. */
 export class Tail {
   private base: Anchor;
   private entries: Entry[] = [];
   private bytes = 0;
 
-  /** `base`: what is decided so far. */
+  /** `base` is the last decided entry. */
   constructor(base: Anchor) {
     this.base = base;
   }
@@ -31,14 +31,14 @@ export class Tail {
     this.trim();
   }
 
-  /** Goes on behind `last` and keeps nothing. */
+  /** Discards all entries, and continues after `last`. */
   skip(last: Anchor): void {
     this.base = { slot: last.slot, hash: last.hash };
     this.entries = [];
     this.bytes = 0;
   }
 
-  /** What follows `slot`, at least one entry if there is one; null: this does not reach back. */
+  /** The entries after `slot`, at least one if any exist. Null if they are no longer retained. */
   after(slot: number, bytesMax: number): Piece | null {
     const { base, entries } = this;
     if (slot < base.slot) return null;
@@ -54,7 +54,7 @@ export class Tail {
     return { after, entries: entries.slice(from, to) };
   }
 
-  /** Half of it goes at once, so that entries are moved once, not each time that one comes. */
+  /** Drops half at once, so that the array is not shifted for every new entry. */
   private trim(): void {
     if (this.bytes <= OBSERVER_TAIL_BYTES && this.entries.length <= OBSERVER_TAIL_SLOTS) return;
     let count = 0;

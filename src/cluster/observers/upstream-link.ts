@@ -12,20 +12,20 @@ import { logRefusal, type PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
 /**
- * Nothing heard for so long: the member, or the way to it, is gone without a word. Shorter than
- * between members, because another one costs nothing here, and meanwhile clients are not answered.
+ * The connection is presumed dead after this much silence. It is shorter than between members,
+ * because switching voters is cheap, and clients get no answers meanwhile.
  */
 const SILENCE_MS_MAX = 1_500;
-/** What names a report that goes on in the next frame: its confirmation means nothing. */
+/** The number of a report frame that the next frame continues. Its confirmation is ignored. */
 const NO_REPORT = -1;
 
-/** What an observer hears on its link. */
+/** Events of an observer's link. */
 export interface UpstreamListener {
   onWelcome(link: UpstreamLink): void;
-  /** It could not be reached, it refused, or the connection is gone. */
+  /** The member was unreachable, rejected the observer, or disconnected. */
   onGone(link: UpstreamLink): void;
   onRelayEpoch(link: UpstreamLink): void;
-  /** Everything that is not about the link itself. */
+  /** Any frame that does not concern the link itself. */
   onNews(link: UpstreamLink, type: number, payload: Reader): void;
 }
 
@@ -33,9 +33,9 @@ export interface UpstreamListener {
 export class UpstreamLink implements FrameHandler {
   readonly member: PeerAddress;
   isWelcome = false;
-  /** The member sends what is decided. */
+  /** The member is sending decided entries. */
   isFed = false;
-  /** Named by everything that is meant for the leader; 0 before the first is known. */
+  /** Sent with every request for the leader. 0 until the member has announced one. */
   relayEpoch = 0;
   leaderId: number | null = null;
   ballot: Ballot = NO_BALLOT;
@@ -74,19 +74,19 @@ export class UpstreamLink implements FrameHandler {
     this.end();
   }
 
-  /** Ends the connection if the member gives no sign of life. */
+  /** Closes the connection if the member has been silent for too long. */
   listen(nowMs: number): void {
     const { frames } = this;
     if (frames !== null && nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
   }
 
-  /** Gives one. */
+  /** Sends a keepalive. */
   sign(): void {
     this.frames?.begin(FrameType.alive);
     this.frames?.end();
   }
 
-  /** Asks for what is decided behind `slot`, from now on. */
+  /** Subscribes to the decided entries after `slot`. */
   follow(slot: number): void {
     if (this.frames === null) return;
     this.isFed = true;
@@ -94,14 +94,14 @@ export class UpstreamLink implements FrameHandler {
     this.frames.end();
   }
 
-  /** Asks for no more entries: they come by another way. */
+  /** Unsubscribes, because the entries arrive by gossip. */
   rest(): void {
     this.isFed = false;
     this.frames?.begin(FrameType.pauseEntries);
     this.frames?.end();
   }
 
-  /** Asks once for the slots behind `from`, up to `to`. */
+  /** Requests the slots after `from`, up to `to`, once. */
   pull(from: number, to: number): void {
     if (this.frames === null) return;
     const writer = this.frames.begin(FrameType.pull);

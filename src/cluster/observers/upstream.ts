@@ -19,69 +19,69 @@ import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 
 const HASH_BYTES = 32;
 const CHECK_EVERY_MS = 100;
-/** Signs of life, and another try where something got stuck. */
+/** Keepalives and catch-up retries happen at every fifth check. */
 const CHECKS_PER_KEEPALIVE = 5;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
-/** A member that comes to lead keeps its observers so long at least: leaders change back, too. */
+/** The minimum wait before leaving a member that has become the leader, as it may not stay so. */
 const MOVE_CHECKS = 10;
-/** The tree is as fast as that, mostly; whoever waits for a slot waits no longer for it. */
+/** The tree usually delivers within this time. A slot that a client awaits is then pulled. */
 const PULL_AFTER_MS = 5;
-/** A member that is stopped takes connections, and never says a word. */
+/** Checks to wait for a welcome. A stopped process accepts connections but never answers. */
 const WELCOME_CHECKS = 10;
-/** After failures it gets more time: with a key, one far away takes three round trips to answer. */
+/** The wait grows after failures: with a key, a distant member needs three round trips. */
 const WELCOME_CHECKS_MAX = 30;
-/** Checks after which a member that knows of no leader is left: others may know of one. */
+/** Checks before leaving a member that has no leader, since others may have one. */
 const LEADERLESS_CHECKS = 5;
 
 export interface UpstreamOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
-  /** The voters, as the log or whoever was asked last has them. */
+  /** The voters, from the log or from the last member that was asked. */
   readonly voters: () => readonly PeerAddress[];
   /** A whole number from 0 to `below` - 1. */
   readonly random: (below: number) => number;
   readonly fetch: (from: number) => void;
   readonly isFetching: () => boolean;
   readonly tree: Tree;
-  /** Nobody lets this observer in, or can be reached, once more. */
+  /** Called for each retry at the maximum backoff, when no voter has accepted this observer. */
   readonly onLost: () => void;
 }
 
 /**
- * An observer's way to the ensemble: one link, to a voter that does not lead where there is one.
- * When it breaks another voter is asked; what was under way is sent again, all of it and in order.
+ * An observer's connection to the ensemble: one link, to a follower if possible. When it breaks,
+ * another voter is tried, and all requests in flight are resent in order.
  */
 export class Upstream implements PeerPort, UpstreamListener {
   private readonly options: UpstreamOptions;
   private readonly broadcast: Broadcast;
   private readonly digestCheck = new ObserverDigestCheck();
   private readonly histories = new HistoryCheck();
-  /** Who was last found to have another state. */
+  /** The last voter whose state was found to differ. */
   private doubted: number | null = null;
   private replica: Replica | null = null;
   private current: UpstreamLink | null = null;
-  /** What may become the link; the present one serves until it has been welcomed. */
+  /** A link being opened. The current one stays in use until this one is welcomed. */
   private candidate: UpstreamLink | null = null;
   private nextVoter: number;
   private retryMs = RETRY_MS_MIN;
   private stopRetry: () => void = () => {};
   private stopPull: (() => void) | null = null;
-  /** The last slot that somebody waits for here. */
+  /** The highest slot that a local client is waiting for. */
   private wantedSlot = 0;
   private stopChecks: () => void = () => {};
   private checks = 0;
   private checksAtLeader = 0;
   private checksLeaderless = 0;
   private checksUnwelcome = 0;
-  /** Whose link broke last: asked first again it would only cost time. */
+  /** The voter whose link broke last, which is skipped in the next attempt. */
   private gone: number | null = null;
   private lastCheckMs = 0;
   private isPaused = false;
-  /** Who led when it was last heard of. */
+  /** The last known leader. */
   private leaderId: number | null = null;
-  /** Attempts without success since the last one with. */
+  /** Failed attempts since the last success. */
   private failures = 0;
 
   constructor(options: UpstreamOptions) {
@@ -112,7 +112,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     return this.current?.member.serverId === id;
   }
 
-  /** Decided entries are missing here: they are asked for unless they come already. */
+  /** Subscribes to missing entries, unless gossip, the voter or a fetch already supplies them. */
   catchUp(): void {
     const { current, replica } = this;
     if (current === null || replica === null || this.broadcast.isUsed) return;
@@ -136,7 +136,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.current?.requestReadIndex(number);
   }
 
-  /** They are compared here. */
+  /** An observer compares digests itself, instead of sending them to the leader. */
   sendDigests(_to: number, _ballot: Ballot, digests: readonly StateDigest[]): void {
     this.digestCheck.own(digests);
     this.compare();
@@ -150,7 +150,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.current?.frames?.flush();
   }
 
-  /** The consensus has nothing to say to anybody, nobody hangs on an observer, and none leads. */
+  /** No-ops: an observer sends no Paxos messages, relays nothing and never leads. */
   send(): void {}
   relay(): void {}
   confirmReport(): void {}
@@ -220,7 +220,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     }
   }
 
-  /** What `from` has behind `after` did not fit the log here. */
+  /** The entries that `from` sent after `after` did not fit the local log. */
   refused(from: number, after: Anchor): void {
     const { replica } = this;
     if (replica === null) return;
@@ -251,7 +251,9 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.stopPull ??= this.options.clock.after(PULL_AFTER_MS, () => this.pull(replica));
   }
 
-  /** A write's latency is not the tree's: its voter has what the answer is waiting for. */
+  /**
+   * Requests the awaited slots from the voter, so that write latency does not depend on the tree.
+   */
   private pull(replica: Replica): void {
     this.stopPull = null;
     const { decidedSlot } = replica.paxos;
@@ -263,7 +265,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     const hash = takeBytes(payload, HASH_BYTES);
     const entries = takeEntries(payload);
     const fits = replica.learn(after, entries, hash);
-    // What is here already came by another way; a gap is asked for anew.
+    // Duplicates are harmless. After a gap, subscribe again.
     if (!fits && after.slot + entries.length > replica.paxos.decidedSlot) {
       link.isFed = false;
       this.refused(link.member.serverId, after);
@@ -273,7 +275,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     link.frames?.stream.pause();
   }
 
-  /** Begins a connection to the next voter in turn, to the leader only where no other will do. */
+  /** Connects to the next voter in turn, and to the leader only after the followers have failed. */
   private seek(): void {
     const { io, clock, hello, voters } = this.options;
     const all = voters();
@@ -307,7 +309,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   private check(): void {
     const { current, replica } = this;
     const nowMs = this.options.io.nowMs();
-    // After a stall of this process signs of life wait in the socket: they are heard first.
+    // After a local stall, keepalives are still in the socket, so skip this check.
     const wasStalled = nowMs - this.lastCheckMs > 5 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
     if (replica === null || wasStalled) return;
@@ -349,7 +351,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     }
   }
 
-  /** Cut off from the others, or not taken back by them yet, it serves nobody. */
+  /** Leaves a voter without a leader, which is partitioned or has not rejoined yet. */
   private leaveLeaderless({ leaderId }: UpstreamLink): void {
     this.checksLeaderless = leaderId === null ? this.checksLeaderless + 1 : 0;
     if (this.checksLeaderless < LEADERLESS_CHECKS || this.candidate !== null) return;
@@ -360,13 +362,15 @@ export class Upstream implements PeerPort, UpstreamListener {
   private readsOn({ frames }: UpstreamLink, replica: Replica, nowMs: number): boolean {
     if (replica.hasDiskBacklog || frames === null) return false;
     this.isPaused = false;
-    // What was not read could not be heard.
+    // Silence during the pause does not count.
     frames.heardMs = nowMs;
     frames.stream.resume();
     return true;
   }
 
-  /** Where its state is another than the one here, the next voter says which of them is wrong. */
+  /**
+   * If this voter's state differs from the local one, moves to the next to find out which is wrong.
+   */
   private leaveDoubted({ member: { serverId } }: UpstreamLink): void {
     const isDoubted = this.digestCheck.differs(serverId) || this.histories.differs(serverId);
     if (this.candidate !== null || !isDoubted) return;
@@ -376,7 +380,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.seek();
   }
 
-  /** The log leaves the leader once for each of its observers: it should have none. */
+  /** Moves away from the leader, which should not spend its bandwidth on observers. */
   private leaveLeader({ member, leaderId }: UpstreamLink): void {
     const { voters, random } = this.options;
     this.checksAtLeader = member.serverId === leaderId ? this.checksAtLeader + 1 : 0;

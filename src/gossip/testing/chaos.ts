@@ -18,7 +18,7 @@ export interface RunResult {
   readonly died: number;
   readonly refuted: number;
   readonly fetched: number;
-  /** From the end of the faults to one view, and to one log. */
+  /** The time from the end of the faults until the views converge, and until the logs do. */
   readonly viewMs: number;
   readonly logMs: number;
 }
@@ -26,7 +26,7 @@ export interface RunResult {
 /** Exchanges come often, so that a run need not be long to see what only they repair. */
 const TUNING: Partial<Tuning> = { exchangeTicks: 100 };
 
-/** How long one view may take: news of a death needs a suspicion, and a cut an exchange. */
+/** The limit for convergence: a death needs a suspicion timeout, and a partition an exchange. */
 const VIEW_MS_MAX = 180_000;
 const LOG_MS_MAX = 30_000;
 /** Links are exchanged for new ones every 10 s, and for a moment one may be missing. */
@@ -35,17 +35,16 @@ const FAULTS_MS = 40_000;
 const FAULTS_MS_OF_MANY = 10_000;
 
 /**
- * More than this know each other at the start, because that all of a thousand are news to all takes
- * a minute of the processor. And they share what arrives: a thousand copies of each member's
- * address, of each entry, are for the garbage collector only.
+ * Larger clusters start with full rosters, because a thousand joins take a minute of CPU time. They
+ * also share received objects, since a thousand copies would only load the garbage collector.
  */
 const MANY_MEMBERS = 200;
 
 type Fault = 'crash' | 'restart' | 'leave' | 'join' | 'pause' | 'cut' | 'heal' | 'massacre';
 
 /**
- * One seeded run: faults in any mixture first, every invariant checked at each step; then the
- * faults end, and all must come to hold one view and the whole log.
+ * One seeded run. It injects random faults and checks every invariant at each step. Then the faults
+ * end, and all members must converge on one view and the whole log.
  */
 export function run(seed: number, options: RunOptions = {}): RunResult {
   // The first number of a generator is the same for all small seeds; a fork's is not.
@@ -59,7 +58,7 @@ class Chaos {
   private readonly weights: readonly (readonly [Fault, number])[];
   private readonly faultEveryMs: number;
   private readonly commitEveryMs: number;
-  /** So many at most, those that are gone included. */
+  /** The most members in a run, including departed ones. */
   private readonly nodesMax: number;
   private died = 0;
 

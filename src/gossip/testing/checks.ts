@@ -5,7 +5,7 @@ import type { MemberId } from '../member.ts';
 import type { Message } from '../messages.ts';
 import type { Change } from '../output.ts';
 
-/** A broken promise of the protocol; the message says which and where. */
+/** A violated invariant. The message says which and where. */
 export class Violation extends Error {
   override readonly name = 'Violation';
 }
@@ -27,7 +27,7 @@ export function checkIncarnations(
   }
 }
 
-/** A packet is never cut on its way. */
+/** A packet must fit the size limit, including encryption. */
 export function checkSize(bytes: number, stream: boolean): void {
   const isShort = bytes <= GOSSIP_PACKET_BYTES_MAX - GOSSIP_SEAL_BYTES;
   check(stream || isShort, 'packets fit', `${bytes} bytes`);

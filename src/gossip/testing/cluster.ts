@@ -25,15 +25,15 @@ export interface ClusterOptions {
   readonly faults: NetworkFaults;
   readonly tuning?: Partial<Tuning>;
   /**
-   * Of so many messages one has its facts checked, is encoded and decoded again; the others arrive
-   * as they were sent. News is told again and again, so that what is wrong in it is caught still.
+   * One in this many messages has its facts checked and goes through the codec; the others are
+   * passed as objects. Facts are retransmitted, so a wrong one is still caught.
    */
   readonly codecEvery: number;
-  /** A member that stood still tells its core so, as the driver does. */
+  /** A member reports its stalls to its core, as the driver does. */
   readonly tellsStalls: boolean;
 }
 
-/** Members, the network between them, and what is committed. Nothing happens but by its verbs. */
+/** Members, their network and the decided log. Nothing happens except through its methods. */
 export class Cluster implements World<Node> {
   readonly prng: Prng;
   readonly options: ClusterOptions;
@@ -106,14 +106,14 @@ export class Cluster implements World<Node> {
     this.limitLeader();
   }
 
-  /** All start within a second and know the first one's address. */
+  /** Starts all members within a second, with the first one as their seed. */
   startJoining(): void {
     for (const node of this.nodes) this.joinSoon(node, this.leader);
     this.run(1000);
     this.limitLeader();
   }
 
-  /** Within a second, as a process starts that knows two others. */
+  /** Starts the member within a second, with two seeds. */
   joinSoon(node: Node, seed: Node): void {
     this.events.at(this.now + this.prng.fraction() * 1000, () => {
       if (node.isUp) return;
@@ -138,7 +138,7 @@ export class Cluster implements World<Node> {
     this.events.run(this.now + ms);
   }
 
-  /** Runs until it holds; throws if it does not within `msMax`. Returns how long it took. */
+  /** Runs until the condition holds, and returns the time taken. Throws after `msMax`. */
   runUntil(holds: () => boolean, msMax: number, stepMs: number = TICK_MS): number {
     const begun = this.now;
     while (!holds()) {
@@ -148,7 +148,7 @@ export class Cluster implements World<Node> {
     return this.now - begun;
   }
 
-  /** An entry is decided: the leader knows now, the other voters when they have heard. */
+  /** Decides an entry. The leader learns it now, and the other voters after a delay. */
   commit(bodyBytes: number): void {
     const slot = this.log.length + 1;
     const previous = this.log[slot - 2]?.hash ?? NO_HASH;
@@ -169,7 +169,7 @@ export class Cluster implements World<Node> {
     return { slot, hash: this.log[slot - 1]?.hash ?? NO_HASH };
   }
 
-  /** Everyone that runs holds all of those that run alive, and nobody else. */
+  /** Every running member's view has exactly the running members as alive. */
   isConverged(): boolean {
     const running = this.running;
     return running.every((node) => {
@@ -183,14 +183,14 @@ export class Cluster implements World<Node> {
   }
 
   /**
-   * From any member that runs, links lead to all others: no part of them is left to itself. Voters
-   * have no links among themselves, and the log from each other (seed 101074744: two were left).
+   * Whether the links connect all running members. Voters count as connected to each other, because
+   * they share the log through Paxos.
    */
   isConnected(): boolean {
     const { running } = this;
     const voters = running.filter(({ meta }) => meta.role === 'voter');
     const reached = new Set(running.slice(0, 1));
-    // A set that grows while it is gone through is gone through to its new end.
+    // Iterating a Set also visits the elements added meanwhile.
     for (const { gossip, meta } of reached) {
       if (meta.role === 'voter') for (const voter of voters) reached.add(voter);
       for (const id of gossip?.neighbours ?? []) {
@@ -205,7 +205,7 @@ export class Cluster implements World<Node> {
     return this.running.every(({ slot }) => slot === this.log.length);
   }
 
-  // What the members need of their surroundings.
+  // The `World` interface.
 
   changed(observer: Node, change: Change): void {
     observer.graves.changed(change);

@@ -5,7 +5,7 @@ interface Event {
   readonly run: () => void;
 }
 
-/** What will happen, the earliest first; at the same time in the order in which it was planned. */
+/** A queue of future events, ordered by time and then by insertion. */
 export class Events {
   private readonly heap: Event[] = [];
   private planned = 0;
@@ -26,7 +26,7 @@ export class Events {
     heap[place] = event;
   }
 
-  /** Lets happen everything up to `until`. */
+  /** Runs all events up to `until`. */
   run(until: number): void {
     for (let next = this.heap[0]; next !== undefined && next.at <= until; next = this.heap[0]) {
       this.pop();

@@ -8,9 +8,9 @@ const RUNS_MS = [10, 1000] as const;
 
 export interface Slowness {
   readonly members: number;
-  /** Share of the members that stand still again and again. */
+  /** The fraction of members that stall repeatedly. */
   readonly slowShare: number;
-  /** How long a stall lasts: between these, every order of magnitude alike. */
+  /** The range of a stall's duration, drawn log-uniformly. */
   readonly stallsMs: readonly [number, number];
   readonly seconds: number;
   readonly seed: number;
@@ -19,20 +19,20 @@ export interface Slowness {
 /** What is switched on against false alarms. */
 export interface Defence {
   readonly lifeguard: boolean;
-  /** The driver notices that it stood still, and tells its core. */
+  /** The driver detects its stalls, and reports them to its core. */
   readonly tellsStalls: boolean;
 }
 
 export interface FalseAlarms extends Slowness, Defence {
-  /** A healthy member suspected by somebody. */
+  /** Suspicions of a healthy member. */
   readonly suspicions: number;
-  /** A healthy member taken for dead by somebody: what Lifeguard's paper calls a false positive. */
+  /** Healthy members declared dead: the false positives of the Lifeguard paper. */
   readonly deaths: number;
 }
 
 /**
- * Some members stand still again and again, as under a starved processor: their timers fire late,
- * and before what came meanwhile is read. Nobody dies; each alarm about one of the others is false.
+ * Some members stall repeatedly, as with a starved CPU: their timers fire late, and before the
+ * waiting messages are read. No member dies, so every alarm about a healthy one is false.
  */
 export function measureFalseAlarms(slowness: Slowness, defence: Defence): FalseAlarms {
   const { members, slowShare, stallsMs, seconds, seed } = slowness;

@@ -8,7 +8,7 @@ import type { Tuning } from '../options.ts';
 import type { Change, Output } from '../output.ts';
 import { hashOf, idOf, metaOf } from './world.ts';
 
-/** One core by itself, spoken to by hand; `said` and `changes` gather what it drained. */
+/** A single core, driven directly by a test. `said` and `changes` collect its output. */
 export class Lone {
   readonly gossip: Gossip;
   readonly changes: Change[] = [];
@@ -94,7 +94,7 @@ export function aliveFact(index: number, incarnation = 1, counter = 0): Fact {
   };
 }
 
-/** What is said of a member without what it says of itself. */
+/** A fact with a status and no metadata. */
 export function statusFact(
   index: number,
   status: 'suspect' | 'dead' | 'left',

@@ -15,7 +15,7 @@ export interface Results {
   readonly falseAlarms: readonly FalseAlarms[];
 }
 
-/** What the tool does with its arguments; the tool itself knows where lines and files go. */
+/** Runs the tool with its arguments. The caller handles the output lines and files. */
 export function main(words: readonly string[], say: Say): Results | null {
   const flags = new Map<string, string>();
   for (let i = 0; i < words.length; i += 2) flags.set(words[i] ?? '', words[i + 1] ?? '');
@@ -66,7 +66,7 @@ function seconds(ms: number): string {
   return (ms / 1000).toFixed(1);
 }
 
-/** A column a setting, because there are more figures than settings. */
+/** Prints one column per setting, because there are more figures than settings. */
 function sayFigures(all: readonly Figures[], say: Say): void {
   COLUMNS.forEach(([name, print], row) => {
     say(`| ${[name, ...all.map(print)].join(' | ')} |`);
@@ -74,7 +74,7 @@ function sayFigures(all: readonly Figures[], say: Say): void {
   });
 }
 
-/** How long a slow member stands still at a time, in seconds. */
+/** The durations of a slow member's stalls, in seconds. */
 const STALLS_S = [0.5, 1, 2, 4, 8, 16, 32];
 
 const DEFENCES: readonly Defence[] = [
@@ -83,7 +83,7 @@ const DEFENCES: readonly Defence[] = [
   { lifeguard: true, tellsStalls: true },
 ];
 
-/** Suspicions and deaths of healthy members, by how long the slow tenth stands still at a time. */
+/** Suspicions and deaths of healthy members, by the stall duration of the slow tenth. */
 function falseAlarms(members: number, seed: number, say: Say): FalseAlarms[] {
   say('');
   say(`| ${members} members, stalls of | Lifeguard off | on | on, stalls told |`);

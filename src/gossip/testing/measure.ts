@@ -26,7 +26,7 @@ export interface Figures extends Setting {
   readonly messages: number;
   readonly bytes: number;
   readonly deliveryP50: number;
-  /** Of each hundredth of the deliveries, the time within which it had arrived. */
+  /** The percentiles of the delivery time. */
   readonly deliveryMs: readonly number[];
   readonly deliveryP99: number;
   readonly lastP50: number;
@@ -169,7 +169,7 @@ function measureDetection(
   };
 }
 
-/** Kills some at a moment that nobody expects, and starts them again once everyone knows. */
+/** Kills some members at a random moment, and restarts them once all others have noticed. */
 function killAndWatch(cluster: Cluster, count: number): Death[] {
   const { prng } = cluster;
   cluster.run(prng.fraction() * 2 * PERIOD_MS);

@@ -11,18 +11,18 @@ export interface NetworkFaults {
 
 export const LAN: NetworkFaults = { loss: 0, duplication: 0, delayMsMin: 0.5, delayMsMax: 5 };
 
-/** TCP's shortest retransmission time-out on Linux; it doubles with each further loss. */
+/** TCP's minimum retransmission timeout on Linux. It doubles with each further loss. */
 const RETRANSMIT_MS = 200;
 
 /** A gigabit a second leaves each member. */
 const BYTES_PER_MS = 125_000;
 
-/** Who can hear whom, and when. Members are numbers here. */
+/** Simulates delay, loss and partitions between members, which are identified by number. */
 export class Network {
   faults: NetworkFaults;
   private readonly prng: Prng;
   private readonly events: Events;
-  /** Members of different groups do not hear each other; nobody is in a group: all do. */
+  /** Each member's side of the partition, or null if there is none. */
   private groups: readonly number[] | null = null;
   private readonly streamsUntil = new Map<number, number>();
   private readonly uplinksUntil = new Map<number, number>();
@@ -52,7 +52,7 @@ export class Network {
     }
   }
 
-  /** In order, and late instead of lost; what is under way when a network is cut is lost. */
+  /** Delivers in order, and delays instead of losing. A partition drops the messages in flight. */
   stream(from: number, to: number, bytes: number, deliver: () => void): void {
     const { prng, faults, events } = this;
     let late = 0;

@@ -9,7 +9,7 @@ import { hashOf, idOf, TICK_MS, type Traffic, type World } from './world.ts';
 /** How long it takes to fetch a snapshot. */
 const FETCH_MS = 50;
 
-/** The very entry that was committed needs no second look; one that was decoded does. */
+/** The original entry object needs no verification; a decoded copy does. */
 function isGenuine(entry: Entry, log: readonly Entry[]): boolean {
   const { previous, slot, hash, body } = entry;
   if (log[slot - 1] === entry) return true;
@@ -22,7 +22,7 @@ interface Waiting {
   readonly address: string | null;
 }
 
-/** One member: a core, and the loop that carries out what the core says. */
+/** One member: a core, and the loop that performs its actions. */
 export class Node {
   readonly index: number;
   readonly id: MemberId;
@@ -38,7 +38,7 @@ export class Node {
   fetches = 0;
   private readonly world: World<Node>;
   private life = 0;
-  /** What came while it stood still; null while it runs. */
+  /** The messages received during a stall; null while it runs. */
   private waiting: Waiting[] | null = null;
   private ticksMissed = 0;
 
@@ -90,7 +90,7 @@ export class Node {
     this.drain();
   }
 
-  /** Says goodbye, waits until the news is told, and stops. */
+  /** Announces its departure, waits for that to spread, and stops. */
   leave(): void {
     this.step((gossip) => gossip.leave());
     const { life, world } = this;
@@ -107,12 +107,12 @@ export class Node {
     this.step((gossip) => gossip.announce(entries));
   }
 
-  /** The process stands still: messages wait in the socket's buffer. */
+  /** Stalls the process. Messages wait in the socket's buffer. */
   pause(): void {
     if (this.gossip !== null) this.waiting ??= [];
   }
 
-  /** Timers that are due fire first, as in an event loop, then what came is read. */
+  /** Due timers fire first, as in an event loop, and then the waiting messages are read. */
   resume(): void {
     const { waiting, ticksMissed } = this;
     if (waiting === null) return;

@@ -8,7 +8,7 @@ import type { Envelope, Message } from '../messages.ts';
 import type { Change } from '../output.ts';
 import { hashOf, idOf, metaOf } from './world.ts';
 
-/** Nothing happens by itself in a script but what its prose is about. */
+/** Keeps background activity out of a script's output. */
 const TUNING = {
   ...{ probeTicks: 4, probeTimeoutTicks: 2, rumourTicks: 2, suspicionFactor: 2 },
   ...{ exchangeTicks: 1_000_000, refreshTicks: 1_000_000, digestTicks: 1_000_000, degree: 0 },
@@ -19,13 +19,13 @@ interface Packet extends Envelope {
 }
 
 /**
- * Interprets a script and returns it with what happened after each command. Prose stands between
- * blocks; a block is commands, a line `----`, what they lead to, and an empty line.
+ * Runs a script and returns it with the current output. A block has commands, a line `----`, their
+ * output and an empty line. Text between blocks is commentary.
  *
- * `members A B C D` (A is a voter), `know` (all know all), `feed A B` (a link, along which A
- * pushes), `link C D` (a link), `gossip A 10` (A announces the next entry), `deliver A->B`,
- * `settle` (delivers until nothing is under way), `tick 3` (all tick, and hear each other after
- * each), `crash B`, `restart B`, `leave B`, `quiet ping ack` (these are not shown), `status`.
+ * `members A B C D` (A is a voter), `know` (full rosters), `feed A B` (a link along which A
+ * pushes), `link C D`, `gossip A 10` (A announces the next entry), `deliver A->B`, `settle`
+ * (delivers until nothing is in flight), `tick 3` (all tick, with delivery after each), `crash B`,
+ * `restart B`, `leave B`, `quiet ping ack` (hides these messages), `status`.
  */
 export function runScript(text: string): string {
   return new Script().run(text);

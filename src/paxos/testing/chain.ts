@@ -5,7 +5,7 @@ const HASH_BYTES = 32;
 
 export const NO_HASH: Uint8Array = new Uint8Array(HASH_BYTES);
 
-/** A hundred times cheaper than SHA-256, and as good against accidents in a run's few entries. */
+/** A hundred times cheaper than SHA-256, and collision-free enough for a run's few entries. */
 export const testChain: ChainHash = (previous, slot, round, kind, replica, body) => {
   let a = 0x811c9dc5;
   let b = 0x9747b28c;

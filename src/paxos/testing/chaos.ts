@@ -5,7 +5,7 @@ import { Cluster, type ClusterOptions, describeMember } from './cluster.ts';
 import { check } from './ghost.ts';
 import { HONEST, type Hooks, type Member } from './member.ts';
 
-/** How often each thing happens in a run, relative to each other; drawn anew for each run. */
+/** The relative frequency of each event, drawn again for each run. */
 export interface Weights {
   readonly deliver: number;
   readonly disk: number;
@@ -35,14 +35,14 @@ export interface RunOptions {
   readonly hooks?: Hooks;
   readonly trace?: (line: string) => void;
   readonly steps?: number;
-  /** Makes some things likelier than the draw: what a bug needs to show. */
+  /** Overrides some weights, to provoke a particular bug. */
   readonly focus?: Partial<Weights>;
 }
 
 export interface RunResult {
   readonly chosen: number;
   readonly configurations: number;
-  /** Ticks from the end of the faults to the last replica's having decided. */
+  /** Ticks from the end of the faults until the last replica has decided. */
   readonly recoveryTicks: number;
 }
 
@@ -50,9 +50,9 @@ const STEPS = 800;
 const SPARES = [11, 12, 13];
 export const ELECTION_TICKS = 10;
 const HEARTBEAT_TICKS = 2;
-/** Enough for some to elect a leader, and to decide a few entries. */
+/** Enough steps to elect a leader and decide a few entries. */
 const EPISODE_STEPS_MAX = 150;
-/** A run of episodes, and of whatever else befalls replicas in between. */
+/** A run of episodes, with other faults between them. */
 export const EPISODES: RunOptions = {
   steps: 40,
   focus: {
@@ -69,7 +69,7 @@ export const EPISODES: RunOptions = {
   },
 };
 
-/** Four election time-outs, each of which lasts up to half as long again. */
+/** Four election timeouts, each of which can be randomized to 1.5 times its length. */
 const RECOVERY_TICKS_MAX = 4 * ELECTION_TICKS * 1.5;
 
 /**
@@ -189,9 +189,9 @@ class Chaos {
   }
 
   /**
-   * Some replicas hear each other and nobody else, some disks hang, and all else is fast, until it
-   * ends at any moment. So leaders with ever other followers come one upon the other, where with
-   * everything in any order a run sees two or three.
+   * For a random time, a subset of the replicas is connected and some disks hang, while everything
+   * else is fast. That produces many successive leaders with different followers, whereas a fully
+   * random schedule sees only two or three.
    */
   private episode(): void {
     const { prng, cluster } = this;
@@ -233,7 +233,9 @@ class Chaos {
     }
   }
 
-  /** One link, one way; a replica; halves; a chain; or all but the links of one replica. */
+  /**
+   * Cuts one direction of a link, one replica, two halves, a chain, or all links but one replica's.
+   */
   private partition(): void {
     const { prng, cluster } = this;
     const ids = prng.shuffled(cluster.all.map(({ id }) => id));
@@ -270,8 +272,8 @@ class Chaos {
   }
 
   /**
-   * Everyone comes up, every message arrives, every write completes: whoever leads then must get
-   * an entry decided at every voter in bounded time (OmniPaxos, section 5, liveness).
+   * Ends all faults. The leader must then get an entry decided at every voter in bounded time
+   * (OmniPaxos, section 5, liveness).
    */
   recover(): RunResult {
     const { cluster } = this;
@@ -300,7 +302,7 @@ class Chaos {
     check(false, 'liveness', `nothing new is decided by ${voters}\n${states.join('\n')}`);
   }
 
-  /** The time that one tick stands for is long against a message or a write. */
+  /** A tick without faults, in which messages and writes have time to complete. */
   private calmTick(): void {
     const { cluster } = this;
     for (const member of cluster.all) member.step((paxos) => paxos.tick());
@@ -317,7 +319,7 @@ class Chaos {
     }
   }
 
-  /** One entry for each leader: what one proposed may be lost with it. */
+  /** Each new leader proposes again, because an entry can be lost with its leader. */
   private proposeGoal(goal: Goal | null): Goal | null {
     const { leader, ghost } = this.cluster;
     if (leader?.paxos?.isOpen !== true) return goal;
@@ -360,7 +362,7 @@ function drawOptions(
   };
 }
 
-/** Majorities, or sizes that meet, or groups with weights. */
+/** Majorities, intersecting flexible quorums, or weighted groups. */
 function drawConfiguration(prng: Prng, ids: readonly number[]): Pick<Configuration, 'quorums'> {
   const kind = prng.below(6);
   const hierarchical = kind === 0;
@@ -379,7 +381,7 @@ function drawConfiguration(prng: Prng, ids: readonly number[]): Pick<Configurati
   return { quorums };
 }
 
-/** Each kind of fault is there in some runs and not in others: they hide each other's effects. */
+/** Each kind of fault is absent from some runs, because faults mask each other's effects. */
 function drawWeights(prng: Prng): Weights {
   const sometimes = (weight: number) => (prng.chance(0.5) ? prng.magnitude(0.1, weight) : 0);
   return {

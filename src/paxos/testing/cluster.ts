@@ -14,11 +14,11 @@ export interface ClusterOptions extends MemberOptions {
   readonly ids: readonly number[];
   readonly links: LinkFaults;
   readonly hooks: Hooks;
-  /** Receives a line for each event; null: nobody looks. */
+  /** Receives a line for each event. Null disables tracing. */
   readonly trace: ((line: string) => void) | null;
 }
 
-/** Decided entries, or the snapshot that took their place, on their way from one to another. */
+/** Decided entries, or a snapshot that replaces them, in transit between two replicas. */
 export interface Fetched {
   readonly from: number;
   readonly to: number;
@@ -26,11 +26,11 @@ export interface Fetched {
   readonly entries: readonly Entry[];
   /** Of the last entry, or of the snapshot. */
   readonly hash: Uint8Array;
-  /** Set if the source has only a snapshot, standing at `after`. */
+  /** Set if the source has only a snapshot, which is at `after`. */
   readonly snapshot: Configuration | null;
 }
 
-/** Some replicas, their disks, and the network between them. Nothing happens but by a verb. */
+/** Replicas, their disks and their network. Nothing happens except through its methods. */
 export class Cluster implements World {
   readonly prng: Prng;
   readonly options: ClusterOptions;
@@ -77,7 +77,7 @@ export class Cluster implements World {
     this.options.trace?.(line);
   }
 
-  // What the members need of their surroundings.
+  // The `World` interface.
 
   send(from: number, to: number, message: Message): void {
     this.links.send({ from, to, message });
@@ -99,10 +99,10 @@ export class Cluster implements World {
     this.leaders.set(key, id);
   }
 
-  // Verbs.
+  // Actions.
 
   deliver({ from, to, message }: Packet): void {
-    // Most runs have nobody who looks, and putting this into words takes a tenth of their time.
+    // Most runs have no trace, and formatting it would take a tenth of their time.
     if (this.options.trace !== null) this.trace(`${from} -> ${to} ${describe(message)}`);
     this.member(to)?.receive(from, message);
   }
@@ -120,7 +120,7 @@ export class Cluster implements World {
     this.connect(member);
   }
 
-  /** New connections to and from a replica: whatever was under way on old ones is lost. */
+  /** Reconnects a replica. Messages in flight on its old connections are lost. */
   connect(member: Member): void {
     this.links.forgetOf(member.id);
     for (const other of this.running) {
@@ -139,9 +139,9 @@ export class Cluster implements World {
   }
 
   /**
-   * Cuts a crashed replica's log. Nobody can do without a quorum of whole logs, so that is what
-   * is kept, in every configuration that may come into force; and who else, with its log, knows
-   * the latest configuration.
+   * Truncates a crashed replica's log, unless the ensemble could not recover from that. Every
+   * configuration that may take effect must keep an election quorum of intact logs, and an intact
+   * replica must know the latest configuration.
    */
   damage(member: Member): boolean {
     const { storage } = member;
@@ -176,7 +176,7 @@ export class Cluster implements World {
     });
   }
 
-  /** A replica asked for what it lacks: the other side reads its log, or finds it trimmed. */
+  /** Answers a fetch from the source's log, or with its snapshot if the log is trimmed. */
   answerFetch(): void {
     const wanted = this.fetches.shift();
     if (wanted === undefined) return;
@@ -197,7 +197,7 @@ export class Cluster implements World {
     this.fetched.push({ from, to, after, entries, hash, snapshot: null });
   }
 
-  /** What was fetched arrives; a replica that got further asks on. */
+  /** Delivers a fetch result. A replica that made progress fetches again. */
   deliverFetched(): void {
     const fetched = this.fetched.shift();
     if (fetched === undefined) return;

@@ -6,7 +6,7 @@ import type { Quorums } from '../quorum.ts';
 import { hashKey, testChain } from './chain.ts';
 import type { StableStorage } from './stable-storage.ts';
 
-/** A broken promise of the protocol; the message says which and where. */
+/** A violated invariant. The message says which and where. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly invariant: string;
@@ -25,7 +25,7 @@ export function ballotKey(ballot: Ballot): string {
   return `${ballot.round}.${ballot.replica}`;
 }
 
-/** Which quorums decide the slots behind `after`. */
+/** The quorums that decide the slots after `after`. */
 interface Term {
   readonly after: number;
   readonly id: number;
@@ -33,20 +33,20 @@ interface Term {
 }
 
 /**
- * What really happened, seen from above: every acceptance that ever became durable anywhere. From
- * it follows what is chosen, whether or not any replica knows.
+ * Ghost state: every acceptance that ever became durable on any replica. It determines what is
+ * chosen, whether or not a replica knows.
  */
 export class Ghost {
   /** Chosen entries by slot. */
   readonly chosen: Entry[] = [];
   private readonly genesis: Configuration;
-  /** The configuration in force behind each chosen stop-sign, oldest first. */
+  /** The configuration in force after each chosen stop-sign, oldest first. */
   private readonly configurations: Term[] = [];
-  /** By slot and hash, then by ballot: who accepted. */
+  /** The acceptors, by slot and hash, then by ballot. */
   private readonly acceptances = new Map<string, Map<string, Set<number>>>();
   /** By slot and first ballot: the hash, which names the whole history. */
   private readonly histories = new Map<string, string>();
-  /** The one in force behind everything that is chosen. */
+  /** The configuration in force after the last chosen entry. */
   configuration: Configuration;
 
   constructor(genesis: Configuration) {
@@ -68,7 +68,7 @@ export class Ghost {
     return chosen !== null && hashKey(chosen.hash) === hashKey(entry.hash);
   }
 
-  /** The configuration in force at the entry behind `slot`. */
+  /** The configuration in force for the entry after `slot`. */
   configurationBehind(slot: number): Configuration {
     let found = this.genesis;
     for (const entry of this.chosen) {
@@ -100,8 +100,8 @@ export class Ghost {
   }
 
   /**
-   * Primary order (Junqueira et al., Zab, DSN'11): an entry follows what its
-   * proposer had before it, whoever proposes it again.
+   * Primary order (Junqueira et al., Zab, DSN'11): an entry keeps the prefix that its original
+   * proposer had, even when another leader proposes it again.
    */
   private checkHistory({ slot, round, replica, hash }: Entry): void {
     const key = `${slot}/${round}.${replica}`;
@@ -129,7 +129,7 @@ export class Ghost {
   }
 }
 
-/** P1 of Paxos Made Simple: what was promised or accepted stays so over any crash. */
+/** P1 of Paxos Made Simple: promises and acceptances survive any crash. */
 export function checkNothingGoesBack(
   id: number,
   before: {
@@ -176,7 +176,7 @@ export function checkStopSigns(id: number, storage: StableStorage, ghost: Ghost)
   }
 }
 
-/** Whoever says "accepted" has it on disk (etcd #14370). */
+/** An `accepted` is sent only for what is on disk (etcd #14370). */
 export function checkAcknowledgement(
   id: number,
   { ballot, slot, hash }: { ballot: Ballot; slot: number; hash: Uint8Array },
@@ -193,7 +193,7 @@ export function checkAcknowledgement(
   );
 }
 
-/** Whoever promises has it on disk (Paxos Made Simple, section 2.5, stable storage). */
+/** A promise is sent only once it is on disk (Paxos Made Simple, section 2.5). */
 export function checkPromise(id: number, ballot: Ballot, storage: StableStorage): void {
   check(
     compareBallots(storage.state.promised, ballot) >= 0,

@@ -8,16 +8,16 @@ export interface Packet {
 }
 
 export interface LinkFaults {
-  /** Links behave like TCP streams: in order, and what is lost is lost with the connection. */
+  /** Links behave like TCP streams: ordered, and messages are lost only with the connection. */
   readonly inOrder: boolean;
   readonly loss: number;
   readonly duplication: number;
 }
 
-/** More is not kept: a network forgets, and so the oldest go. */
+/** Beyond this many messages in flight, the oldest are lost. */
 const PACKETS_MAX = 300;
 
-/** Messages on their way. One-way and partial partitions are sets of links that carry nothing. */
+/** Messages in flight. One-way and partial partitions are sets of blocked links. */
 export class Links {
   faults: LinkFaults;
   private readonly prng: Prng;
@@ -54,7 +54,7 @@ export class Links {
     this.packets = this.packets.filter((packet) => packet.from !== from || packet.to !== to);
   }
 
-  /** A process ended, and its connections with it; messages outlive it where they may be late. */
+  /** Drops a crashed process's messages. On unordered links they may still arrive late. */
   forgetOf(id: number): void {
     if (!this.faults.inOrder) return;
     this.packets = this.packets.filter(({ from, to }) => from !== id && to !== id);
@@ -83,12 +83,12 @@ export class Links {
     return chosen;
   }
 
-  /** What has been under way for longest. */
+  /** The oldest message in flight. */
   takeFirst(): Packet | null {
     return this.packets.shift() ?? null;
   }
 
-  /** Everything under way, in order of sending. */
+  /** All messages in flight, in the order sent. */
   takeAll(): Packet[] {
     return this.takeWhere(() => true);
   }

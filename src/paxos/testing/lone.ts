@@ -2,7 +2,7 @@ import { NO_BALLOT } from '../ballot.ts';
 import type { PaxosOptions } from '../core.ts';
 import type { ChainHash } from '../entry.ts';
 
-/** A blank replica that is an ensemble by itself. */
+/** An empty replica that is the only voter. */
 export function loneOptions(chain: ChainHash): PaxosOptions {
   const voters = [{ id: 1, weight: 1, group: 0 }];
   const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };

@@ -26,15 +26,15 @@ export interface MemberOptions {
   readonly chunkBytes: number;
 }
 
-/** What a planted bug may bend: the world around the core, and the core itself. */
+/** The points at which a planted bug can alter the core or its environment. */
 export interface Hooks {
   /** The core to run; a subclass that is broken on purpose. */
   readonly create: (options: PaxosOptions) => Paxos;
-  /** Called before a write is durable: true tells the core at once that it is. */
+  /** Returning true reports the write to the core as durable before it is. */
   readonly writtenEarly: (write: Write) => boolean;
   /** What reaches the disk. */
   readonly persist: (write: Write, storage: StableStorage) => Write;
-  /** What a crash leaves of the write that was under way. */
+  /** What a crash leaves of the write in flight. */
   readonly tear: (write: Write, prng: Prng, storage: StableStorage) => Write | null;
   /** What a restart finds. */
   readonly recover: (storage: StableStorage) => void;
@@ -55,12 +55,12 @@ export const HONEST: Hooks = {
 interface PendingRead {
   readonly probe: number;
   readonly ballot: Ballot;
-  /** Everything that anybody knew to be decided when it was asked for. */
+  /** The highest slot that any replica knew to be decided when the read began. */
   readonly floor: number;
   readonly index: number;
 }
 
-/** What the surroundings of a replica must do; the cluster does it. */
+/** A replica's environment, which `Cluster` implements. */
 export interface World {
   readonly ghost: Ghost;
   readonly prng: Prng;
@@ -71,14 +71,14 @@ export interface World {
   leads(id: number, configurationId: number, ballot: Ballot): void;
 }
 
-/** One replica: a core, its disk, and the loop that carries out what the core says. */
+/** One replica: a core, its disk, and the loop that performs the core's actions. */
 export class Member {
   readonly id: number;
   readonly storage: StableStorage;
   paxos: Paxos | null = null;
   /** Applied by this incarnation up to here. */
   applied = 0;
-  /** A process that stands still keeps its state and does nothing. */
+  /** A paused process keeps its state and does nothing. */
   isPaused = false;
   private readonly world: World;
   private readonly options: MemberOptions;
@@ -117,7 +117,7 @@ export class Member {
     return this.storage.state.configuration.id;
   }
 
-  /** Comes up from what is on the disk, having applied some of what is known to be decided. */
+  /** Recovers from the disk, with a random prefix of the decided entries applied. */
   start(): void {
     const { storage, world, options, hooks } = this;
     hooks.recover(storage);
@@ -232,7 +232,7 @@ export class Member {
     this.world.leads(this.id, paxos.configuration.id, paxos.ballot);
   }
 
-  /** Paxos Made Simple, section 2.1: nobody learns that a value is chosen unless it is. */
+  /** Paxos Made Simple, section 2.1: a replica learns only values that are chosen. */
   private checkDecided(paxos: Paxos): void {
     const { ghost } = this.world;
     for (let slot = this.checkedDecided + 1; slot <= paxos.decidedSlot; slot++) {
@@ -243,7 +243,7 @@ export class Member {
     this.checkedDecided = Math.max(this.checkedDecided, paxos.decidedSlot);
   }
 
-  /** One write becomes durable; the core hears of it. */
+  /** Completes the oldest write, and reports it to the core. */
   completeWrite(): void {
     const { storage } = this;
     if (storage.queue.length === 0) return;
@@ -278,7 +278,7 @@ export class Member {
     checkStopSigns(id, storage, ghost);
   }
 
-  /** Under one ballot an entry gives way to a chosen one, and to nothing else. */
+  /** Under one ballot, an accepted entry may be replaced only by a chosen one. */
   private checkCut(write: Write, accepted: Ballot, from: number): void {
     const { acknowledged, storage } = this;
     if (write.kind !== 'adopt' || acknowledged === null || acknowledged.at.slot < from) return;
@@ -318,10 +318,10 @@ export class Member {
     }
   }
 
-  /** A snapshot takes the place of the log, if the log does not already hold what it stands for. */
+  /** Replaces the log with a snapshot whose entry the log does not have. */
   install(anchor: Anchor, configuration: Configuration): void {
     const own = this.storage.at(anchor.slot);
-    // What it has accepted behind another entry than the chosen one can't be chosen any more.
+    // Entries accepted after a different entry than the chosen one can no longer be chosen.
     if (own !== null && hashKey(own.hash) !== hashKey(anchor.hash)) this.acknowledged = null;
     this.storage.install(anchor, configuration);
     this.applied = anchor.slot;

@@ -10,18 +10,18 @@ import { testChain } from './chain.ts';
 import { run, type Weights } from './chaos.ts';
 import { HONEST, type Hooks } from './member.ts';
 
-/** A mistake that others made, or that a careless change would bring back. */
+/** A bug that other implementations have had, or that a careless change could introduce. */
 export interface PlantedBug {
   readonly name: string;
   /** What the mistake breaks. */
   readonly breaks: string;
-  /** Within so many seeds the harness has to find it. */
+  /** The harness must find it within this many seeds. */
   readonly seedsMax: number;
   readonly hooks: Hooks;
   readonly focus: Partial<Weights>;
 }
 
-/** A core's insides. Breaking them is all that they are reached for. */
+/** A core's private parts, accessed only to break them. */
 interface Insides {
   core: Core;
   acceptor: Acceptor;
@@ -71,7 +71,9 @@ const onDelivery = (change: (message: Message) => Message): Partial<Hooks> => ({
   deliver: (message) => change(message),
 });
 
-/** Phase 1 slot by slot: of each slot the entry of the highest ballot, chained anew. */
+/**
+ * Phase 1 slot by slot: takes each slot's entry with the highest ballot, and rehashes the chain.
+ */
 function mixLogs({ election, core }: Insides): void {
   replaceMethod(election, 'win', (win) => () => {
     const promises = (election as unknown as { promises: Map<number, Promised> }).promises;
@@ -110,7 +112,7 @@ const READS: Partial<Weights> = {
   handOver: 10,
 };
 
-/** Leaders are cut off with what they have proposed, and come back with it. */
+/** Leaders are partitioned with undecided proposals, and return with them. */
 const CUT_OFF: Partial<Weights> = {
   propose: 20,
   deliver: 100,
@@ -126,7 +128,7 @@ const CUT_OFF: Partial<Weights> = {
   reconfigure: 0,
 };
 
-/** Each mistake in its own core, disk or network; the production code knows nothing of them. */
+/** Each bug alters its own core, disk or network. Production code has no hooks for them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   bug('acknowledges before the sync', 'persist before replying; etcd #14370', 20, {
     writtenEarly: (write) => write.kind === 'append',
@@ -335,7 +337,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
         paxos.confirm = () => paxos.confirmedProbe;
       }),
     },
-    // A leader stands still, and wakes up when another one has decided more than it has proposed.
+    // A leader stalls, and resumes after another has decided more slots than it had proposed.
     { ...READS, deliver: 200, tick: 40, disk: 100, propose: 6, pause: 6, start: 3 },
   ),
   bug(

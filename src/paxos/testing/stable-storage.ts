@@ -14,12 +14,12 @@ export function tearAppend(write: Write, prng: Prng): Write | null {
 }
 
 /**
- * What one replica would find after a crash. Writes wait in a queue and become durable in order:
- * until then they are lost with the process, but for the prefix that had reached the disk already.
+ * One replica's disk. Writes wait in a queue and become durable in order. A crash keeps a random
+ * prefix of the queue.
  */
 export class StableStorage {
   state: HardState;
-  /** A snapshot stands here; the log begins behind it. */
+  /** The snapshot's position. The log starts after it. */
   base: Anchor = { slot: 0, hash: NO_HASH };
   baseConfiguration: Configuration;
   entries: Entry[] = [];
@@ -42,7 +42,7 @@ export class StableStorage {
     return this.entries[slot - this.base.slot - 1] ?? null;
   }
 
-  /** Entries behind `slot`, which the log must reach back to. */
+  /** The entries after `slot`, which the log must reach back to. */
   behind(slot: number, countMax: number = Number.POSITIVE_INFINITY): Entry[] {
     const from = slot - this.base.slot;
     return this.entries.slice(from, from + countMax);
@@ -55,7 +55,7 @@ export class StableStorage {
     return write;
   }
 
-  /** Some of what was under way is on the disk, in order; of the next write what `tear` leaves. */
+  /** Persists a random prefix of the queued writes, and what `tear` leaves of the next. */
   crash(
     prng: Prng,
     tear: (write: Write, prng: Prng, storage: StableStorage) => Write | null,
@@ -72,7 +72,7 @@ export class StableStorage {
     return survivors;
   }
 
-  /** The log behind `slot` is gone, acknowledged or not, and the replica knows. */
+  /** Loses the log after `slot`, even if acknowledged, and marks the replica as damaged. */
   damage(slot: number): void {
     this.entries.length = Math.max(0, slot - this.base.slot);
     this.decidedHint = Math.min(this.decidedHint, this.last.slot);
@@ -88,7 +88,7 @@ export class StableStorage {
     this.decidedHint = Math.max(this.decidedHint, slot);
   }
 
-  /** A snapshot from elsewhere; the log begins anew behind it. */
+  /** Installs a peer's snapshot, and restarts the log after it. */
   install(anchor: Anchor, configuration: Configuration): void {
     this.base = anchor;
     this.entries = [];
