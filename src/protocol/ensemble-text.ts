@@ -110,7 +110,7 @@ function notANumber(key: string, message: string): EnsembleFault {
   return { key, message, notANumber: true };
 }
 
-/** The data of /zookeeper/config, to the byte what ZooKeeper writes (operations document 5). */
+/** The data of /zookeeper/config, byte for byte as ZooKeeper writes it. */
 export function printEnsemble(ensemble: EnsembleText, version: number): string {
   const lines: string[] = [];
   const servers = new Map(ensemble.servers.map((server) => [server.id, server]));

@@ -8,7 +8,7 @@ const MINUS = 0x2d;
 const SEQUENCE_WIDTH = 10;
 
 /**
- * ZooKeeper's rules for a path (protocol document 5.2), checked on its UTF-8 bytes in place.
+ * ZooKeeper's rules for a path (`PathUtils.validatePath`), checked on its UTF-8 bytes in place.
  * ZooKeeper decodes leniently and then refuses U+FFFD, so bytes that are not UTF-8 are invalid too.
  */
 export function isValidPath(bytes: Uint8Array, from: number, to: number): boolean {

@@ -6,15 +6,13 @@ import type { Link } from './links.ts';
 const SEND_BUFFER_BYTES = 65_536;
 const RETRY_US = 200_000;
 /**
- * What was sent into a cut is sent again this long after it at most. With the minutes of a real
- * kernel, its patience would be what is measured where progress is asked for: seed 1002195 of
- * commit 7eac9a3, where the end of a dead process's connection came after 3 s.
+ * The longest retransmission delay after a partition. A real kernel backs off for minutes, and the
+ * simulator's liveness checks would then measure that instead of the servers.
  */
 const RETRY_US_MAX = 1_000_000;
 /**
- * How long bytes are on a narrow link at most. When they arrive is settled when they leave: without
- * a limit 5 kB that left at 1 byte/ms would be on their way 5 s after the link is wide again, and
- * who waits for them with them (seed 1002487 of commit c1b5b37).
+ * The longest transit time on a slow link. The arrival time is fixed when bytes are sent, so 5 kB
+ * sent at 1 byte/ms would otherwise delay their receiver for 5 s after the link has recovered.
  */
 const WIRE_US_MAX = 1_000_000;
 
