@@ -1,5 +1,6 @@
 import { BUILT_AT, VERSION } from '../base/build.ts';
 import { Summary } from '../base/summary.ts';
+import type { SessionLookup } from '../cluster/session-lookup.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import type { Clock } from '../io/clock.ts';
@@ -76,6 +77,8 @@ export interface InstanceSource {
 export interface ClientAccess {
   readonly context: ServerContext;
   readonly storage: Storage;
+  /** Null for a standalone server. */
+  readonly lookup: SessionLookup | null;
   accept(stream: Stream): Connection | null;
 }
 

@@ -24,6 +24,7 @@ const OBSERVER_PURPOSES: readonly number[] = [
   Purpose.observing,
   Purpose.fetch,
   Purpose.gossipKeys,
+  Purpose.sessions,
 ];
 
 export interface PeerSecurityIo {

@@ -2,7 +2,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { dial } from './dial.ts';
-import { FrameType } from './frames.ts';
+import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
@@ -17,6 +17,8 @@ export interface Question<T> {
   readonly timeoutMs?: number;
   /** Allows a reply of more than 64 KiB. */
   readonly isLong?: boolean;
+  /** Sends what does not fit in the hello, once the peer has sent `welcome`. */
+  readonly onWelcome?: (frames: FrameStream) => void;
 }
 
 export type Answer<T> =
@@ -38,7 +40,14 @@ export class Asker {
 
   /** Never rejects. */
   ask<T>(address: Peer, question: Question<T>): Promise<Answer<T>> {
-    const { hello, replyType, decode, timeoutMs = TIMEOUT_MS, isLong = false } = question;
+    const {
+      hello,
+      replyType,
+      decode,
+      timeoutMs = TIMEOUT_MS,
+      isLong = false,
+      onWelcome,
+    } = question;
     return new Promise((resolve) => {
       const finish = (): void => {
         if (!this.inFlight.delete(finish)) return;
@@ -53,8 +62,12 @@ export class Asker {
         finish();
       };
       const cancelTimeout = this.clock.after(timeoutMs, finish);
-      const handler = { onFrame, onClose: finish };
-      const close = dial(this.io, this.clock, address, hello, () => handler, finish, isLong);
+      const handler = (frames: FrameStream): FrameHandler => ({
+        onFrame: (type, payload) =>
+          type === FrameType.welcome && onWelcome ? onWelcome(frames) : onFrame(type, payload),
+        onClose: finish,
+      });
+      const close = dial(this.io, this.clock, address, hello, handler, finish, isLong);
       this.inFlight.add(finish);
     });
   }

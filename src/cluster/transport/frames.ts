@@ -53,6 +53,8 @@ export const FrameType = {
   /** Those of gossip's port; what stands between belongs to others. */
   gossipChallenge: 48,
   gossip: 49,
+  findSessions: 50,
+  foundSessions: 51,
 } as const;
 
 /** `length:u32 crc32:u32 type:u8 payload`; length and checksum cover type and payload. */

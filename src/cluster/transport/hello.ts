@@ -24,6 +24,8 @@ export const Purpose = {
   probe: 6,
   /** Subscribes to the temporary gossip keys of a secured ensemble. */
   gossipKeys: 16,
+  /** Asks which of some sessions are connected to this server. */
+  sessions: 17,
 } as const;
 
 /** Whom somebody asks that knows an address and no server: `toServerId` of one who joins. */

@@ -19,6 +19,7 @@ import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
+import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
 
 const SERVING_POLL_MS = 1;
@@ -47,6 +48,7 @@ export class ReplicaInstance {
   private readonly availability: Availability;
   private readonly drain: Drain;
   private stopSweep: () => void = () => {};
+  private stopLookup: () => void = () => {};
   private lastSlot: number;
   private lastHash: Uint8Array;
   private ended = false;
@@ -131,7 +133,10 @@ export class ReplicaInstance {
     this.clientPort.start();
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
-    this.options.status.clients = { context: this.context, storage: this.options.storage, accept };
+    const lookup = startSessionLookup(this.options, this.context, this.peering);
+    this.stopLookup = () => lookup?.stop();
+    const { storage, status } = this.options;
+    status.clients = { context: this.context, storage, lookup, accept };
     this.peering.start(this.replica, config, this.gossip);
     this.gossip?.start();
     this.followMembership();
@@ -362,5 +367,6 @@ export class ReplicaInstance {
     this.reaper.stop();
     this.availability.stop();
     this.stopSweep();
+    this.stopLookup();
   }
 }

@@ -263,7 +263,7 @@ export class MemberPeering implements Peering {
     return peerAddresses(this.options.role.config.servers, this.options.membership());
   }
 
-  private others(): PeerAddress[] {
+  others(): PeerAddress[] {
     const self = this.options.role.config.serverId;
     const others = this.members().filter(({ serverId }) => serverId !== self);
     return others.map((member) => {

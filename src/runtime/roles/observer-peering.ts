@@ -147,6 +147,10 @@ export class ObserverPeering implements Peering {
   /** Nobody hangs on an observer. */
   decided(): void {}
 
+  others(): readonly PeerAddress[] {
+    return this.members(false);
+  }
+
   identityOf(): undefined {
     return undefined;
   }

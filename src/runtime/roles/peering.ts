@@ -1,3 +1,4 @@
+import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
@@ -34,6 +35,8 @@ export interface Peering {
   readonly peers: PeerPort;
   readonly splitGuard?: { readonly isSplit: boolean };
   isConnected(serverId: number): boolean;
+  /** The configured servers, at the addresses that this server may dial. */
+  others?(): readonly PeerAddress[];
   /** False: what the leader says comes here, and nothing from here gets there. */
   readonly reachesLeader: boolean;
   /** The server lines control the membership and differ from it. Absent: not a member. */
