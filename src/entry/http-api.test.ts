@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
-import { expect, it } from 'vitest';
-import { startHttp, superClient } from './http.test-helper.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
 
@@ -56,6 +57,112 @@ it.each([50, 12_000])('pages through %i children while some are deleted', async 
     path: '/p',
     children: paths.length,
   });
+});
+
+it.each([50, 12_000])('sorts %i children across pages, in both directions', async (count) => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  await zk.create('/p');
+  const names = Array.from({ length: count }, (_, i) => `${i % 2 ? 'T' : 't'}-${i}`);
+  await Promise.all(names.map((_, i) => zk.create(`/p/${names[(i * 7919) % count]}`)));
+  const limit = Math.ceil(count / 13);
+  const page = async (query: string) => {
+    const { json } = await http.get(`children?path=/p&order=name&limit=${limit}${query}`);
+    return { ...json, names: json.items.map(({ name }: { name: string }) => name) };
+  };
+  const middle = await page(`&around=${names[2 * limit + 1]}`);
+  expect(middle).toMatchObject({
+    names: names.slice(2 * limit, 3 * limit),
+    offset: 2 * limit,
+    matches: count,
+  });
+  expect(await page(`&cursor=${middle.previous}`)).toMatchObject({
+    names: names.slice(limit, 2 * limit),
+    offset: limit,
+  });
+  expect(await page('&q=t-49')).toMatchObject({
+    matches: count === 50 ? 1 : 111,
+    total: count,
+    previous: null,
+  });
+  const seen: string[] = [];
+  for (let cursor = ''; cursor !== null; ) {
+    const current = await page(cursor);
+    seen.push(...current.names);
+    cursor = current.next && `&cursor=${current.next}`;
+    // The znode that the cursor points at.
+    if (cursor) await zk.delete(`/p/${names.splice(seen.length, 1)}`);
+  }
+  expect(seen).toEqual(names);
+  for (const query of ['order=name&cursor=x', 'around=a', `cursor=${middle.next}`])
+    expect((await http.get(`children?${query}`)).status).toBe(400);
+});
+
+it('pages past sorted names that are too long for a URL', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  await zk.create('/p');
+  for (const last of 'abc') await zk.create(`/p/${'x'.repeat(20_000)}${last}`);
+  let seen = '';
+  for (let cursor = ''; cursor !== null; ) {
+    const { json } = await http.get(`children?path=/p&order=name&limit=1${cursor}`);
+    seen += json.items[0].name.at(-1);
+    cursor = json.next && `&cursor=${json.next}`;
+  }
+  expect([...seen].sort()).toEqual(['a', 'b', 'c']);
+});
+
+it('finds a percent-encoded name by its stored or decoded text', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  const path = await zk.create(`/${encodeURIComponent('dubbo://10.0.0.1:20880/Grüße?a=b')}`);
+  await zk.create('/bad%ff%3A20880');
+  for (const route of ['search?', 'children?', 'children?order=name&']) {
+    for (const q of ['1:20880/grü', '1%3a20880'])
+      expect((await http.get(`${route}q=${encodeURIComponent(q)}`)).json.items).toMatchObject([
+        { path },
+      ]);
+  }
+});
+
+it.each(['SHA1', 'SHA-256'])('hashes the password of a digest ACL with %s', async (algorithm) => {
+  const { http } = await startHttp(`DigestAuthenticationProvider.digestAlg=${algorithm}`);
+  const acl = (id: string) => [{ scheme: 'digest', id, perms: 'cdrwa' }];
+  const ann = http.with({ auth: 'ann:secret' });
+  await http.send('POST', 'node?path=/created', { acl: acl('ann:secret') });
+  const stored = (await ann.get('acl?path=/created')).json.acl;
+  expect(stored[0].id).toMatch(/^ann:[\w+/]+=$/);
+  for (const [path, given] of Object.entries({ '/password': acl('ann:secret'), '/hash': stored })) {
+    await http.send('POST', `node?path=${path}`, {});
+    await http.send('PUT', `acl?path=${path}`, { acl: given, version: 0 });
+    expect((await ann.get(`acl?path=${path}`)).json.acl).toEqual(stored);
+    expect((await http.get(`node?path=${path}`)).status).toBe(403);
+  }
+  for (const id of ['ann', 'ann:x'])
+    expect((await ann.send('PUT', 'acl?path=/hash', { acl: acl(id), version: -1 })).json.code).toBe(
+      'invalidACL',
+    );
+});
+
+it('locates the sessions of other voters and of a dynamic observer', async () => {
+  const ensemble = await TestEnsemble.start(HTTP_LINES);
+  onTestFinished(() => ensemble.end());
+  const runs = [...ensemble.ids.map((id) => ensemble.run(id)), await ensemble.join(HTTP_LINES)];
+  const ids: string[] = [];
+  for (const run of runs) ids.push(`0x${(await superClient(run)).sessionId.toString(16)}`);
+  const address = expect.stringMatching(/^127\.0\.0\.1:[1-9]/);
+  const expected = [...ensemble.ids, null].map((serverId) => ({ serverId, address }));
+  for (const run of [runs[0], runs[3]]) {
+    const http = new HttpClient(run?.server.httpUrl);
+    const locations = async () => {
+      const { items } = (await http.get('sessions?locate=true')).json;
+      return ids.map((id) => items.find((item: { id: string }) => item.id === id)?.location);
+    };
+    await expect.poll(locations, SLOW).toMatchObject(expected);
+    await expect
+      .poll(async () => (await http.get(`session?id=${ids[1]}&locate=true`)).json, SLOW)
+      .toMatchObject({ connection: null, location: expected[1] });
+  }
 });
 
 it('streams events, and removes the watch when the caller disconnects', async () => {

@@ -85,6 +85,12 @@ export const ACCESS: AccessTable = {
     'GET /api/v1/children': 'acl',
     'GET /api/v1/search': 'acl',
     'GET /api/v1/largest': 'acl',
+    'POST /api/v1/subtree/delete': 'acl',
+    'POST /api/v1/subtree/copy': 'acl',
+    'POST /api/v1/subtree/move': 'acl',
+    'GET /api/v1/subtree/export': 'acl',
+    'POST /api/v1/subtree/import': 'acl',
+    'POST /api/v1/subtree/acl': 'acl',
     // These omit the paths that ACLs hide.
     'GET /api/v1/watch': 'session',
     'GET /api/v1/whoami': 'session',

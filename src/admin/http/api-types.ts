@@ -118,9 +118,63 @@ export interface Entry {
   stat: NodeStat | null;
 }
 
-/** GET /children?path&q&cursor&limit, in the server's order. `q` filters by name. */
-export interface Children extends Page<Entry> {
+/** Where a page lies in a sorted list. */
+export interface Placement {
+  /** The cursor of the preceding page. */
+  previous: string | null;
+  /** The number of matches before the page. */
+  offset: number;
+  matches: number;
+}
+
+/** GET /children?path&q&cursor&limit&order&around. Only `order=name` gives a placement. */
+export interface Children extends Page<Entry>, Partial<Placement> {
   total: number;
+}
+
+/** A line of a POST to /subtree/* that accepts application/x-ndjson. The last has the outcome. */
+export type JobEvent<T> = { progress: JobProgress } | { result: T } | { failure: ApiFailure };
+
+export interface JobProgress {
+  phase: 'read' | 'compare' | 'write' | 'delete' | 'acl';
+  done: number;
+  total: number | null;
+}
+
+export interface PathList {
+  count: number;
+  /** The first 100. */
+  paths: string[];
+}
+
+/** POST /subtree/delete?path {znodes | dryRun}. The counts include the root. */
+export interface Deletion {
+  znodes: number;
+  ephemerals: number;
+  bytes: number;
+}
+
+/** POST /subtree/copy, /subtree/move and /subtree/import. */
+export interface Transfer {
+  /** The destination. */
+  path: string;
+  created: PathList;
+  updated: PathList;
+  unchanged: number;
+  /** Existing znodes that differ, and were kept. */
+  skipped: PathList;
+  skippedEphemerals: PathList;
+  /** Parents whose sequence counter could not be raised above their copied children. */
+  lowCounters: PathList;
+  deleted: number;
+  /** Source znodes that a move did not delete, because another client changed them. */
+  kept: PathList;
+}
+
+/** POST /subtree/acl?path {mode, acl, dryRun}. */
+export interface AclChanges {
+  changed: PathList;
+  unchanged: number;
 }
 
 /** The data of the unnamed events of GET /watch?path&recursive, after one named `ready`. */
@@ -129,16 +183,33 @@ export interface WatchEvent {
   path: string;
 }
 
-/** An item of GET /sessions?cursor&limit. */
+export interface SessionConnection {
+  address: string;
+  establishedMs: number;
+  requests: number;
+  watches: number;
+}
+
+/** The connection of a session, on whichever member has it. */
+export interface SessionLocation extends SessionConnection {
+  /** The `id` of the member. */
+  member: string;
+  /** Null for a dynamic observer. */
+  serverId: number | null;
+}
+
+/** An item of GET /sessions?cursor&limit&locate. */
 export interface SessionSummary {
   id: string;
   timeoutMs: number;
   ephemeralCount: number;
   /** Null unless the session is connected to this server. */
-  connection: { address: string; establishedMs: number; requests: number; watches: number } | null;
+  connection: SessionConnection | null;
+  /** Only with `locate=true`. Null if the client is disconnected, or its server did not answer. */
+  location?: SessionLocation | null;
 }
 
-/** GET /session?id. Paths that the caller may not list are omitted. */
+/** GET /session?id&locate. Paths that the caller may not list are omitted. */
 export interface SessionDetail extends SessionSummary {
   ephemerals: string[];
   watches: { path: string; modes: string[] }[];

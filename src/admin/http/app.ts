@@ -8,7 +8,7 @@ import { type AdminPort, Call } from './call.ts';
 import { listCommands, runCommand } from './commands/dispatch.ts';
 import { createCommands } from './commands/table.ts';
 import { consoleFile } from './console-files.ts';
-import { HttpError, notServing } from './errors.ts';
+import { asHttpError, HttpError, notServing } from './errors.ts';
 import { checkHost, checkOrigin } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import { metricsResponse } from './prometheus.ts';
@@ -101,7 +101,8 @@ function createApp({ logger }: HttpHost): App {
   const app: App = new Hono({ strict: false });
   app.notFound(({ env }) => respond(env.outgoing, new HttpError(404, 'notFound', 'no such route')));
   return app.onError((error, { env }) => {
-    if (error instanceof HttpError) return respond(env.outgoing, error);
+    const failure = asHttpError(error);
+    if (failure !== null) return respond(env.outgoing, failure);
     logger.error({ error }, 'HTTP request failed');
     return respond(
       env.outgoing,

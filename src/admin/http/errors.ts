@@ -1,4 +1,5 @@
 import { Err } from '../../protocol/constants.ts';
+import { SubtreeError } from '../../subtree/errors.ts';
 import type { ApiFailure } from './api-types.ts';
 
 /** A request that fails with a status and a JSON reason. */
@@ -47,6 +48,17 @@ export function failureOf(err: number): HttpError {
   const name = names.find((one) => Err[one] === err) ?? 'apiError';
   const [status, message] = FAILURES[name] ?? [503, `the request failed with ${name}`];
   return new HttpError(status, name, message);
+}
+
+const SUBTREE_STATUS = { badFile: 400, tooLarge: 413, conflict: 409, hasEphemerals: 409 };
+
+/** Null for an error that no request should cause. */
+export function asHttpError(error: unknown): HttpError | null {
+  if (!(error instanceof SubtreeError)) return error instanceof HttpError ? error : null;
+  const { code, message } = error;
+  const status =
+    SUBTREE_STATUS[code as keyof typeof SUBTREE_STATUS] ?? FAILURES[code as keyof typeof Err]?.[0];
+  return new HttpError(status ?? 503, code, message);
 }
 
 export function badRequest(message: string): HttpError {

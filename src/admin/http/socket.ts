@@ -26,7 +26,10 @@ export class HttpSocket extends Duplex implements StreamHandler {
   /** Suspends the idle timeout while the caller waits for the server. */
   keepOpenDuring<T>(task: Promise<T>): Promise<T> {
     this.slowTasks++;
-    return task.finally(() => this.slowTasks--);
+    return task.finally(() => {
+      this.slowTasks--;
+      if (!this.destroyed) this.timer?.refresh();
+    });
   }
 
   private onIdle(): void {

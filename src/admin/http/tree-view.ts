@@ -20,6 +20,10 @@ const PREFIX_BYTES_MAX = 2_048;
 /** Short paths must fill a response too. */
 const ITEM_BYTES = 32;
 const SLASH = 0x2f;
+/** Up to here, the sibling links are followed in one step; they do not survive a pause. */
+const LINKED_CHILDREN_MAX = 10_000;
+const BLOCK_ROWS = 256;
+const BLOCK_STRIDE = 64;
 
 /** All scans take turns, so that together they use one slice per event loop turn. */
 let lastTurn: Promise<void> = Promise.resolve();
@@ -125,6 +129,48 @@ export class TreeView {
       slash = next;
     }
     return false;
+  }
+
+  /** The rows of the children, or null if there are too many to collect without a pause. */
+  childRows(parent: Row): Int32Array | null {
+    const { tree } = this;
+    if (tree.childCount(parent) > LINKED_CHILDREN_MAX) return null;
+    const rows = new Int32Array(tree.childCount(parent));
+    for (let i = 0, row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row))
+      rows[i++] = row;
+    this.steps += rows.length;
+    return rows;
+  }
+
+  /**
+   * Visits each child that exists throughout the call once. Blocks of rows are interleaved: names
+   * often ascend with their rows, which is the worst case for a caller that keeps the greatest.
+   */
+  async visitChildren(path: string, visit: (row: Row) => void): Promise<void> {
+    const { tree } = this;
+    let parent = this.find(path);
+    const rows = this.childRows(parent);
+    const count = rows?.length ?? tree.endRow - tree.firstRow;
+    for (let first = 0; first < Math.min(count, BLOCK_STRIDE * BLOCK_ROWS); first += BLOCK_ROWS) {
+      for (let block = first; block < count; block += BLOCK_STRIDE * BLOCK_ROWS) {
+        for (let i = block; i < Math.min(count, block + BLOCK_ROWS); i++) {
+          if (this.shouldPause()) {
+            await this.pause();
+            parent = this.find(path);
+          }
+          const row = rows === null ? tree.firstRow + i : (rows[i] as Row);
+          if (tree.parent(row) === parent) visit(row);
+        }
+      }
+    }
+  }
+
+  /** The name is in `bytes[0, at)` until the next read. */
+  nameBytes(row: Row): Pick<Writer, 'bytes' | 'at'> {
+    this.writer.clear();
+    this.tree.writeName(row, this.writer);
+    this.steps += this.writer.at >> 6;
+    return this.writer;
   }
 
   name(row: Row): string {

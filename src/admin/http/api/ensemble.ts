@@ -60,7 +60,7 @@ export const ENSEMBLE_ROUTES: readonly Route[] = [
   ),
 ];
 
-function ensembleOf(host: HttpHost): Ensemble {
+export function ensembleOf(host: HttpHost): Ensemble {
   const { status } = host;
   const serving = status.serving();
   const gossiped = status.gossip?.members() ?? [];

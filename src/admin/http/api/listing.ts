@@ -1,27 +1,32 @@
-// Listings are in row order. A znode keeps its row for life, so a cursor stays valid whatever is
-// created or deleted between pages, and the server stores nothing for it.
+// Unsorted listings are in row order. A znode keeps its row for life, so a cursor stays valid
+// whatever is created or deleted between pages, and the server stores nothing for it.
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Row } from '../../../state/tree/layout.ts';
 import type { Tree } from '../../../state/tree/tree.ts';
 import type { Children, Entry, Page } from '../api-types.ts';
-import { HttpError } from '../errors.ts';
+import { badRequest, HttpError } from '../errors.ts';
+import { nameFilter } from '../names.ts';
 import { TreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
-import { limitSchema, pathSchema, statOf, statSchema } from './schemas.ts';
+import { entryOf, limitSchema, pathSchema, statSchema } from './schemas.ts';
+import { listSorted } from './sorted-children.ts';
 
-/** Up to here, sorting the children is cheaper than scanning all rows. */
-const SORTED_CHILDREN_MAX = 10_000;
 const ROWS_PER_PAGE_MAX = 2_000_000;
 
 const query = z.strictObject({
   path: pathSchema.default('/'),
-  q: z.string().max(256).default('').describe('Part of the name, in any case.'),
-  cursor: z
+  q: z
     .string()
-    .regex(/^[\da-f]{8}-\d{1,10}$/, 'must be the next of a page')
-    .optional(),
+    .max(256)
+    .default('')
+    .describe('Part of the stored or percent-decoded name, in any case.'),
+  cursor: z.string().optional(),
   limit: limitSchema,
+});
+const childrenQuery = query.extend({
+  order: z.enum(['none', 'name']).default('none'),
+  around: z.string().optional().describe('With order=name: returns the page of this name.'),
 });
 const page = z.object({
   items: z.array(z.object({ name: z.string(), path: z.string(), stat: statSchema.nullable() })),
@@ -37,15 +42,22 @@ export const LISTING_ROUTES: readonly Route[] = [
       method: 'GET',
       path: '/children',
       summary: 'List a page of children',
-      query,
-      response: page.extend({ total: z.int() }),
+      query: childrenQuery,
+      response: page.extend({
+        total: z.int(),
+        previous: z.string().nullable().optional(),
+        offset: z.int().optional(),
+        matches: z.int().optional(),
+      }),
     },
     async (call, request): Promise<Children> => {
       const view = await TreeView.at(call, request.path);
+      if (request.order === 'name') return listSorted(view, request);
+      if (request.around !== undefined) throw badRequest('around: requires order=name');
       const { tree } = view;
       const parent = view.find(request.path);
       const total = tree.childCount(parent);
-      const rows = total > SORTED_CHILDREN_MAX ? null : sortedChildren(tree, parent);
+      const rows = view.childRows(parent)?.sort() ?? null;
       return {
         ...(await list(view, request, rows, (row, top) => tree.parent(row) === top)),
         total,
@@ -72,7 +84,7 @@ async function list(
   const from = Math.max(tree.firstRow, cursor === undefined ? 0 : rowOf(tree, cursor));
   const rows = candidates?.filter((row) => row >= from);
   const count = rows?.length ?? tree.endRow - from;
-  const needle = q.toLowerCase();
+  const matches = nameFilter(q);
   const items: Entry[] = [];
   let top = view.find(path);
   for (let i = 0; i < count; i++) {
@@ -84,19 +96,9 @@ async function list(
       await view.pause();
       top = view.find(path);
     }
-    if (!includes(row, top)) continue;
-    const name = view.name(row);
-    if (!name.toLowerCase().includes(needle)) continue;
-    const stat = view.mayRead(row) ? statOf(view.stat(row)) : null;
-    items.push({ name, path: view.keep(view.path(row)), stat });
+    if (includes(row, top) && matches(view.name(row))) items.push(entryOf(view, row));
   }
   return { items, next: null };
-}
-
-function sortedChildren(tree: Tree, parent: Row): Int32Array {
-  const rows: Row[] = [];
-  for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) rows.push(row);
-  return Int32Array.from(rows).sort();
 }
 
 function tagOf(tree: Tree): string {
@@ -106,7 +108,8 @@ function tagOf(tree: Tree): string {
 }
 
 function rowOf(tree: Tree, cursor: string): Row {
-  const [tag, row] = cursor.split('-');
+  const [, tag, row] = /^([\da-f]{8})-(\d{1,10})$/.exec(cursor) ?? [];
+  if (tag === undefined) throw badRequest('cursor: must be the next of a page');
   if (tag === tagOf(tree)) return Number(row);
   throw new HttpError(
     410,

@@ -1,33 +1,19 @@
 import * as z from 'zod';
-import { CreateMode, Op, Perm } from '../../../protocol/constants.ts';
+import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
+import { permsText } from '../../../subtree/acl.ts';
 import type { AclItem, NodeAcl, Written, Znode } from '../api-types.ts';
 import type { Call } from '../call.ts';
 import { badRequest } from '../errors.ts';
+import { aclItems, aclOf, aclSchema } from './acl-schema.ts';
 import { type Route, route } from './route.ts';
 import { integerParameter, isPath, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
 
-const PERMS = Object.entries({
-  c: Perm.create,
-  d: Perm.delete,
-  r: Perm.read,
-  w: Perm.write,
-  a: Perm.admin,
-});
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
 const VERSION_MAX = 2 ** 31 - 1;
-const ACL_ENTRIES_MAX = 1_000;
 
 const query = z.strictObject({ path: pathSchema });
 const version = z.int().min(-1).max(VERSION_MAX).describe('The expected version, or -1 for any.');
-const aclItems = z.array(
-  z.strictObject({ scheme: z.string(), id: z.string(), perms: z.string().regex(/^[cdrwa]*$/) }),
-);
-/** The length is checked first, because zod would report every one of a million bad entries. */
-const acl = z.preprocess((value) => {
-  if (!Array.isArray(value) || value.length <= ACL_ENTRIES_MAX) return value;
-  throw badRequest(`acl: must have at most ${ACL_ENTRIES_MAX} entries`);
-}, aclItems);
 const content = z.strictObject({
   data: z.base64().nullable().optional(),
   text: z.string().optional().describe('UTF-8 text, in place of data.'),
@@ -42,7 +28,7 @@ const creation = content.extend({
       'persistentSequentialWithTTL',
     ])
     .default('persistent'),
-  acl: acl.optional(),
+  acl: aclSchema.optional(),
   ttlMs: z.int().min(1).optional(),
 });
 const written = z.object({ path: z.string(), stat: statSchema });
@@ -122,12 +108,12 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/acl',
       summary: 'Replace an ACL; version is compared with aversion',
       query,
-      body: z.strictObject({ acl, version }),
+      body: z.strictObject({ acl: aclSchema, version }),
       response: written,
     },
-    async ({ session }, { path }, body) => {
-      const request = { path, acl: body.acl.map(entryOf), version: body.version };
-      const { stat } = await session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
+    async (call, { path }, body) => {
+      const request = { path, acl: recordsOf(call, body.acl), version: body.version };
+      const { stat } = await call.session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
       return { path, stat: statOf(stat) };
     },
   ),
@@ -143,7 +129,7 @@ async function create(call: Call, path: string, body: z.infer<typeof creation>):
   const request = {
     path,
     data: data === undefined ? new Uint8Array() : data,
-    acl: (body.acl ?? OPEN_ACL).map(entryOf),
+    acl: recordsOf(call, body.acl ?? OPEN_ACL),
     flags: CreateMode[mode],
     ttl: ttlMs ?? 0,
   };
@@ -159,12 +145,10 @@ function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | un
   return Buffer.from(text);
 }
 
-function entryOf({ scheme, id, perms }: AclItem): RecordOf<'ACL'> {
-  const bits = PERMS.reduce((all, [letter, bit]) => (perms.includes(letter) ? all | bit : all), 0);
-  return { perms: bits, id: { scheme, id } };
+function recordsOf(call: Call, items: readonly AclItem[]): RecordOf<'ACL'>[] {
+  return aclOf(call, items).map(({ perms, ...id }) => ({ perms, id }));
 }
 
 function itemOf({ perms, id }: RecordOf<'ACL'>): AclItem {
-  const letters = PERMS.map(([letter, bit]) => (perms & bit ? letter : '')).join('');
-  return { scheme: id.scheme ?? '', id: id.id ?? '', perms: letters };
+  return { scheme: id.scheme ?? '', id: id.id ?? '', perms: permsText(perms) };
 }

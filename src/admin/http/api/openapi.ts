@@ -24,10 +24,11 @@ export function openApiDocument(): object {
 }
 
 function operationOf(route: Route): object {
-  const { method, path, summary, query, body, response, status = 200, mediaType } = route;
+  const { method, path, summary, query, response, status = 200, mediaType } = route;
+  const body = route.body ?? route.file;
   const { properties = {}, required = [] } = jsonSchema(query ?? z.object({}));
   return {
-    operationId: `${method.toLowerCase()}_${path.slice(1)}`,
+    operationId: `${method.toLowerCase()}_${path.slice(1).replace('/', '_')}`,
     summary,
     parameters: Object.entries(properties).map(([name, schema]) => ({
       name,

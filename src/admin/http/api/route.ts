@@ -10,6 +10,8 @@ interface Spec<Q, B, R> {
   readonly summary: string;
   readonly query?: z.ZodType<Q>;
   readonly body?: z.ZodType<B>;
+  /** Describes a body that the handler reads itself, with `readBody`. */
+  readonly file?: z.ZodType;
   readonly response?: z.ZodType<R>;
   readonly status?: number;
   readonly mediaType?: string;
@@ -53,12 +55,20 @@ function queryOf(request: Request): Record<string, string> {
   return query;
 }
 
-async function readJson({ request, outgoing, port }: Call): Promise<unknown> {
+async function readJson(call: Call): Promise<unknown> {
+  const bytes = await readBody(call, 2 * call.port.config.juteMaxbuffer + ENVELOPE_BYTES);
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+  } catch {
+    throw badRequest('the body is not valid JSON in UTF-8');
+  }
+}
+
+export async function readBody({ request, outgoing }: Call, limit: number): Promise<Buffer> {
   // A page cannot send this type to another origin without a preflight request.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? '')) {
     throw new HttpError(415, 'badMediaType', 'Content-Type must be application/json');
   }
-  const limit = 2 * port.config.juteMaxbuffer + ENVELOPE_BYTES;
   const checkSize = (bytes: number): void => {
     if (bytes > limit) throw new HttpError(413, 'tooLarge', `the body exceeds ${limit} bytes`);
   };
@@ -71,8 +81,8 @@ async function readJson({ request, outgoing, port }: Call): Promise<unknown> {
       checkSize(size);
       chunks.push(chunk);
     }
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
+    return Buffer.concat(chunks);
   } catch (error) {
-    throw error instanceof HttpError ? error : badRequest('the body is not valid JSON in UTF-8');
+    throw error instanceof HttpError ? error : badRequest('the body is incomplete');
   }
 }

@@ -6,6 +6,7 @@ import { LOCKS_ROUTE } from './locks.ts';
 import { NODE_ROUTES } from './nodes.ts';
 import type { Route } from './route.ts';
 import { SESSION_ROUTES } from './sessions.ts';
+import { SUBTREE_ROUTES } from './subtrees.ts';
 import { WATCH_ROUTE } from './watch.ts';
 
 export const API_PREFIX = '/api/v1';
@@ -14,6 +15,7 @@ export const API_PREFIX = '/api/v1';
 export const ROUTES: readonly Route[] = [
   ...NODE_ROUTES,
   ...LISTING_ROUTES,
+  ...SUBTREE_ROUTES,
   WATCH_ROUTE,
   ...ENSEMBLE_ROUTES,
   ...SESSION_ROUTES,

@@ -1,8 +1,10 @@
 import * as z from 'zod';
 import { isValidPath } from '../../../protocol/paths.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
+import type { Row } from '../../../state/tree/layout.ts';
 import { zxidHex } from '../../four-letter/format.ts';
-import type { NodeStat } from '../api-types.ts';
+import type { Entry, NodeStat } from '../api-types.ts';
+import type { TreeView } from '../tree-view.ts';
 
 export function isPath(text: string): boolean {
   const bytes = Buffer.from(text);
@@ -48,4 +50,9 @@ export function statOf(stat: RecordOf<'Stat'>): NodeStat {
     pzxid: zxidHex(stat.pzxid),
     ephemeralOwner: owner === 0n ? null : `0x${owner.toString(16)}`,
   };
+}
+
+export function entryOf(view: TreeView, row: Row): Entry {
+  const stat = view.mayRead(row) ? statOf(view.stat(row)) : null;
+  return { name: view.name(row), path: view.keep(view.path(row)), stat };
 }

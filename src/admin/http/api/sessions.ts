@@ -1,37 +1,44 @@
 import * as z from 'zod';
+import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { WatchMode } from '../../../replica/watches.ts';
 import { visibleUser } from '../../../server/auth.ts';
 import type { Connection } from '../../../server/connection.ts';
 import type { Session } from '../../../state/sessions.ts';
+import { connectedSession } from '../../connected-sessions.ts';
 import { sessionHex } from '../../four-letter/format.ts';
 import type { Page, SessionDetail, SessionSummary, WhoAmI } from '../api-types.ts';
 import { HttpError } from '../errors.ts';
-import { hostPort } from '../membership.ts';
 import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
 import { TreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { limitSchema } from './schemas.ts';
+import { connectionOf, parseSessionId, withLocations } from './session-locations.ts';
 
 const PATHS_MAX = 1_000;
-
-type SessionId = Pick<Session, 'high' | 'low'>;
 
 const sessionId = z
   .string()
   .regex(/^0x[\da-fA-F]{1,16}$/, 'must be a session id such as 0x1f')
-  .transform(
-    (text): SessionId => ({
-      high: Number(BigInt(text) >> 32n) | 0,
-      low: Number(BigInt.asIntN(32, BigInt(text))),
-    }),
-  );
+  .transform(parseSessionId);
+const locate = z
+  .stringbool()
+  .default(false)
+  .describe('Also ask the other servers for connections.');
+const connectionSchema = z.object({
+  address: z.string(),
+  establishedMs: z.number(),
+  requests: z.int(),
+  watches: z.int(),
+});
 const summary = z.object({
   id: z.string(),
   timeoutMs: z.int(),
   ephemeralCount: z.int(),
-  connection: z
-    .object({ address: z.string(), establishedMs: z.number(), requests: z.int(), watches: z.int() })
-    .nullable(),
+  connection: connectionSchema.nullable(),
+  location: connectionSchema
+    .extend({ member: z.string(), serverId: z.int().nullable() })
+    .nullable()
+    .optional(),
 });
 const detail = summary.extend({
   ephemerals: z.array(z.string()),
@@ -57,20 +64,26 @@ export const SESSION_ROUTES: readonly Route[] = [
       method: 'GET',
       path: '/sessions',
       summary: 'List a page of sessions',
-      query: z.strictObject({ cursor: sessionId.optional(), limit: limitSchema }),
+      query: z.strictObject({ cursor: sessionId.optional(), limit: limitSchema, locate }),
       response: z.object({ items: z.array(summary), next: z.string().nullable() }),
     },
-    (call, { cursor, limit }) => listSessions(new TreeView(call), cursor, limit),
+    async (call, query) => {
+      const page = await listSessions(new TreeView(call), query.cursor, query.limit);
+      return query.locate ? { ...page, items: await withLocations(call.port, page.items) } : page;
+    },
   ),
   route(
     {
       method: 'GET',
       path: '/session',
       summary: 'List the ephemerals and watches of a session',
-      query: z.strictObject({ id: sessionId }),
+      query: z.strictObject({ id: sessionId, locate }),
       response: detail,
     },
-    (call, { id }) => describeSession(new TreeView(call), id),
+    async (call, query) => {
+      const session = await describeSession(new TreeView(call), query.id);
+      return query.locate ? (await withLocations(call.port, [session]))[0]! : session;
+    },
   ),
 ];
 
@@ -132,14 +145,7 @@ function summaryOf(
     timeoutMs: session.timeoutMs,
     ephemeralCount: view.tree.listSize(session.list),
     connection:
-      connection === undefined
-        ? null
-        : {
-            address: hostPort(connection.remoteAddress, connection.stream.remotePort),
-            establishedMs: connection.establishedMs,
-            requests: connection.traffic.packetsReceived,
-            watches: connection.watched.size,
-          },
+      connection === undefined ? null : connectionOf(connectedSession(session, connection)),
   };
 }
 

@@ -1,0 +1,31 @@
+import * as z from 'zod';
+import { type AclEntry, parseEntry } from '../../../subtree/acl.ts';
+import { hashPasswords } from '../../../subtree/digest.ts';
+import type { AclItem } from '../api-types.ts';
+import type { Call } from '../call.ts';
+import { badRequest } from '../errors.ts';
+
+const ENTRIES_MAX = 1_000;
+
+export const aclItems: z.ZodType<AclItem[]> = z.array(
+  z.strictObject({
+    scheme: z.string(),
+    id: z.string().describe('For digest: user:hash, or user:password, which is hashed.'),
+    perms: z.string().regex(/^[cdrwa]*$/),
+  }),
+);
+
+/** The length is checked first, because zod would report every one of a million bad entries. */
+export const aclSchema: z.ZodType<AclItem[]> = z.preprocess((value) => {
+  if (!Array.isArray(value) || value.length <= ENTRIES_MAX) return value;
+  throw badRequest(`acl: must have at most ${ENTRIES_MAX} entries`);
+}, aclItems);
+
+/** Hashes the passwords of digest entries. Stored as given, they would match no login. */
+export function aclOf({ port }: Call, items: readonly AclItem[]): AclEntry[] {
+  const entries = items.map(({ scheme, id, perms }) => {
+    const [parsed] = parseEntry(`::${perms}`, () => {});
+    return { scheme, id, perms: parsed?.perms ?? 0 };
+  });
+  return hashPasswords(entries, port.config.digestAlg);
+}

@@ -1,0 +1,134 @@
+// The tree keeps no order of names. Each page scans all children in slices and keeps only the names
+// next to its cursor, so it needs memory for one page, and the server stores nothing between pages.
+import type { Row } from '../../../state/tree/layout.ts';
+import type { Children } from '../api-types.ts';
+import { badRequest } from '../errors.ts';
+import { nameFilter } from '../names.ts';
+import type { TreeView } from '../tree-view.ts';
+import { compareNaturally, type Text } from './natural-order.ts';
+import { entryOf } from './schemas.ts';
+
+/** Names are ordered by this many bytes, so that a cursor fits in a URL. */
+const KEY_BYTES_MAX = 2_048;
+const CURSOR = /^(from|before)\.(\d{1,10})\.([\w-]+)$/;
+
+interface Key extends Text {
+  /** Orders the names that agree in their first `KEY_BYTES_MAX` bytes. */
+  readonly row: Row;
+}
+
+/** The page starts at the key, ends before it, or contains it. */
+interface Position {
+  readonly side: 'from' | 'before' | 'around';
+  readonly key: Key;
+}
+
+export interface SortedQuery {
+  readonly path: string;
+  readonly q: string;
+  readonly cursor?: string | undefined;
+  readonly around?: string | undefined;
+  readonly limit: number;
+}
+
+function compareKeys(a: Key, b: Key): number {
+  return compareNaturally(a, b) || (a.length === KEY_BYTES_MAX ? a.row - b.row : 0);
+}
+
+function copyOf({ bytes, length, row }: Key): Key {
+  return { bytes: bytes.slice(0, length), length, row };
+}
+
+/** Counts the keys that it is offered, and keeps the first `size` in its direction. */
+class Nearest {
+  count = 0;
+  readonly keys: Key[] = [];
+  private readonly size: number;
+  private readonly direction: 1 | -1;
+
+  constructor(size: number, direction: 1 | -1) {
+    this.size = size;
+    this.direction = direction;
+  }
+
+  offer(key: Key): void {
+    const { keys, size } = this;
+    this.count++;
+    if (size === 0 || (keys.length === size && !this.precedes(key, size - 1))) return;
+    let low = 0;
+    for (let high = keys.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.precedes(key, middle)) high = middle;
+      else low = middle + 1;
+    }
+    keys.splice(low, 0, copyOf(key));
+    if (keys.length > size) keys.pop();
+  }
+
+  private precedes(key: Key, index: number): boolean {
+    return this.direction * compareKeys(key, this.keys[index] as Key) < 0;
+  }
+}
+
+export async function listSorted(view: TreeView, query: SortedQuery): Promise<Children> {
+  const { path, q, limit } = query;
+  const { side, key: pivot } = positionOf(view, query);
+  const lower = new Nearest(side === 'from' ? 0 : limit, -1);
+  // One more than a page, for the next cursor.
+  const upper = new Nearest(side === 'before' ? 1 : limit + 1, 1);
+  const matches = nameFilter(q);
+  await view.visitChildren(path, (row) => {
+    if (q !== '' && !matches(view.name(row))) return;
+    const key = keyAt(view, row);
+    (compareKeys(key, pivot) < 0 ? lower : upper).offer(key);
+  });
+  // A page around a name is the one that paging from the start would reach.
+  const taken = side === 'around' ? lower.count % limit : lower.keys.length;
+  const keys = [...lower.keys.slice(0, taken).reverse(), ...upper.keys];
+  const size = Math.min(keys.length, side === 'before' ? taken : limit);
+  const offset = lower.count - taken;
+  const parent = view.find(path);
+  const items: Children['items'] = [];
+  let used = 0;
+  for (; used < size && !view.isFull; used++) {
+    const key = keys[used] as Key;
+    // The znode may have been deleted during a pause, and its row reused.
+    const isChild = view.tree.parent(key.row) === parent;
+    if (isChild && compareKeys(keyAt(view, key.row), key) === 0) items.push(entryOf(view, key.row));
+  }
+  const next = keys[used];
+  return {
+    items,
+    next: next === undefined ? null : cursorOf('from', next),
+    previous: offset === 0 ? null : cursorOf('before', keys[0] ?? pivot),
+    offset,
+    matches: lower.count + upper.count,
+    total: view.tree.childCount(parent),
+  };
+}
+
+/** Valid until the view reads another name. */
+function keyAt(view: TreeView, row: Row): Key {
+  const { bytes, at } = view.nameBytes(row);
+  return { bytes, length: Math.min(at, KEY_BYTES_MAX), row };
+}
+
+function cursorOf(side: Position['side'], { bytes, row }: Key): string {
+  return `${side}.${row}.${Buffer.from(bytes).toString('base64url')}`;
+}
+
+function positionOf(view: TreeView, { path, cursor, around }: SortedQuery): Position {
+  const keyOf = (name: Uint8Array, row: Row): Key =>
+    copyOf({ bytes: new Uint8Array(name), length: Math.min(name.length, KEY_BYTES_MAX), row });
+  if (around !== undefined) {
+    if (cursor !== undefined) throw badRequest('pass either cursor or around');
+    const child = Buffer.from(`${path === '/' ? '' : path}/${around}`);
+    const row = view.tree.find(new Uint8Array(child), 0, child.length);
+    return { side: 'around', key: keyOf(Buffer.from(around), row) };
+  }
+  if (cursor === undefined) return { side: 'from', key: keyOf(new Uint8Array(), 0) };
+  const [, side, row, name] = CURSOR.exec(cursor) ?? [];
+  if (name === undefined) throw badRequest('cursor: must be the next or previous of a page');
+  const key = keyOf(Buffer.from(name, 'base64url'), Number(row));
+  return { side: side === 'from' ? 'from' : 'before', key };
+}

@@ -1,0 +1,114 @@
+// A parent that has grown out of bounds is the usual reason for a recursive delete, so this is the
+// one subtree operation without a size limit. It counts in the tree, and deletes in parts.
+import { Err } from '../../../protocol/constants.ts';
+import { kindOf, NodeKind } from '../../../state/node-kind.ts';
+import type { Row } from '../../../state/tree/layout.ts';
+import { deleteSubtree } from '../../../subtree/delete.ts';
+import { requestError, SubtreeError, unless } from '../../../subtree/errors.ts';
+import { checkWritable } from '../../../subtree/paths.ts';
+import type { Deletion } from '../api-types.ts';
+import type { Call } from '../call.ts';
+import { TreeView } from '../tree-view.ts';
+import { type Job, ZNODES_MAX } from './subtree-job.ts';
+
+const PARTS_IN_FLIGHT = 128;
+const PART_ZNODES_MAX = 512;
+
+/** `confirmed` is the largest count that the caller accepts; null only counts. */
+export async function deleteRecursively(
+  call: Call,
+  job: Job,
+  path: string,
+  confirmed: number | null,
+): Promise<Deletion> {
+  const view = await TreeView.at(call, path);
+  if (path === '/' || sizeOf(view, view.find(path)) <= ZNODES_MAX) {
+    const options = {
+      ...job.options,
+      dryRun: confirmed === null,
+      confirmedZnodes: confirmed ?? undefined,
+    };
+    return deleteSubtree(job.tree, path, options);
+  }
+  checkWritable(job.tree, path);
+  const counted = await count(view, path);
+  if (confirmed === null) return counted;
+  if (counted.znodes > confirmed) {
+    const message = `${path} now has ${counted.znodes} znodes instead of ${confirmed}; nothing was deleted`;
+    throw new SubtreeError('conflict', message);
+  }
+  return deleteInParts(view, job, path, counted.znodes);
+}
+
+function sizeOf({ tree }: TreeView, row: Row): number {
+  return tree.descendantCount(row) + 1;
+}
+
+async function count(view: TreeView, path: string): Promise<Deletion> {
+  const { tree } = view;
+  const counted = { znodes: 0, ephemerals: 0, bytes: 0 };
+  let top = view.find(path);
+  for (let row = tree.firstRow; row < tree.endRow; row++) {
+    if (view.shouldPause()) {
+      await view.pause();
+      top = view.find(path);
+    }
+    if (!view.mayList(row, top)) continue;
+    if (!view.mayRead(row)) throw requestError(Err.noAuth, 'read', view.path(row));
+    counted.znodes++;
+    counted.bytes += Math.max(tree.dataLength(row), 0);
+    if (kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ephemeral)
+      counted.ephemerals++;
+  }
+  return counted;
+}
+
+async function deleteInParts(
+  view: TreeView,
+  job: Job,
+  root: string,
+  total: number,
+): Promise<Deletion> {
+  const { signal, onProgress } = job.options;
+  // The view has picked the parts from this server's current state.
+  const tree = { ...job.unlimitedTree, sync: async () => {} };
+  const deleted = { znodes: 0, ephemerals: 0, bytes: 0 };
+  const remove = async (path: string): Promise<void> => {
+    const part = await unless(
+      deleteSubtree(tree, path, { signal, znodesMax: ZNODES_MAX }),
+      'noNode',
+    );
+    for (const key of ['znodes', 'ephemerals', 'bytes'] as const) deleted[key] += part?.[key] ?? 0;
+  };
+  for (let parts: string[] = []; parts[0] !== root; ) {
+    await view.pause();
+    const top = view.find(root);
+    if (deleted.znodes + sizeOf(view, top) > total) {
+      const message = `another client is creating znodes below ${root}; stopped after deleting ${deleted.znodes}`;
+      throw new SubtreeError('conflict', message);
+    }
+    parts = nextParts(view, top);
+    for (const outcome of await Promise.allSettled(parts.map(remove)))
+      if (outcome.status === 'rejected') throw outcome.reason;
+    onProgress?.({ phase: 'delete', done: deleted.znodes, total });
+  }
+  return deleted;
+}
+
+/** Small subtrees with a common parent; or `top` itself once it is small. */
+function nextParts(view: TreeView, top: Row): string[] {
+  const { tree } = view;
+  let row = top;
+  while (sizeOf(view, row) > PART_ZNODES_MAX) {
+    if (!view.mayRead(row)) throw requestError(Err.noAuth, 'read', view.path(row));
+    row = tree.firstChild(row);
+  }
+  if (row === top) return [view.path(top)];
+  const parts: string[] = [];
+  for (let size = 0; row !== 0 && parts.length < PARTS_IN_FLIGHT; row = tree.nextSibling(row)) {
+    size += sizeOf(view, row);
+    if (size > PART_ZNODES_MAX) break;
+    parts.push(view.path(row));
+  }
+  return parts;
+}

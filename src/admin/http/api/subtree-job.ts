@@ -1,0 +1,135 @@
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+import { utf8Encode } from '../../../base/utf8.ts';
+import { SubtreeError } from '../../../subtree/errors.ts';
+import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
+import type { ReadOptions } from '../../../subtree/read.ts';
+import type { Progress } from '../../../subtree/steps.ts';
+import type { Tree } from '../../../subtree/tree.ts';
+import type { JobEvent } from '../api-types.ts';
+import type { AdminPort, Call } from '../call.ts';
+import { asHttpError, HttpError } from '../errors.ts';
+import type { LocalSession } from '../session.ts';
+import type { HttpSocket } from '../socket.ts';
+
+/** A job holds its subtree in the server's heap, and sorts it on the event loop. */
+export const ZNODES_MAX = 20_000;
+export const BYTES_MAX: number = 16 * 2 ** 20;
+/** A move reads its source twice and its destination once. */
+const READ_BYTES_MAX = 4 * BYTES_MAX;
+const JOBS_MAX = 2;
+const PROGRESS_INTERVAL_MS = 200;
+const EVENTS_TYPE = 'application/x-ndjson';
+
+export interface Job {
+  readonly tree: Tree;
+  /** The same without a limit on what it reads, for work that is divided into parts. */
+  readonly unlimitedTree: Tree;
+  readonly options: ReadOptions;
+}
+
+const running = new WeakMap<AdminPort, Set<Call>>();
+
+/**
+ * Runs a subtree operation in a session of its own, so that it delays none of the caller's other
+ * requests. It stops when the caller disconnects.
+ */
+export async function runJob<T>(call: Call, run: (job: Job) => Promise<T>): Promise<T> {
+  const { port, socket } = call;
+  const jobs = running.get(port) ?? new Set();
+  running.set(port, jobs);
+  if (jobs.size >= JOBS_MAX)
+    throw new HttpError(429, 'tooManyRequests', `${JOBS_MAX} subtree operations are running`);
+  jobs.add(call);
+  let session: LocalSession | undefined;
+  try {
+    session = await port.pool.open(call.principal);
+    const unlimitedTree = protocolTree(keepingOpen(session, socket), port.config.juteMaxbuffer);
+    const options = { signal: socket.signal, znodesMax: ZNODES_MAX, bytesMax: BYTES_MAX };
+    const job = { tree: limited(unlimitedTree, session), unlimitedTree, options };
+    return await run(job);
+  } catch (error) {
+    if (!socket.signal.aborted) throw error;
+    throw new HttpError(503, 'connectionLoss', 'the caller disconnected');
+  } finally {
+    jobs.delete(call);
+    session?.close();
+  }
+}
+
+/** Like `runJob`, but a caller that accepts NDJSON gets progress events before the outcome. */
+export async function runWithProgress<T>(
+  call: Call,
+  run: (job: Job) => Promise<T>,
+): Promise<T | Response> {
+  const { outgoing, request } = call;
+  if (!request.headers.get('accept')?.includes(EVENTS_TYPE)) return runJob(call, run);
+  const send = (event: JobEvent<T>): void => {
+    if (!outgoing.headersSent)
+      outgoing.writeHead(200, { 'content-type': EVENTS_TYPE, 'x-accel-buffering': 'no' });
+    outgoing.write(`${JSON.stringify(event)}\n`);
+  };
+  let dueMs = performance.now() + PROGRESS_INTERVAL_MS;
+  const onProgress = (progress: Progress): void => {
+    if (performance.now() < dueMs || outgoing.writableNeedDrain) return;
+    dueMs = performance.now() + PROGRESS_INTERVAL_MS;
+    send({ progress });
+  };
+  try {
+    const result = await runJob(call, (job) =>
+      run({ ...job, options: { ...job.options, onProgress } }),
+    );
+    send({ result });
+  } catch (error) {
+    const failure = asHttpError(error);
+    if (failure === null || !outgoing.headersSent) throw error;
+    send({ failure: failure.toJSON() });
+  }
+  outgoing.end();
+  return RESPONSE_ALREADY_SENT;
+}
+
+export function tooLarge(what: string): SubtreeError {
+  const limits = `${ZNODES_MAX} znodes and ${BYTES_MAX / 2 ** 20} MiB`;
+  return new SubtreeError(
+    'tooLarge',
+    `${what} exceeds the HTTP limit of ${limits}; use the quoll command`,
+  );
+}
+
+/** The idle timeout still ends a stalled upload or download, which would occupy a job forever. */
+function keepingOpen(session: LocalSession, socket: HttpSocket): ProtocolSession {
+  return { call: (type, body) => socket.keepOpenDuring(session.call(type, body)) };
+}
+
+/** Refuses a long child list before it is built, and bounds what a destination can add. */
+function limited(tree: Tree, session: LocalSession): Tree {
+  const local = session.connection.context.state.tree;
+  let bytes = 0;
+  const count = (path: string, more: number): void => {
+    bytes += more;
+    if (bytes > READ_BYTES_MAX) throw tooLarge(`the subtree around ${path}`);
+  };
+  return {
+    ...tree,
+    async getData(path) {
+      const reply = await tree.getData(path);
+      count(path, reply.stat.dataLength);
+      return reply;
+    },
+    async getChildren(path) {
+      const encoded = utf8Encode(path);
+      const row = local.find(encoded, 0, encoded.length);
+      if (row !== 0 && local.childCount(row) > ZNODES_MAX) {
+        // Fails if the caller may not know that.
+        await tree.getData(path);
+        throw tooLarge(path);
+      }
+      const reply = await tree.getChildren(path);
+      count(
+        path,
+        reply.children.reduce((sum, name) => sum + path.length + name.length, 0),
+      );
+      return reply;
+    },
+  };
+}

@@ -1,0 +1,203 @@
+import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+import * as z from 'zod';
+import { changeAcls } from '../../../subtree/change-acl.ts';
+import { dumpLines, parseDump } from '../../../subtree/dump-file.ts';
+import { type MoveReport, moveSubtree } from '../../../subtree/move.ts';
+import { readSubtree } from '../../../subtree/read.ts';
+import { copySubtree, type WriteReport, writeSubtree } from '../../../subtree/write.ts';
+import type { PathList, Transfer } from '../api-types.ts';
+import type { Call } from '../call.ts';
+import { badRequest } from '../errors.ts';
+import { TreeView } from '../tree-view.ts';
+import { aclOf, aclSchema } from './acl-schema.ts';
+import { type Route, readBody, route } from './route.ts';
+import { pathSchema } from './schemas.ts';
+import { deleteRecursively } from './subtree-delete.ts';
+import { BYTES_MAX, runJob, runWithProgress, tooLarge, ZNODES_MAX } from './subtree-job.ts';
+
+const LISTED_PATHS_MAX = 100;
+/** Room for base64, paths and ACLs. */
+const DUMP_BYTES_MAX = 2 * BYTES_MAX;
+const CHUNK_CHARS = 65_536;
+
+const query = z.strictObject({ path: pathSchema });
+const dryRun = z.boolean().default(false);
+const existing = z.enum(['refuse', 'merge', 'skip', 'overwrite']);
+const destination = z.strictObject({ to: pathSchema, acl: z.boolean().default(true), dryRun });
+const dump = z.looseObject({ format: z.string(), root: z.string(), znodes: z.array(z.object()) });
+const paths = z.object({ count: z.int(), paths: z.array(z.string()).describe('The first 100.') });
+const transfer = z.object({
+  path: z.string(),
+  created: paths,
+  updated: paths,
+  unchanged: z.int(),
+  skipped: paths,
+  skippedEphemerals: paths,
+  lowCounters: paths,
+  deleted: z.int(),
+  kept: paths,
+});
+
+export const SUBTREE_ROUTES: readonly Route[] = [
+  route(
+    {
+      method: 'POST',
+      path: '/subtree/delete',
+      summary: 'Count or delete a znode and its descendants',
+      query,
+      body: z.strictObject({
+        znodes: z.int().min(1).optional().describe('From a dry run. A larger subtree is refused.'),
+        dryRun,
+      }),
+      response: z.object({ znodes: z.int(), ephemerals: z.int(), bytes: z.int() }),
+    },
+    (call, { path }, body) => {
+      const confirmed = body.dryRun ? null : body.znodes;
+      if (confirmed === undefined) throw badRequest('znodes: is required; a dryRun counts them');
+      return runWithProgress(call, (job) => deleteRecursively(call, job, path, confirmed));
+    },
+  ),
+  route(
+    {
+      method: 'POST',
+      path: '/subtree/copy',
+      summary: 'Copy a subtree',
+      query,
+      body: destination.extend({
+        existing: existing.default('refuse'),
+        ephemerals: z.enum(['skip', 'persist']).default('skip'),
+      }),
+      response: transfer,
+    },
+    async (call, { path }, { to, ...choices }) => {
+      await checkSize(call, path);
+      return runWithProgress(call, async ({ tree, options }) =>
+        transferOf(
+          to,
+          await copySubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
+        ),
+      );
+    },
+  ),
+  route(
+    {
+      method: 'POST',
+      path: '/subtree/move',
+      summary: 'Move or rename a subtree',
+      query,
+      body: destination.extend({
+        existing: existing.exclude(['skip']).default('refuse'),
+        ephemerals: z.enum(['refuse', 'leave']).default('refuse'),
+      }),
+      response: transfer,
+    },
+    async (call, { path }, { to, ...choices }) => {
+      await checkSize(call, path);
+      return runWithProgress(call, async ({ tree, options }) =>
+        transferOf(
+          to,
+          await moveSubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
+        ),
+      );
+    },
+  ),
+  route(
+    {
+      method: 'GET',
+      path: '/subtree/export',
+      summary: 'Read a subtree in the format of quoll dump',
+      query: query.extend({ acl: z.stringbool().default(true) }),
+      response: dump,
+    },
+    async (call, { path, acl }) => {
+      await checkSize(call, path);
+      return runJob(call, async ({ tree, options }) =>
+        sendLines(call, dumpLines(await readSubtree(tree, path, { ...options, acl }))),
+      );
+    },
+  ),
+  route(
+    {
+      method: 'POST',
+      path: '/subtree/import',
+      summary: 'Write a dump to path, or to its original root',
+      query: z.strictObject({
+        path: pathSchema.optional(),
+        existing: existing.default('refuse'),
+        ephemerals: z.enum(['skip', 'persist']).default('skip'),
+        acl: z.stringbool().default(true),
+        dryRun: z.stringbool().default(false),
+      }),
+      file: dump,
+      response: transfer,
+    },
+    (call, { path, ...choices }) =>
+      runWithProgress(call, async ({ tree, options }) => {
+        const source = parseDump(await readBody(call, DUMP_BYTES_MAX));
+        if (source.znodes.length > ZNODES_MAX) throw tooLarge('the file');
+        const to = { tree, path: path ?? source.root };
+        return transferOf(to.path, await writeSubtree(source, to, { ...options, ...choices }));
+      }),
+  ),
+  route(
+    {
+      method: 'POST',
+      path: '/subtree/acl',
+      summary: 'Replace, grant or revoke permissions throughout a subtree',
+      query,
+      body: z.strictObject({ mode: z.enum(['set', 'add', 'remove']), acl: aclSchema, dryRun }),
+      response: z.object({ changed: paths, unchanged: z.int() }),
+    },
+    (call, { path }, body) => {
+      const edit = { mode: body.mode, acl: aclOf(call, body.acl) };
+      return runWithProgress(call, async ({ tree, options }) => {
+        const report = await changeAcls(tree, path, edit, { ...options, dryRun: body.dryRun });
+        return { ...report, changed: listOf(report.changed.map((change) => change.path)) };
+      });
+    },
+  ),
+];
+
+/** Refuses a large source before any of it is read. */
+async function checkSize(call: Call, path: string): Promise<void> {
+  const view = await TreeView.at(call, path);
+  const row = view.find(path);
+  if (view.tree.descendantCount(row) >= ZNODES_MAX || view.tree.descendantBytes(row) > BYTES_MAX)
+    throw tooLarge(path);
+}
+
+function listOf(all: readonly string[]): PathList {
+  return { count: all.length, paths: all.slice(0, LISTED_PATHS_MAX) };
+}
+
+function transferOf(path: string, report: WriteReport & Partial<MoveReport>): Transfer {
+  return {
+    path,
+    created: listOf(report.created),
+    updated: listOf(report.updated),
+    unchanged: report.unchanged,
+    skipped: listOf(report.skipped),
+    skippedEphemerals: listOf(report.skippedEphemerals),
+    lowCounters: listOf(report.counters.flatMap((one) => (one.isRaised ? [] : [one.path]))),
+    deleted: report.deleted ?? 0,
+    kept: listOf(report.kept ?? []),
+  };
+}
+
+/** Lets the event loop run between chunks, and waits for a slow reader. */
+async function sendLines(call: Call, lines: Iterable<string>): Promise<Response> {
+  const { outgoing, socket } = call;
+  outgoing.writeHead(200, { 'content-type': 'application/json' });
+  let chunk = '';
+  for (const line of lines) {
+    chunk += line;
+    if (chunk.length < CHUNK_CHARS) continue;
+    if (!outgoing.write(chunk)) await once(outgoing, 'drain', { signal: socket.signal });
+    chunk = '';
+    await setImmediate();
+  }
+  outgoing.end(chunk);
+  return RESPONSE_ALREADY_SENT;
+}

@@ -1,0 +1,133 @@
+import { readFileSync } from 'node:fs';
+import { text as readText } from 'node:stream/consumers';
+import { expect, it } from 'vitest';
+import { ZNODES_MAX } from '../admin/http/api/subtree-job.ts';
+import { digestOf } from '../runtime/running-server.test-helper.ts';
+import { startHttp, superClient } from './http.test-helper.ts';
+
+const ANN_ONLY = [{ perms: 31, scheme: 'digest', id: digestOf('ann', 'pw') }];
+
+async function start(...lines: string[]) {
+  const { run, http } = await startHttp(...lines);
+  const zk = await superClient(run);
+  await zk.createRecursive('/app/a/b', Buffer.of(0xff, 0));
+  await zk.create('/app/owner', 'me', { ephemeral: true });
+  const post = async (route: string, body: unknown, client = http) => {
+    const { status, json } = await client.send('POST', `subtree/${route}`, body);
+    return { status, ...json };
+  };
+  return { run, http, zk, post };
+}
+
+it('deletes a subtree only up to the confirmed count', async () => {
+  const { zk, post } = await start();
+  const counted = { status: 200, znodes: 4, ephemerals: 1, bytes: 4 };
+  expect(await post('delete?path=/app', { dryRun: true })).toEqual(counted);
+  expect(await post('delete?path=/app', {})).toMatchObject({ status: 400 });
+  expect(await post('delete?path=/app', { znodes: 3 })).toMatchObject({
+    status: 409,
+    code: 'conflict',
+  });
+  for (const path of ['/', '/zookeeper'])
+    expect(await post(`delete?path=${path}`, { znodes: 99 })).toMatchObject({ status: 400 });
+  expect(await post('delete?path=/app', { znodes: 4 })).toEqual(counted);
+  expect(await zk.getChildren('/')).toEqual(['zookeeper']);
+});
+
+it('copies and moves after a dry run that writes nothing', async () => {
+  const { zk, post } = await start();
+  const copied = { created: { count: 3 }, skippedEphemerals: { paths: ['/app/owner'] } };
+  expect(await post('copy?path=/app', { to: '/copy', dryRun: true })).toMatchObject(copied);
+  expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject(copied);
+  expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject({
+    status: 409,
+    code: 'nodeExists',
+  });
+  expect(await post('move?path=/app', { to: '/moved' })).toMatchObject({
+    status: 409,
+    code: 'hasEphemerals',
+  });
+  expect(await post('move?path=/copy', { to: '/copy/a' })).toMatchObject({ status: 400 });
+  expect(await post('move?path=/copy', { to: '/moved' })).toMatchObject({ deleted: 3 });
+  expect((await zk.getChildren('/')).sort()).toEqual(['app', 'moved', 'zookeeper']);
+  expect([...(await zk.getData('/moved/a/b')).data!]).toEqual([0xff, 0]);
+});
+
+it('imports an export, also as a Windows editor saves it, and refuses a truncated one', async () => {
+  const { http, zk, post } = await start();
+  await zk.create('/app/large', 'x'.repeat(200_000));
+  const { text } = await http.get('subtree/export?path=/app');
+  const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`;
+  expect(await post('import?path=/new', text.slice(0, -20))).toMatchObject({
+    status: 400,
+    code: 'badFile',
+  });
+  expect(await post('import?path=/new', windows)).toMatchObject({ created: { count: 4 } });
+  expect([...(await zk.getData('/new/a/b')).data!]).toEqual([0xff, 0]);
+  await zk.setData('/app/a', 'changed');
+  expect(await post('import?existing=overwrite', text)).toMatchObject({
+    path: '/app',
+    updated: { paths: ['/app/a'] },
+  });
+  const form = http.with({ headers: { 'content-type': 'text/plain' } });
+  expect(await post('import?path=/form', text, form)).toMatchObject({ status: 415 });
+});
+
+it("applies the caller's ACLs to every operation, and audits its writes", async () => {
+  const { run, http, zk, post } = await start('audit.enable=true', 'quoll.auditLogFile=$DIR/audit');
+  await zk.setACL('/app/a/b', ANN_ONLY);
+  const grant = { mode: 'add', acl: [{ scheme: 'digest', id: 'bob:secret', perms: 'r' }] };
+  const { text } = await http.with({ auth: 'ann:pw' }).get('subtree/export?path=/app/a');
+  const requests = Object.entries({
+    'acl?path=/app/a': grant,
+    'copy?path=/app/a': { to: '/copy' },
+    'import?path=/app/a/b/imported': text,
+    'move?path=/app/a': { to: '/moved' },
+    'delete?path=/app': { znodes: 99 },
+  });
+  const before = (await http.get('search')).json;
+  expect((await http.get('subtree/export?path=/app')).status).toBe(403);
+  for (const [route, body] of requests) expect((await post(route, body)).status, route).toBe(403);
+  expect((await http.get('search')).json).toEqual(before);
+  for (const [route, body] of requests)
+    expect((await post(route, body, http.with({ auth: 'ann:pw' }))).status, route).toBe(200);
+  expect((await http.with({ auth: 'bob:secret' }).get('node?path=/moved/b')).status).toBe(200);
+  await run.server.close();
+  const audit = readFileSync(`${run.directory}/audit`, 'utf8');
+  const lines = audit.split('\n').filter((line) => line.includes('ann'));
+  for (const pattern of [
+    /setAcl.*\/app\/a\/b/,
+    /\/copy\/b/,
+    /imported/,
+    /\/moved/,
+    /delete.*owner/,
+  ])
+    expect(
+      lines.some((line) => pattern.test(line)),
+      String(pattern),
+    ).toBe(true);
+  expect(audit).not.toContain('secret');
+});
+
+it('deletes a subtree beyond the size limit in parts, and refuses other operations', async () => {
+  const { http, zk, post } = await start();
+  for (let from = 0; from <= ZNODES_MAX; from += 1_000)
+    await Promise.all(Array.from({ length: 1_000 }, (_, i) => zk.create(`/app/a/${from + i}`)));
+  expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject({ status: 413 });
+  expect(await post('acl?path=/app', { mode: 'add', acl: [] })).toMatchObject({ status: 413 });
+  const hidden = await zk.create('/app/a/7/hidden', '', { acl: ANN_ONLY });
+  expect(await post('delete?path=/app', { znodes: 10 ** 6 })).toMatchObject({ status: 403 });
+  await zk.delete(hidden);
+  const result = { znodes: ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
+  expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(result);
+  expect(await post('delete?path=/app', { znodes: result.znodes - 1 })).toMatchObject({
+    status: 409,
+  });
+  const streaming = http.with({ headers: { accept: 'application/x-ndjson' } });
+  const response = await streaming.open('POST', 'subtree/delete?path=/app', {
+    znodes: result.znodes,
+  });
+  const lines = (await readText(response)).trimEnd().split('\n');
+  expect(JSON.parse(lines.at(-1)!)).toEqual({ result });
+  expect(await zk.getChildren('/')).toEqual(['zookeeper']);
+});
