@@ -1,7 +1,7 @@
-import type { ApiFailure, Page } from '../admin/http/api-types.ts';
+import type { ApiFailure, JobEvent, JobProgress, Page } from '../admin/http/api-types.ts';
 import { encodeText, toBase64 } from './data.ts';
 
-export type Query = Record<string, string | number | null>;
+export type Query = Record<string, string | number | boolean | null>;
 
 class ApiError extends Error {
   readonly code: string;
@@ -49,8 +49,9 @@ export function withTimeout(signal: AbortSignal, ms: number): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(ms)]);
 }
 
-export async function get<T>(route: string, query: Query, signal: AbortSignal): Promise<T> {
-  return (await request(route, query, { signal: withTimeout(signal, TIMEOUT_MS) })).json();
+export async function get<T>(route: string, query: Query, signal?: AbortSignal): Promise<T> {
+  const limited = signal ? withTimeout(signal, TIMEOUT_MS) : AbortSignal.timeout(TIMEOUT_MS);
+  return (await request(route, query, { signal: limited })).json();
 }
 
 /** Collects up to `limit` items. The server bounds each scan, so its pages may be short or empty. */
@@ -86,6 +87,45 @@ export async function write(
     body: body === undefined ? null : JSON.stringify(body),
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
+}
+
+export async function download(route: string, query: Query): Promise<Blob> {
+  return (await request(route, query, {}).catch(verbatim)).blob();
+}
+
+/** Posts a subtree operation, and follows its progress for as long as it takes. */
+export async function runJob<T>(
+  route: string,
+  query: Query,
+  body: object,
+  onProgress: (progress: JobProgress) => void,
+  signal: AbortSignal,
+): Promise<T> {
+  const response = await request(route, query, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', accept: 'application/x-ndjson' },
+    body: body instanceof Blob ? body : JSON.stringify(body),
+    signal,
+  }).catch(verbatim);
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ''; ; ) {
+    const chunk = await reader.read().catch(() => null);
+    if (chunk === null || chunk.done)
+      throw new Error('The connection was lost. Part of the change may have been applied.');
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop()!;
+    for (const line of lines) {
+      const event: JobEvent<T> = JSON.parse(line);
+      if ('result' in event) return event.result;
+      if ('failure' in event) throw new Error(event.failure.error);
+      onProgress(event.progress);
+    }
+  }
+}
+
+/** The error of a subtree operation names its znode, which the advice for its code would hide. */
+function verbatim({ message }: Error): never {
+  throw new Error(message);
 }
 
 /**

@@ -37,20 +37,39 @@ function fromHex(text: string): Uint8Array {
 export interface Draft {
   encoding: 'text' | 'crlf' | 'hex';
   text: string;
+  /** The byte order mark, which is not part of `text`. */
+  hasBom?: boolean;
 }
 
-/** A textarea converts every line ending to LF, so text with mixed endings is edited as hex. */
+const BOM = '\ufeff';
+
+/** The editor converts every line ending to LF, so text with mixed endings is edited as hex. */
 export function toDraft(bytes: Uint8Array, preferHex: boolean): Draft {
   const text = preferHex ? null : decodeText(bytes);
-  if (text !== null && !text.includes('\r')) return { encoding: 'text', text };
-  if (text === null || /\r(?!\n)|(?<!\r)\n/.test(text))
-    return { encoding: 'hex', text: toHex(bytes) };
-  return { encoding: 'crlf', text: text.replaceAll('\r', '') };
+  if (text === null || (text.includes('\r') && /\r(?!\n)|(?<!\r)\n/.test(text)))
+    return { encoding: 'hex', text: hexLines(bytes) };
+  const encoding = text.includes('\r') ? 'crlf' : 'text';
+  return { encoding, text: editable(text), hasBom: text.startsWith(BOM) };
 }
 
-export function fromDraft({ encoding, text }: Draft): Uint8Array {
+export function fromDraft({ encoding, text, hasBom }: Draft): Uint8Array {
   if (encoding === 'hex') return fromHex(text);
-  return encodeText(encoding === 'crlf' ? text.replaceAll('\n', '\r\n') : text);
+  const lines = encoding === 'crlf' ? text.replaceAll('\n', '\r\n') : text;
+  return encodeText(hasBom ? BOM + lines : lines);
+}
+
+/** Other data in the notation of a draft, to show how the two differ. */
+export function comparable(bytes: Uint8Array, { encoding }: Draft): string {
+  return encoding === 'hex' ? hexLines(bytes) : editable(new TextDecoder().decode(bytes));
+}
+
+function editable(text: string): string {
+  return text.slice(text.startsWith(BOM) ? 1 : 0).replaceAll('\r\n', '\n');
+}
+
+/** Sixteen bytes per line. */
+function hexLines(bytes: Uint8Array): string {
+  return toHex(bytes).replace(/(.{47}) /g, '$1\n');
 }
 
 export function hexDump(bytes: Uint8Array): string {

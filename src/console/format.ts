@@ -1,3 +1,7 @@
+import { decodeName } from '../admin/http/names.ts';
+
+const DECODED_CHARS_MAX = 80;
+
 const integer = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
@@ -37,4 +41,15 @@ export function printable(name: string): string {
     /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
     (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`,
   );
+}
+
+/** Decodes a percent-encoded name, and shortens it: a Dubbo URL has hundreds of characters. */
+export function shortName(name: string): string {
+  const decoded = decodeName(name);
+  const isLong = decoded !== name && decoded.length > DECODED_CHARS_MAX;
+  return printable(isLong ? `${decoded.slice(0, DECODED_CHARS_MAX)}…` : decoded);
+}
+
+export function shortPath(path: string): string {
+  return path.split('/').map(shortName).join('/');
 }

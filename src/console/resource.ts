@@ -13,7 +13,13 @@ export interface Refresh {
   everyMs?: number;
   /** A change reloads the resource while its value stays on screen. */
   revision?: number;
+  /** Returns the value of the previous key until that of a new key has loaded. */
+  keepsValue?: boolean;
+  /** For loads that scan: a pause of four times its duration follows each load. */
+  isCostly?: boolean;
 }
+
+const REST_FACTOR = 4;
 
 /** Runs one load at a time. A reload during a load follows it, so a slow load still completes. */
 function startLoading(
@@ -48,7 +54,7 @@ function startLoading(
 export function useResource<T>(
   key: string,
   load: (signal: AbortSignal) => Promise<T>,
-  { everyMs, revision }: Refresh,
+  { everyMs, revision, keepsValue, isCostly }: Refresh,
 ): Resource<T> {
   const empty = { key, value: null as T | null, error: null as Error | null };
   const [state, setState] = useState(empty);
@@ -59,6 +65,7 @@ export function useResource<T>(
     const { signal } = controller;
     let value: T | null = null;
     const update = async (): Promise<void> => {
+      const startedMs = performance.now();
       let error: Error | null = null;
       try {
         value = await load(signal);
@@ -66,11 +73,13 @@ export function useResource<T>(
         error = failure as Error;
       }
       if (!signal.aborted) setState({ key, value, error });
+      const restMs = REST_FACTOR * (performance.now() - startedMs);
+      if (isCostly) await new Promise((resolve) => setTimeout(resolve, restMs));
     };
     reload.current = startLoading(update, signal, everyMs);
     return () => controller.abort();
   }, [key, everyMs]);
-  return { ...(state.key === key ? state : empty), reload: () => reload.current?.() };
+  return { ...(state.key === key || keepsValue ? state : empty), reload: () => reload.current?.() };
 }
 
 export function useApi<T>(route: string, query: Query, refresh: Refresh = {}): Resource<T> {

@@ -1,76 +1,44 @@
 // Drives the built console in Chromium against a real ensemble.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
-import { after, afterEach, before, test } from 'node:test';
-import { parseArgs } from 'node:util';
+import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { connect, Mutex, Perm } from '../../dist/client.js';
 import { projectRoot } from '../lib/servers.mjs';
 import { eventually, pauseMs } from '../lib/waiting.mjs';
-import { launchBrowser, openPage } from './browser.mjs';
-import { createEnsemble, populate, startTraffic } from './site.mjs';
+import { editingTests } from './editing.mjs';
+import {
+  button,
+  card,
+  dialog,
+  ensemble,
+  enter,
+  jobCount,
+  link,
+  openZnode,
+  options,
+  page,
+  response,
+  screenshot,
+  see,
+  serverId,
+  stopTraffic,
+  stored,
+  submit,
+  urls,
+  zk,
+} from './fixture.mjs';
 
-const { values: options } = parseArgs({
-  options: { children: { type: 'string', default: '5000' }, screenshots: { type: 'string' } },
-});
-const jobCount = Number(options.children);
-const { ensemble, urls } = await createEnsemble(2);
-let browser, page, problems, response, zk, serverId, stopTraffic;
-
-const button = (name, scope = page) => scope.getByRole('button', { name, exact: true });
-const link = (name) => page.getByRole('link', { name, exact: true }).first();
-const card = (name) => page.getByRole('region', { name });
-const dialog = () => page.getByRole('dialog');
-const see = (text, scope = page) => scope.getByText(text).first().waitFor();
-const stored = async (path) => Buffer.from((await zk.getData(path)).data);
-
-async function enter(label, text) {
-  await page.getByLabel(label).fill(text);
-  await page.keyboard.press('Enter');
-}
-
-async function submit(action) {
-  await button(action, dialog()).click();
-  await page.locator('dialog').waitFor({ state: 'detached' });
-}
-
-async function openZnode(path) {
-  await link('Tree').click();
-  await enter('Search names', path);
-}
-
-async function screenshot(name, colorScheme = 'light') {
-  if (options.screenshots === undefined) return;
-  await page.emulateMedia({ colorScheme });
-  await page.screenshot({ path: `${options.screenshots}/${name}.png`, animations: 'disabled' });
-}
-
-before(async () => {
-  browser = await launchBrowser();
-  await ensemble.startAll();
-  [serverId] = await ensemble.followers();
-  zk = await connect(`127.0.0.1:${ensemble.port(serverId)}`, { sessionTimeoutMs: 40_000 });
-  await populate(zk, jobCount);
-  stopTraffic = startTraffic(zk);
-  ({ page, problems, response } = await openPage(browser, urls.get(serverId)));
-});
-
-afterEach(async () => {
-  // A dialog left open by a failed test would block the others.
-  await page.keyboard.press('Escape');
-  assert.deepEqual(problems.splice(0), []);
-});
-
-after(async () => {
-  await Promise.allSettled([stopTraffic?.(), zk?.close(), browser?.close()]);
-  await ensemble.stopAll();
-  ensemble.removeFiles();
-});
-
-test('is under 200 kB compressed and has a strict content security policy', () => {
+test('loads under 60 kB compressed, 200 kB more for the editor, and has a strict policy', async () => {
   const folder = `${projectRoot}/dist/console`;
-  const files = readdirSync(folder).map((name) => gzipSync(readFileSync(`${folder}/${name}`)));
-  assert.ok(Buffer.concat(files).length < 200_000);
+  const sizeOf = (isEditor) =>
+    readdirSync(folder)
+      .filter((name) => name.startsWith('code-editor') === isEditor)
+      .reduce((sum, name) => sum + gzipSync(readFileSync(`${folder}/${name}`)).length, 0);
+  assert.ok(sizeOf(false) < 60_000);
+  assert.ok(sizeOf(true) < 200_000);
+  const loaded = await page.evaluate(() => performance.getEntries().map(({ name }) => name));
+  assert.doesNotMatch(String(loaded), /code-editor/);
   const policy = response.headers()['content-security-policy'];
   assert.match(policy, /default-src 'self'.*frame-ancestors 'none'/);
   assert.doesNotMatch(policy, /unsafe|\*/);
@@ -84,7 +52,6 @@ test('browses by keyboard, and shows JSON, text and hex', async () => {
   await link('checkout').waitFor();
   for (const key of ['ArrowDown', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
   await see('"replicas": 6');
-  await screenshot('tree');
   await button('Text').press('Space');
   await see('"replicas":6');
   await button('Hex').press('Space');
@@ -97,9 +64,11 @@ test('pages, filters and searches a large parent', async () => {
   await jobs.first().waitFor();
   const first = await jobs.allTextContents();
   await button('Next').click();
-  await see('Page 2');
-  await jobs.first().waitFor();
-  assert.equal(new Set([...first, ...(await jobs.allTextContents())]).size, 200);
+  await see('101–200 of');
+  assert.deepEqual(
+    [...first, ...(await jobs.allTextContents())],
+    Array.from({ length: 200 }, (_, index) => `job-${index}`),
+  );
   await screenshot('children', 'dark');
   const last = `job-${jobCount - 1}`;
   await enter('Filter children', last);
@@ -118,8 +87,8 @@ test('updates live, and does not overwrite a concurrent change', async () => {
   await see('theirs');
   await button('Save').click();
   await see('Another client changed');
-  await screenshot('conflict');
-  assert.equal(await dialog().getByRole('textbox').inputValue(), 'mine');
+  await see('theirs', dialog().locator('.cm-deletedChunk'));
+  assert.deepEqual(await dialog().locator('.cm-line').allTextContents(), ['mine']);
   assert.equal(String(await stored('/config/banner')), 'theirs\r\n');
   await submit('Cancel');
   await button('Edit data').click();
@@ -203,6 +172,25 @@ test('ranks the busiest and the largest paths', async () => {
   await see('/config/model', top('Most data'));
   await see('/jobs', top('Most children'));
   await screenshot('paths', 'dark');
+});
+
+editingTests();
+
+test('shows the server and address of a session on another server', async () => {
+  const otherId = (serverId % 3) + 1;
+  const other = await connect(`127.0.0.1:${ensemble.port(otherId)}`);
+  try {
+    await link('Sessions').click();
+    const id = `0x${other.sessionId.toString(16)}`;
+    await page
+      .getByRole('row', { name: new RegExp(`${id} Server ${otherId} 127.0.0.1:\\d+`) })
+      .waitFor();
+    await link(id).click();
+    await see(`Server ${otherId}`, card(`Session ${id}`));
+    await screenshot('remote-session');
+  } finally {
+    await other.close();
+  }
 });
 
 test('shows the members and charts', async () => {

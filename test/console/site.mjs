@@ -57,3 +57,32 @@ export function startTraffic(zk) {
     return running;
   };
 }
+
+const TOPICS = ['audit', 'billing', 'clicks', 'orders', 'users'];
+
+/** 250 topics, created out of order, as Kafka stores them. */
+export async function populateKafka(zk) {
+  await zk.createRecursive('/kafka/brokers/topics');
+  const state = '{"controller_epoch":3,"leader":1,"version":1,"leader_epoch":7,"isr":[1,2,3]}';
+  const topic =
+    '{"version":3,"partitions":{"0":[1,2,3],"1":[2,3,1]},"topic_id":"q1Sh-9_ISia_zwGINzRvyQ"}';
+  await Promise.all(
+    Array.from({ length: 250 }, (_, index) => {
+      const path = `/kafka/brokers/topics/${TOPICS[index % 5]}-${(index * 7) % 250}`;
+      return zk.create(path, topic).then(async () => {
+        await zk.createRecursive(`${path}/partitions/0/state`, state);
+        await zk.createRecursive(`${path}/partitions/1/state`, state);
+      });
+    }),
+  );
+  await zk.createRecursive('/kafka/brokers/ids/1', '{"host":"kafka-1"}', { mode: 'ephemeral' });
+}
+
+export async function populateDubbo(zk) {
+  const service = 'org.example.shop.OrderService';
+  for (const host of [2, 10, 9]) {
+    const url = `dubbo://10.0.3.${host}:20880/${service}?anyhost=true&application=orders&interface=${service}&methods=create,cancel&side=provider&version=1.${host}.0`;
+    const path = `/dubbo/${service}/providers/${encodeURIComponent(url)}`;
+    await zk.createRecursive(path, `10.0.3.${host}`, { mode: 'ephemeral' });
+  }
+}

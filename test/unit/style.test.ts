@@ -172,9 +172,10 @@ describe('style', () => {
   it('imports its own modules at the top of a file', () => {
     // With one import() of a module, the bundler makes that one and all it needs functions that run
     // on demand. Their constants are variables then, and writes took 5 to 11 % more of the processor.
-    // entry/http.ts is exempt: it is a separate bundle.
+    // entry/http.ts is exempt: it is a separate bundle. So is the console, which runs in a browser.
     const offenders = sources.filter(
-      ({ text, isTest }) => !isTest && /(?<!typeof )\bimport\(\s*'\.(?!\/http\.ts')/.test(text),
+      ({ text, isTest, folder }) =>
+        !isTest && folder !== 'console' && /(?<!typeof )\bimport\(\s*'\.(?!\/http\.ts')/.test(text),
     );
     expect(offenders.map(({ name }) => name)).toEqual([]);
   });

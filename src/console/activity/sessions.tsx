@@ -17,16 +17,26 @@ import {
 const REFRESH = { everyMs: 3000 };
 
 /** The sessions of the JSON API have port 0. */
-function clientOf({ connection }: SessionSummary): string {
-  return connection?.address.replace(/:0$/, ' (HTTP)') ?? 'not on this server';
+function clientOf({ location }: SessionSummary): string {
+  return location?.address.replace(/:0$/, ' (HTTP)') ?? 'no connection found';
 }
 
-function Detail({ connection, timeoutMs, ephemerals, watches, truncated }: SessionDetail): VNode {
+function serverOf({ location, connection }: SessionSummary): string {
+  if (!location) return '–';
+  const { serverId, member } = location;
+  const name = serverId === null ? `Observer ${member.slice(0, 8)}` : `Server ${serverId}`;
+  return connection === null ? name : `${name} (this)`;
+}
+
+function Detail(session: SessionDetail): VNode {
+  const { connection, location, timeoutMs, ephemerals, watches, truncated } = session;
   const facts = {
     Timeout: formatDuration(timeoutMs),
-    ...(connection && {
-      Requests: formatCount(connection.requests),
-      Connected: formatTime(connection.establishedMs),
+    ...(location && {
+      Server: serverOf(session),
+      Client: clientOf(session),
+      Requests: formatCount(location.requests),
+      Connected: formatTime(location.establishedMs),
     }),
   };
   return (
@@ -52,14 +62,20 @@ function Detail({ connection, timeoutMs, ephemerals, watches, truncated }: Sessi
           </tr>
         ))}
       </Table>
-      {watches.length === 0 && <Note>No watches on this server that you may list.</Note>}
+      {watches.length === 0 && (
+        <Note>
+          {connection === null && location?.watches
+            ? `Open the console of ${serverOf(session)} to list its watches.`
+            : 'No watches that you may list.'}
+        </Note>
+      )}
       {truncated && <Note>These lists are truncated.</Note>}
     </>
   );
 }
 
 function SelectedSession({ id }: { id: string }): VNode {
-  const session = useApi<SessionDetail>('session', { id }, REFRESH);
+  const session = useApi<SessionDetail>('session', { id, locate: 'true' }, REFRESH);
   return (
     <Card title={`Session ${printable(id)}`}>
       <Loaded from={session}>{(detail) => <Detail {...detail} />}</Loaded>
@@ -68,15 +84,16 @@ function SelectedSession({ id }: { id: string }): VNode {
 }
 
 export function SessionsPage({ id }: { id: string | null }): VNode {
-  const { page, pager } = usePages<SessionSummary>('sessions', {}, REFRESH);
+  const { page, pager } = usePages<SessionSummary>('sessions', { locate: 'true' }, REFRESH);
   const row = (session: SessionSummary): VNode => (
     <tr key={session.id} aria-current={session.id === id}>
       <td>
         <SessionLink id={session.id} />
       </td>
+      <td>{serverOf(session)}</td>
       <td class="muted">{clientOf(session)}</td>
       <td>{formatCount(session.ephemeralCount)}</td>
-      <td>{session.connection === null ? '–' : formatCount(session.connection.watches)}</td>
+      <td>{session.location ? formatCount(session.location.watches) : '–'}</td>
     </tr>
   );
   return (
@@ -92,7 +109,7 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
               items.length === 0 ? (
                 <Note>No sessions.</Note>
               ) : (
-                <Table columns={['Session', 'Client', 'Ephemerals', 'Watches']}>
+                <Table columns={['Session', 'Server', 'Client', 'Ephemerals', 'Watches']}>
                   {items.map(row)}
                 </Table>
               )

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AclItem, NodeAcl } from '../../admin/http/api-types.ts';
 import { write } from '../api.ts';
-import { printable } from '../format.ts';
+import { printable, shortPath } from '../format.ts';
 import { Dialog } from '../ui/dialog.tsx';
 import { Button, Table } from '../ui/parts.tsx';
 import type { EditProps } from './dialogs.tsx';
@@ -54,7 +54,9 @@ function EntryFields({
       />
       <input
         aria-label="Identity"
-        placeholder="Identity"
+        placeholder={item.scheme === 'digest' ? 'user:password' : 'Identity'}
+        autocomplete="off"
+        spellcheck={false}
         value={item.id}
         onInput={({ currentTarget }) => onReplace({ ...item, id: currentTarget.value })}
       />
@@ -75,33 +77,56 @@ function EntryFields({
   );
 }
 
+export function AclFields({
+  acl,
+  onChange,
+}: {
+  acl: AclItem[];
+  onChange: (acl: AclItem[]) => void;
+}): VNode {
+  return (
+    <>
+      {acl.map((item, index) => (
+        <EntryFields
+          key={index}
+          item={item}
+          onReplace={(...items) => onChange(acl.toSpliced(index, 1, ...items))}
+        />
+      ))}
+      <Button onClick={() => onChange([...acl, { scheme: 'auth', id: '', perms: 'cdrwa' }])}>
+        Add entry
+      </Button>
+      <small>
+        Schemes: world, digest, ip, sasl, x509, and auth for the user who is logged in.
+        {acl.some(({ scheme }) => scheme === 'digest') &&
+          ' A digest identity is user:password or user:hash. Only the hash is stored.'}
+      </small>
+    </>
+  );
+}
+
+export function NoAdminWarning({ acl }: { acl: AclItem[] }): VNode | null {
+  if (acl.some(({ perms }) => perms.includes('a'))) return null;
+  return (
+    <p class="alert warning">
+      No entry grants admin, so only the super user can change this ACL again.
+    </p>
+  );
+}
+
 export function EditAcl({ node, onClose }: EditProps<NodeAcl>): VNode {
   const [acl, setAcl] = useState(node.acl);
   const save = (): Promise<void> =>
     write('PUT', 'acl', { path: node.path }, { acl, version: node.stat.aversion });
   return (
     <Dialog
-      title={`ACL of ${printable(node.path)}`}
+      title={`ACL of ${shortPath(node.path)}`}
       action="Save"
       onSubmit={save}
       onClose={onClose}
     >
-      {acl.map((item, index) => (
-        <EntryFields
-          key={index}
-          item={item}
-          onReplace={(...items) => setAcl(acl.toSpliced(index, 1, ...items))}
-        />
-      ))}
-      <Button onClick={() => setAcl([...acl, { scheme: 'auth', id: '', perms: 'cdrwa' }])}>
-        Add entry
-      </Button>
-      <small>Schemes: world, digest, ip, sasl, x509, and auth for the user who is logged in.</small>
-      {!acl.some(({ perms }) => perms.includes('a')) && (
-        <p class="alert warning">
-          No entry grants admin, so only the super user can change this ACL again.
-        </p>
-      )}
+      <AclFields acl={acl} onChange={setAcl} />
+      <NoAdminWarning acl={acl} />
     </Dialog>
   );
 }

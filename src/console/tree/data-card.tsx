@@ -1,8 +1,10 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { decodeText, fromBase64, hexDump, indentJson, type JsonToken } from '../data.ts';
+import { decodeText, hexDump, indentJson, type JsonToken } from '../data.ts';
 import { formatBytes } from '../format.ts';
+import { isGzip } from '../gzip.ts';
 import { Button, Card, Note } from '../ui/parts.tsx';
+import type { Content, Notation } from './content.ts';
 
 const VIEWS = ['Text', 'JSON', 'Hex'] as const;
 type View = (typeof VIEWS)[number];
@@ -32,15 +34,16 @@ function present(
 }
 
 export function DataCard({
-  data,
+  node: { data, stored, expanded },
   onEdit,
 }: {
-  data: string | null;
-  onEdit: (asHex: boolean) => void;
+  node: Content;
+  onEdit: (notation: Notation) => void;
 }): VNode {
   const [chosen, setChosen] = useState<View | null>(null);
   const [showsAll, setShowsAll] = useState(false);
-  const bytes = useMemo(() => fromBase64(data ?? ''), [data]);
+  const [showsStored, setShowsStored] = useState(false);
+  const bytes = useMemo(() => (showsStored ? stored : (expanded ?? stored)), [data, showsStored]);
   const isPreview = bytes.length > PREVIEW_BYTES && !showsAll && chosen !== 'JSON';
   const { view, content } = useMemo(
     () => present(isPreview ? bytes.subarray(0, PREVIEW_BYTES) : bytes, chosen),
@@ -48,6 +51,20 @@ export function DataCard({
   );
   const actions = (
     <>
+      {expanded !== null && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={!showsStored}
+            onChange={() => {
+              setShowsStored(!showsStored);
+              setChosen(null);
+            }}
+          />
+          Decompress gzip ({formatBytes(stored.length)} → {formatBytes(expanded.length)})
+        </label>
+      )}
+      {expanded === null && isGzip(stored) && <small>gzip, but corrupt or over 16 MB</small>}
       {isPreview && (
         <Button onClick={() => setShowsAll(true)}>Show all {formatBytes(bytes.length)}</Button>
       )}
@@ -58,7 +75,11 @@ export function DataCard({
           </Button>
         ))}
       </div>
-      <Button onClick={() => onEdit(view === 'Hex')}>Edit data</Button>
+      <Button
+        onClick={() => onEdit({ asHex: view === 'Hex', isGzip: expanded !== null && !showsStored })}
+      >
+        Edit data
+      </Button>
     </>
   );
   return (

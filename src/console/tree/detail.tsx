@@ -2,13 +2,19 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { NodeAcl, NodeStat, Znode } from '../../admin/http/api-types.ts';
 import { hasCode } from '../api.ts';
-import { formatBytes, formatCount, formatTime, printable } from '../format.ts';
-import { useApi } from '../resource.ts';
+import { formatBytes, formatCount, formatTime, shortName } from '../format.ts';
+import { useApi, useResource } from '../resource.ts';
 import { linkTo } from '../route.ts';
+import { SubtreeAcl } from '../subtree/acl.tsx';
+import { DeleteSubtree } from '../subtree/delete.tsx';
+import { CopyOrMove, Export, Import } from '../subtree/transfer.tsx';
 import { Button, Card, Facts, Loaded, SessionLink } from '../ui/parts.tsx';
 import { AclTable, EditAcl } from './acl.tsx';
+import { loadContent } from './content.ts';
 import { DataCard } from './data-card.tsx';
-import { CreateChild, DeleteNode, EditData } from './dialogs.tsx';
+import { CreateChild, DeleteNode } from './dialogs.tsx';
+import { EditData } from './edit-data.tsx';
+import { NameCard } from './name-card.tsx';
 
 function Breadcrumbs({ path }: { path: string }): VNode {
   const names = path.split('/').slice(1);
@@ -16,7 +22,7 @@ function Breadcrumbs({ path }: { path: string }): VNode {
     <nav class="breadcrumbs" aria-label="Path">
       {names.map((name, index) => (
         <a key={index} href={linkTo('tree', `/${names.slice(0, index + 1).join('/')}`)}>
-          /{printable(name)}
+          /{shortName(name)}
         </a>
       ))}
     </nav>
@@ -45,6 +51,42 @@ function StatCard({ stat }: { stat: NodeStat }): VNode {
   );
 }
 
+function Actions(props: {
+  path: string;
+  /** Null unless the znode is readable. */
+  node: Znode | null;
+  isMissing: boolean;
+  open: (dialog: VNode) => void;
+  onClose: () => void;
+}): VNode {
+  const { path, node, isMissing, open, onClose } = props;
+  const target = { node: { path }, onClose };
+  const isFixed = node === null || path === '/';
+  const deletion =
+    node?.stat.numChildren === 0 ? (
+      <DeleteNode node={node} onClose={onClose} />
+    ) : (
+      <DeleteSubtree {...target} />
+    );
+  const actions: [label: string, isDisabled: boolean, dialog: VNode][] = [
+    ['New child', isMissing, <CreateChild key="create" {...target} />],
+    ['Copy', node === null, <CopyOrMove key="copy" {...target} isMove={false} />],
+    ['Move', isFixed, <CopyOrMove key="move" {...target} isMove />],
+    ['Export', node === null, <Export key="export" {...target} />],
+    ['Import', false, <Import key="import" onClose={onClose} />],
+    ['Delete', isFixed, deletion],
+  ];
+  return (
+    <div class="actions">
+      {actions.map(([label, isDisabled, dialog]) => (
+        <Button key={label} disabled={isDisabled} onClick={() => open(dialog)}>
+          {label}
+        </Button>
+      ))}
+    </div>
+  );
+}
+
 export function Detail({
   path,
   revision,
@@ -56,7 +98,7 @@ export function Detail({
 }): VNode {
   // Also polls, because a change of the ACL triggers no watch.
   const refresh = { revision, everyMs: 10_000 };
-  const znode = useApi<Znode>('node', { path }, refresh);
+  const znode = useResource(path, (signal) => loadContent(path, signal), refresh);
   const acl = useApi<NodeAcl>('acl', { path }, refresh);
   // Holding the element fixes its props, so live updates cannot advance the expected version.
   const [dialog, setDialog] = useState<VNode | null>(null);
@@ -71,28 +113,22 @@ export function Detail({
     <div class="stack">
       <header class="page-header">
         <Breadcrumbs path={path} />
-        <div class="actions">
-          <Button
-            disabled={isMissing}
-            onClick={() => setDialog(<CreateChild node={{ path }} onClose={onClose} />)}
-          >
-            New child
-          </Button>
-          <Button
-            disabled={current === null || path === '/'}
-            onClick={() => setDialog(<DeleteNode node={current!} onClose={onClose} />)}
-          >
-            Delete
-          </Button>
-        </div>
+        <Actions
+          path={path}
+          node={current}
+          isMissing={isMissing}
+          open={setDialog}
+          onClose={onClose}
+        />
       </header>
+      <NameCard path={path} />
       <Loaded from={znode}>
         {(node) => (
           <>
             <DataCard
-              data={node.data}
-              onEdit={(asHex) =>
-                setDialog(<EditData node={node} asHex={asHex} onClose={onClose} />)
+              node={node}
+              onEdit={(notation) =>
+                setDialog(<EditData node={node} {...notation} onClose={onClose} />)
               }
             />
             <StatCard stat={node.stat} />
@@ -103,9 +139,18 @@ export function Detail({
         <Card
           title="ACL"
           actions={
-            <Button onClick={() => setDialog(<EditAcl node={currentAcl} onClose={onClose} />)}>
-              Edit ACL
-            </Button>
+            <>
+              {currentAcl.stat.numChildren > 0 && (
+                <Button
+                  onClick={() => setDialog(<SubtreeAcl node={currentAcl} onClose={onClose} />)}
+                >
+                  Edit for subtree
+                </Button>
+              )}
+              <Button onClick={() => setDialog(<EditAcl node={currentAcl} onClose={onClose} />)}>
+                Edit ACL
+              </Button>
+            </>
           }
         >
           <AclTable acl={currentAcl.acl} />

@@ -1,12 +1,16 @@
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import type { Entry } from '../../admin/http/api-types.ts';
-import { formatCount, printable } from '../format.ts';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Entry, NodeAcl } from '../../admin/http/api-types.ts';
+import { decodeName } from '../../admin/http/names.ts';
+import { hasCode } from '../api.ts';
+import { formatCount, printable, shortName } from '../format.ts';
+import { useApi } from '../resource.ts';
 import { linkTo } from '../route.ts';
 import { Icon } from '../ui/icon.tsx';
-import { usePages } from '../ui/paging.tsx';
 import { Failure, Note } from '../ui/parts.tsx';
-import { parentOf } from './paths.ts';
+import { useChildren } from './children.tsx';
+import { childOf, childTowards, nameOf, parentOf } from './paths.ts';
+import { reveal, revealStart } from './scroll.ts';
 import { SearchBox } from './search.tsx';
 
 interface Selection {
@@ -15,32 +19,48 @@ interface Selection {
   revision: number;
 }
 
-const collator = new Intl.Collator('en', { numeric: true });
-
 function Branch({ path, ...selection }: Selection & { path: string }): VNode {
   const [filter, setFilter] = useState('');
+  const wanted = childTowards(path, selection.selected);
   const isAffected = path === selection.selected || path === parentOf(selection.selected);
-  // A filter scans all children, which is too expensive to repeat.
-  const refresh =
-    filter === '' ? { everyMs: 5000, revision: isAffected ? selection.revision : 0 } : {};
-  const { page, pager } = usePages<Entry>('children', { path, q: filter }, refresh);
-  const entries = page.value?.items.toSorted((a, b) => collator.compare(a.name, b.name));
+  const refresh = { everyMs: 5000, revision: isAffected ? selection.revision : 0 };
+  const branch = useRef<HTMLDivElement>(null);
+  const showStart = (): void => revealStart(branch.current!);
+  const { entries, error, pager } = useChildren(path, filter, wanted, refresh, showStart);
+  useEffect(() => {
+    if (filter !== '') showStart();
+  }, [filter]);
+  const isLoaded = entries !== null || error !== null;
+  const isOffPage = isLoaded && wanted !== null && !entries?.some(({ name }) => name === wanted);
   return (
-    <div class="branch">
+    <div class="branch" ref={branch}>
+      {isOffPage && <Pinned key={wanted} path={childOf(path, wanted)} {...selection} />}
       {(pager !== null || filter !== '') && (
-        <SearchBox label="Filter children" onSearch={setFilter} />
+        <div class="controls">
+          <SearchBox label="Filter children" onSearch={setFilter} />
+          {pager}
+        </div>
       )}
-      {pager}
-      <Failure error={page.error} />
-      {filter !== '' && page.error === null && !entries?.length && (
-        <Note>{entries ? 'No names match.' : 'Searching…'}</Note>
-      )}
+      <Failure error={error} />
+      {!isLoaded && <small class="loading">Loading…</small>}
+      {filter !== '' && entries?.length === 0 && <Note>No names match.</Note>}
       <ul>
         {entries?.map((entry) => (
           <Item key={entry.path} entry={entry} {...selection} />
         ))}
       </ul>
     </div>
+  );
+}
+
+/** Keeps the selection in the tree while its parent shows another page, or cannot be listed. */
+function Pinned({ path, ...selection }: Selection & { path: string }): VNode | null {
+  const { value, error } = useApi<NodeAcl>('acl', { path }, { revision: selection.revision });
+  if (error === null ? value === null : !hasCode(error, 'noAuth')) return null;
+  return (
+    <ul class="pinned">
+      <Item entry={{ name: nameOf(path), path, stat: value?.stat ?? null }} {...selection} />
+    </ul>
   );
 }
 
@@ -63,12 +83,14 @@ function Item({ entry: { name, path, stat }, ...selection }: Selection & { entry
   const { selected } = selection;
   const isRoot = path === '/';
   const containsSelection = isRoot || `${selected}/`.startsWith(`${path}/`);
+  const row = useRef<HTMLDivElement>(null);
   const [isOpen, setOpen] = useState(containsSelection);
   useEffect(() => {
     if (containsSelection) setOpen(true);
+    if (path === selected) reveal(row.current!);
   }, [selected]);
   const count = stat?.numChildren ?? 0;
-  const isParent = isRoot || count > 0;
+  const isParent = isRoot || count > 0 || (stat === null && containsSelection && path !== selected);
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.altKey || event.metaKey) return;
     const toggles = isParent && event.key === (isOpen ? 'ArrowLeft' : 'ArrowRight');
@@ -77,7 +99,7 @@ function Item({ entry: { name, path, stat }, ...selection }: Selection & { entry
   };
   return (
     <li>
-      <div class="row">
+      <div class="row" ref={row}>
         {isParent ? (
           <button
             type="button"
@@ -93,13 +115,14 @@ function Item({ entry: { name, path, stat }, ...selection }: Selection & { entry
         )}
         <a
           href={linkTo('tree', path)}
+          class={decodeName(name) === name ? undefined : 'decoded'}
           title={printable(path)}
           tabIndex={isRoot || path === selected ? 0 : -1}
           aria-current={path === selected}
           aria-expanded={isParent ? isOpen : undefined}
           onKeyDown={onKeyDown}
         >
-          {printable(name)}
+          {shortName(name)}
         </a>
         {stat?.ephemeralOwner && <span class="tag">ephemeral</span>}
         {stat === null && !isRoot && <span class="tag">no access</span>}

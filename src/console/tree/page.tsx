@@ -29,7 +29,7 @@ export function TreePage({ path }: { path: string }): VNode {
             {search === '' ? (
               <Outline selected={path} revision={revision} />
             ) : (
-              <SearchResults text={search} />
+              <SearchResults text={search} selected={path} />
             )}
           </div>
         </nav>

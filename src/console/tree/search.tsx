@@ -23,7 +23,7 @@ export function SearchBox({
   );
 }
 
-export function SearchResults({ text }: { text: string }): VNode {
+export function SearchResults({ text, selected }: { text: string; selected: string }): VNode {
   const { page, pager } = usePages<Entry>('search', { path: '/', q: text }, {});
   return (
     <>
@@ -35,7 +35,7 @@ export function SearchResults({ text }: { text: string }): VNode {
           ) : (
             <ul class="results">
               {items.map(({ path }) => (
-                <li key={path}>
+                <li key={path} aria-current={path === selected}>
                   <PathLink path={path} />
                 </li>
               ))}

@@ -2,16 +2,37 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button, Failure, type Parent } from './parts.tsx';
 
+/** What `onSubmit` resolves to if the dialog has something more to show. */
+export const KEEP_OPEN = 'keep open';
+
+/** Returns the value of a named form field; empty for an unchecked box. */
+export type Fields = (name: string) => string;
+
 interface Props extends Parent {
   title: string;
   action: string;
+  /** The label of the closing button; null for none. */
+  cancel?: string | null;
+  isWide?: boolean;
+  /** Escape does not close the dialog then. */
+  hasDraft?: boolean;
   /** If it rejects, the dialog shows the error and keeps the input. */
-  onSubmit: (field: (name: string) => string) => Promise<void>;
+  onSubmit: (field: Fields) => Promise<unknown>;
   onClose: () => void;
 }
 
+// A submit can turn the button into Overwrite or Move, which a repeated input must not confirm.
+function ignoreDoubleClick(event: MouseEvent): void {
+  if (event.detail > 1) event.preventDefault();
+}
+
+function ignoreHeldEnter(event: KeyboardEvent): void {
+  if (event.repeat && event.key === 'Enter') event.preventDefault();
+}
+
 /** A modal form. The browser traps focus in it, and restores focus when it closes. */
-export function Dialog({ title, action, onSubmit, onClose, children }: Props): VNode {
+export function Dialog(props: Props): VNode {
+  const { title, action, cancel = 'Cancel', isWide, hasDraft, onSubmit, onClose, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<Error | null>(null);
   const [isBusy, setBusy] = useState(false);
@@ -22,20 +43,27 @@ export function Dialog({ title, action, onSubmit, onClose, children }: Props): V
     if (isBusy) return;
     const fields = new FormData(event.currentTarget as HTMLFormElement);
     setBusy(true);
-    onSubmit((name) => String(fields.get(name) ?? '')).then(close, (failure: Error) => {
-      setError(failure);
-      setBusy(false);
-    });
+    setError(null);
+    void onSubmit((name) => String(fields.get(name) ?? ''))
+      .then((outcome) => outcome === KEEP_OPEN || close(), setError)
+      .finally(() => setBusy(false));
   };
   return (
-    <dialog ref={dialog} onClose={onClose} aria-label={title}>
-      <form onSubmit={submit}>
+    <dialog
+      ref={dialog}
+      class={isWide ? 'wide' : undefined}
+      closedby={hasDraft ? 'none' : 'closerequest'}
+      onCancel={(event) => hasDraft && event.preventDefault()}
+      onClose={onClose}
+      aria-label={title}
+    >
+      <form onSubmit={submit} onKeyDown={ignoreHeldEnter}>
         <h2>{title}</h2>
         {children}
         <Failure error={error} />
         <footer class="actions">
-          <Button onClick={close}>Cancel</Button>
-          <button type="submit" class="primary" aria-disabled={isBusy}>
+          {cancel !== null && <Button onClick={close}>{cancel}</Button>}
+          <button type="submit" class="primary" aria-disabled={isBusy} onClick={ignoreDoubleClick}>
             {action}
           </button>
         </footer>

@@ -5,7 +5,7 @@ import { getPage, hasCode, type Query } from '../api.ts';
 import { type Refresh, type Resource, useResource } from '../resource.ts';
 import { Button } from './parts.tsx';
 
-const PAGE_SIZE = 100;
+export const PAGE_SIZE = 100;
 
 /** Holds one page at a time, so a list of any length costs the same to show and to refresh. */
 export function usePages<T>(

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { hasCode } from '../api.ts';
-import { printable } from '../format.ts';
+import { printable, shortPath } from '../format.ts';
 import type { Resource } from '../resource.ts';
 import { linkTo } from '../route.ts';
 
@@ -35,7 +35,7 @@ export function Card(props: Parent & { title: string; actions?: ComponentChildre
 }
 
 export function Button(
-  props: Parent & { onClick: () => void; disabled?: boolean; pressed?: boolean },
+  props: Parent & { onClick: () => void; disabled?: boolean; pressed?: boolean; label?: string },
 ): VNode {
   return (
     <button
@@ -43,9 +43,34 @@ export function Button(
       onClick={props.onClick}
       disabled={props.disabled}
       aria-pressed={props.pressed}
+      aria-label={props.label}
     >
       {props.children}
     </button>
+  );
+}
+
+/** A labelled select. `of` maps values to their texts, and the first is the default. */
+export function Choice(props: {
+  name: string;
+  label: string;
+  of: Record<string, string>;
+  onChange?: (value: string) => void;
+}): VNode {
+  return (
+    <label>
+      {props.label}
+      <select
+        name={props.name}
+        onInput={({ currentTarget }) => props.onChange?.(currentTarget.value)}
+      >
+        {Object.entries(props.of).map(([value, text]) => (
+          <option key={value} value={value}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }
 
@@ -92,8 +117,8 @@ export function Facts(props: {
 
 export function PathLink({ path }: { path: string }): VNode {
   return (
-    <a class="mono" href={linkTo('tree', path)}>
-      {printable(path)}
+    <a class="mono" href={linkTo('tree', path)} title={printable(path)}>
+      {shortPath(path)}
     </a>
   );
 }
@@ -112,7 +137,7 @@ const ADVICE = Object.entries({
   noAuth: 'Permission denied. Log in as a user who has access.',
   noNode: 'This znode does not exist.',
   nodeExists: 'A znode with this name already exists.',
-  notEmpty: 'This znode has children. Delete them first.',
+  notEmpty: 'This znode now has children. Cancel, and delete it again to count them.',
 });
 
 export function Failure({ error }: { error: Error | null }): VNode | null {
@@ -120,7 +145,7 @@ export function Failure({ error }: { error: Error | null }): VNode | null {
   const advice = ADVICE.find(([code]) => hasCode(error, code))?.[1];
   return (
     <p class="alert bad" role="alert" title={error.message}>
-      {advice ?? error.message}
+      {advice ?? printable(error.message)}
     </p>
   );
 }

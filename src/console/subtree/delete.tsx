@@ -1,0 +1,58 @@
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Deletion } from '../../admin/http/api-types.ts';
+import { formatBytes, plural, shortPath } from '../format.ts';
+import { linkTo } from '../route.ts';
+import type { EditProps } from '../tree/dialogs.tsx';
+import { parentOf } from '../tree/paths.ts';
+import { Dialog, KEEP_OPEN } from '../ui/dialog.tsx';
+import { Failure } from '../ui/parts.tsx';
+import { useJob } from './use-job.tsx';
+
+export function DeleteSubtree({ node: { path }, onClose }: EditProps<{ path: string }>): VNode {
+  const { run, progress } = useJob<Deletion>('delete');
+  const [counted, setCounted] = useState<Deletion | null>(null);
+  const [error, setError] = useState<Error | null>(null);
+  const count = (): Promise<void> => run({ path }, { dryRun: true }).then(setCounted);
+  useEffect(() => void count().catch(setError), []);
+  const submit = async (): Promise<typeof KEEP_OPEN | undefined> => {
+    setError(null);
+    if (counted === null) {
+      if (progress === null) await count();
+      return KEEP_OPEN;
+    }
+    // After a failure, the user confirms a new count.
+    await run({ path }, { znodes: counted.znodes }).finally(() => setCounted(null));
+    location.hash = linkTo('tree', parentOf(path));
+    return undefined;
+  };
+  return (
+    <Dialog
+      title={`Delete ${shortPath(path)} and its descendants?`}
+      action={counted === null ? 'Count' : `Delete ${plural(counted.znodes, 'znode')}`}
+      cancel={counted !== null && progress !== null ? 'Stop' : 'Cancel'}
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      {counted !== null && (
+        <>
+          <p>
+            The subtree has {plural(counted.znodes, 'znode')} with {formatBytes(counted.bytes)} of
+            data.
+          </p>
+          {counted.ephemerals > 0 && (
+            <p class="alert warning">
+              It includes {plural(counted.ephemerals, 'ephemeral znode')}. Their clients may
+              continue to act as lock holders or registered services.
+            </p>
+          )}
+          <label class="check">
+            <input type="checkbox" required />I understand that this cannot be undone
+          </label>
+        </>
+      )}
+      {progress}
+      <Failure error={error} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,88 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import type { PathList } from '../../admin/http/api-types.ts';
+import { plural, shortPath } from '../format.ts';
+import { Dialog, type Fields, KEEP_OPEN } from '../ui/dialog.tsx';
+import type { Parent } from '../ui/parts.tsx';
+
+interface Props<T> extends Parent {
+  title: string;
+  action: string;
+  progress: VNode | null;
+  /** Changes with input that fires no input event. */
+  inputKey?: string;
+  run: (field: Fields, dryRun: boolean) => Promise<T>;
+  report: (result: T) => ComponentChildren;
+  /** Gets the result, or null if the operation did not complete. */
+  onClose: (result: T | null) => void;
+}
+
+/** Shows a dry run of the current input before it offers the operation, and then its result. */
+export function PreviewDialog<T>(props: Props<T>): VNode {
+  const { title, action, progress, inputKey, run, report, onClose, children } = props;
+  const [edits, setEdits] = useState(0);
+  const key = `${edits} ${inputKey}`;
+  const [preview, setPreview] = useState<{ key: string; result: T } | null>(null);
+  const outcome = useRef<T | null>(null);
+  const isDone = outcome.current !== null;
+  const isPreviewed = preview?.key === key;
+  const submit = async (field: Fields): Promise<typeof KEEP_OPEN | undefined> => {
+    if (isDone) return undefined;
+    setPreview(null);
+    const result = await run(field, !isPreviewed);
+    if (isPreviewed) outcome.current = result;
+    setPreview({ key, result });
+    return KEEP_OPEN;
+  };
+  return (
+    <Dialog
+      title={title}
+      action={isDone ? 'Close' : isPreviewed ? action : 'Preview'}
+      cancel={isDone ? null : progress === null ? 'Cancel' : 'Stop'}
+      hasDraft={progress !== null}
+      onSubmit={submit}
+      onClose={() => onClose(outcome.current)}
+    >
+      <fieldset
+        class="plain"
+        disabled={isDone || progress !== null}
+        onInput={() => setEdits((count) => count + 1)}
+      >
+        {children}
+      </fieldset>
+      {progress}
+      {isPreviewed && (
+        <section class="report" aria-label="Report">
+          <b>{isDone ? 'Done' : 'Preview: nothing has been changed yet'}</b>
+          {report(preview.result)}
+        </section>
+      )}
+    </Dialog>
+  );
+}
+
+/** One line of a report, which expands to the paths. */
+export function Paths({
+  label,
+  of,
+  isWarning,
+}: {
+  label: string;
+  of: PathList;
+  isWarning?: boolean;
+}): VNode | null {
+  if (of.count === 0) return null;
+  return (
+    <details class={isWarning ? 'alert warning' : undefined}>
+      <summary>
+        {label}: {plural(of.count, 'znode')}
+      </summary>
+      <ul class="mono">
+        {of.paths.map((path) => (
+          <li key={path}>{shortPath(path)}</li>
+        ))}
+        {of.count > of.paths.length && <li>…</li>}
+      </ul>
+    </details>
+  );
+}

@@ -1,0 +1,164 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Transfer } from '../../admin/http/api-types.ts';
+import { download } from '../api.ts';
+import { plural, shortPath } from '../format.ts';
+import { linkTo } from '../route.ts';
+import type { EditProps } from '../tree/dialogs.tsx';
+import { nameOf } from '../tree/paths.ts';
+import { Dialog, type Fields } from '../ui/dialog.tsx';
+import { Choice } from '../ui/parts.tsx';
+import { Paths, PreviewDialog } from './preview-dialog.tsx';
+import { useJob } from './use-job.tsx';
+
+type Props = EditProps<{ path: string }>;
+
+const EXISTING_FOR_MOVE = {
+  refuse: 'Refuse',
+  merge: 'Add missing znodes; refuse if others differ',
+  overwrite: 'Add missing znodes; overwrite those that differ',
+};
+const EXISTING = { ...EXISTING_FOR_MOVE, skip: 'Add missing znodes; keep those that differ' };
+const EPHEMERALS = { skip: 'Leave them out', persist: 'Copy them as persistent znodes' };
+const EPHEMERALS_FOR_MOVE = {
+  refuse: 'Refuse',
+  leave: 'Leave them in the source, with their ancestors',
+};
+/** The server's limit. A browser reports the refusal of a running upload as a lost connection. */
+const FILE_BYTES_MAX = 32 * 2 ** 20;
+
+function Choices({ isMove }: { isMove: boolean }): VNode {
+  return (
+    <>
+      <Choice
+        name="existing"
+        label="If the destination exists"
+        of={isMove ? EXISTING_FOR_MOVE : EXISTING}
+      />
+      <Choice
+        name="ephemerals"
+        label="Ephemeral znodes"
+        of={isMove ? EPHEMERALS_FOR_MOVE : EPHEMERALS}
+      />
+      <label class="check">
+        <input type="checkbox" name="acl" defaultChecked />
+        Keep ACLs; otherwise new znodes are open to anyone
+      </label>
+    </>
+  );
+}
+
+function choicesOf(field: Fields): { existing: string; ephemerals: string; acl: boolean } {
+  return { existing: field('existing'), ephemerals: field('ephemerals'), acl: field('acl') !== '' };
+}
+
+function report(result: Transfer): VNode {
+  return (
+    <>
+      <p>
+        Destination: <code>{shortPath(result.path)}</code>
+      </p>
+      <Paths label="Created" of={result.created} />
+      <Paths label="Overwritten" of={result.updated} isWarning />
+      {result.unchanged > 0 && <p>Already equal: {plural(result.unchanged, 'znode')}</p>}
+      {result.deleted > 0 && <p>Deleted from the source: {plural(result.deleted, 'znode')}</p>}
+      <Paths label="Different, and kept" of={result.skipped} />
+      <Paths label="Ephemeral, and left out" of={result.skippedEphemerals} />
+      <Paths
+        label="Sequence counter lower than the copied names"
+        of={result.lowCounters}
+        isWarning
+      />
+      <Paths
+        label="Changed by another client, and still in the source"
+        of={result.kept}
+        isWarning
+      />
+    </>
+  );
+}
+
+function showDestination(result: Transfer | null, onClose: () => void): void {
+  onClose();
+  if (result !== null) location.hash = linkTo('tree', result.path);
+}
+
+export function CopyOrMove({
+  node: { path },
+  isMove,
+  onClose,
+}: Props & { isMove: boolean }): VNode {
+  const action = isMove ? 'Move' : 'Copy';
+  const { run, progress } = useJob<Transfer>(action.toLowerCase());
+  return (
+    <PreviewDialog
+      title={`${action} ${shortPath(path)}`}
+      action={action}
+      progress={progress}
+      run={(field, dryRun) => run({ path }, { to: field('to'), ...choicesOf(field), dryRun })}
+      report={report}
+      onClose={(result) => showDestination(result, onClose)}
+    >
+      <label>
+        New path
+        <input name="to" required autocomplete="off" spellcheck={false} defaultValue={path} />
+      </label>
+      <Choices isMove={isMove} />
+    </PreviewDialog>
+  );
+}
+
+export function Import({ onClose }: Pick<Props, 'onClose'>): VNode {
+  const [file, setFile] = useState<File | null>(null);
+  const { run, progress } = useJob<Transfer>('import');
+  const load = async (field: Fields, dryRun: boolean): Promise<Transfer> => {
+    if (file!.size > FILE_BYTES_MAX) throw new Error('The file exceeds 32 MiB. Use quoll load.');
+    return run({ path: field('to'), ...choicesOf(field), dryRun }, file!);
+  };
+  return (
+    <PreviewDialog
+      title="Import a subtree"
+      action="Import"
+      progress={progress}
+      run={load}
+      report={report}
+      onClose={(result) => showDestination(result, onClose)}
+    >
+      <label>
+        File from Export or quoll dump
+        <input
+          type="file"
+          required
+          onInput={({ currentTarget }) => setFile(currentTarget.files?.[0] ?? null)}
+        />
+      </label>
+      <label>
+        Path for the file's root
+        <input name="to" autocomplete="off" spellcheck={false} placeholder="Its original path" />
+      </label>
+      <Choices isMove={false} />
+    </PreviewDialog>
+  );
+}
+
+export function Export({ node: { path }, onClose }: Props): VNode {
+  const save = async (field: Fields): Promise<void> => {
+    const href = URL.createObjectURL(
+      await download('subtree/export', { path, acl: field('acl') !== '' }),
+    );
+    const name = `${nameOf(path).slice(0, 100) || 'root'}.json`;
+    Object.assign(document.createElement('a'), { href, download: name }).click();
+    URL.revokeObjectURL(href);
+  };
+  return (
+    <Dialog title={`Export ${shortPath(path)}`} action="Download" onSubmit={save} onClose={onClose}>
+      <p class="muted">
+        Saves this znode and its descendants as a JSON file for Import or <code>quoll load</code>.
+      </p>
+      <label class="check">
+        <input type="checkbox" name="acl" defaultChecked />
+        Include ACLs, with their password hashes
+      </label>
+    </Dialog>
+  );
+}

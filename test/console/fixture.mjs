@@ -1,0 +1,64 @@
+// The ensemble, client and page that the console's tests share.
+import assert from 'node:assert/strict';
+import { after, afterEach, before } from 'node:test';
+import { parseArgs } from 'node:util';
+import { connect } from '../../dist/client.js';
+import { launchBrowser, openPage } from './browser.mjs';
+import { createEnsemble, populate, startTraffic } from './site.mjs';
+
+export const { values: options } = parseArgs({
+  options: { children: { type: 'string', default: '5000' }, screenshots: { type: 'string' } },
+});
+export const jobCount = Number(options.children);
+export const { ensemble, urls } = await createEnsemble(2);
+export let browser, page, problems, response, zk, serverId, stopTraffic;
+
+export const button = (name, scope = page) => scope.getByRole('button', { name, exact: true });
+export const link = (name) => page.getByRole('link', { name, exact: true }).first();
+export const card = (name) => page.getByRole('region', { name });
+export const dialog = () => page.getByRole('dialog');
+export const see = (text, scope = page) => scope.getByText(text).first().waitFor();
+export const stored = async (path) => Buffer.from((await zk.getData(path)).data);
+
+export async function enter(label, text) {
+  await page.getByLabel(label).fill(text);
+  await page.keyboard.press('Enter');
+}
+
+export async function submit(action) {
+  await button(action, dialog()).click();
+  await page.locator('dialog').waitFor({ state: 'detached' });
+}
+
+export async function openZnode(path) {
+  await link('Tree').click();
+  await enter('Search names', path);
+}
+
+export async function screenshot(name, colorScheme = 'light') {
+  if (options.screenshots === undefined) return;
+  await page.emulateMedia({ colorScheme });
+  await page.screenshot({ path: `${options.screenshots}/${name}.png`, animations: 'disabled' });
+}
+
+before(async () => {
+  browser = await launchBrowser();
+  await ensemble.startAll();
+  [serverId] = await ensemble.followers();
+  zk = await connect(`127.0.0.1:${ensemble.port(serverId)}`, { sessionTimeoutMs: 40_000 });
+  await populate(zk, jobCount);
+  stopTraffic = startTraffic(zk);
+  ({ page, problems, response } = await openPage(browser, urls.get(serverId)));
+});
+
+afterEach(async () => {
+  // A dialog left open by a failed test would block the others.
+  await page.evaluate(() => document.querySelector('dialog')?.close());
+  assert.deepEqual(problems.splice(0), []);
+});
+
+after(async () => {
+  await Promise.allSettled([stopTraffic?.(), zk?.close(), browser?.close()]);
+  await ensemble.stopAll();
+  ensemble.removeFiles();
+});
