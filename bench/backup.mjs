@@ -2,8 +2,8 @@
 // Usage: node bench/backup.mjs [--znodes 1000000] [--runs 3] [--from follower|leader]
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
+import { quoll } from '../test/lib/commands.mjs';
 import { Ensemble } from '../test/lib/ensemble.mjs';
-import { quoll } from '../test/lib/take-over.mjs';
 import { pauseMs } from '../test/lib/waiting.mjs';
 import { DATA, fill } from './fill.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';

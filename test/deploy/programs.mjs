@@ -1,11 +1,11 @@
 // Runs external programs with a minimal environment, so that the caller's kubeconfig, proxies and
 // ZOO_* variables have no effect.
-import { execFile, spawn } from 'node:child_process';
+
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { launch, outputOf } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 export const scratch = scratchDirectory('deploy');
@@ -20,22 +20,18 @@ const baseEnv = { HOME: scratch, PATH: [...folders, process.env.PATH].join(':') 
 /** Resolves with standard output. A rejection has `code`, `stdout` and `stderr`. */
 export async function run([program, ...args], env = {}) {
   try {
-    return (await promisify(execFile)(program, args, { env: { ...baseEnv, ...env } })).stdout;
+    return await outputOf(program, args, { env: { ...baseEnv, ...env } });
   } catch (error) {
-    error.message += error.code === 'ENOENT' ? '; run sh test/deploy/install.sh' : error.stdout;
+    if (error.code === 'ENOENT') error.message += 'run sh test/deploy/install.sh';
     throw error;
   }
 }
 
 const running = new Set();
-process.once('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
-});
 
-export function start(name, [program, ...args], env = {}) {
-  const log = openSync(join(scratch, `${name}.log`), 'a');
-  const child = spawn(program, args, { env: { ...baseEnv, ...env }, stdio: ['ignore', log, log] });
-  closeSync(log);
+export function start(name, command, env = {}) {
+  const logPath = join(scratch, `${name}.log`);
+  const child = launch(command, { logPath, env: { ...baseEnv, ...env } });
   running.add(child);
   child.once('exit', () => running.delete(child));
   return child;

@@ -1,14 +1,15 @@
 // Bits flip while the server is down: damage in the log must be named and refused, damage in the
 // newest snapshot costs a warning and a longer start, never data.
-import { spawnSync } from 'node:child_process';
+
 import { cpSync, lstatSync, readFileSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { Random } from '../durability/lib/random.mjs';
-import { projectRoot } from '../lib/servers.mjs';
+import { runQuoll } from '../lib/commands.mjs';
+import { waitFor } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { contentEnd, filesIn, flipBit } from './lib/flip.mjs';
 import { Ledger } from './lib/ledger.mjs';
-import { eventually, Place } from './lib/place.mjs';
+import { Place } from './lib/place.mjs';
 
 const flips = 8;
 const snapshotLimitKb = 256;
@@ -25,7 +26,7 @@ async function filledPlace(name, binary, settings, enoughWrites) {
   await place.start();
   await ledger.prepare();
   await ledger.start();
-  await eventually(() => ledger.ackedCount >= enoughWrites, 30_000);
+  await waitFor(() => ledger.ackedCount >= enoughWrites, 30_000);
   await ledger.stop();
   await place.kill();
   copyFiles(place.dataDirectory, `${place.dataDirectory}.whole`);
@@ -41,7 +42,7 @@ function restore(place) {
 async function attempt(place) {
   const before = place.log.length;
   await place.start({ wait: false });
-  const isUp = await eventually(async () => {
+  const isUp = await waitFor(async () => {
     if (place.server.exit !== null) return true;
     const connection = await Connection.open(place.port).catch(() => null);
     connection?.drop();
@@ -50,14 +51,13 @@ async function attempt(place) {
   const { exit } = place.server;
   const said = () => place.log.slice(before);
   // Its lines come a little later than its readiness.
-  if (exit === null) await eventually(() => said().includes('"recovered"'), 10_000);
+  if (exit === null) await waitFor(() => said().includes('"recovered"'), 10_000);
   return { exit: isUp ? exit : 'silence', said: said() };
 }
 
-function runCheck(binary, args) {
-  const command = [resolve(projectRoot, binary), 'check', ...args];
-  const { status, stdout, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' });
-  return { status, text: stdout + stderr };
+async function runCheck(binary, args) {
+  const { code, stdout, stderr } = await runQuoll(['check', ...args], { binary });
+  return { status: code, text: stdout + stderr };
 }
 
 /** A flip anywhere before the last write is damage for certain; there the server must not start. */
@@ -94,8 +94,8 @@ async function logDamage(report, binary, random) {
 
 async function acceptLoss(report, binary, place, { segment, end }) {
   flipBit(segment, end, 3);
-  const seen = runCheck(binary, [place.dataDirectory]);
-  const cut = runCheck(binary, ['--accept-loss', place.dataDirectory]);
+  const seen = await runCheck(binary, [place.dataDirectory]);
+  const cut = await runCheck(binary, ['--accept-loss', place.dataDirectory]);
   const { exit } = await attempt(place);
   report.check('quoll check finds it, --accept-loss cuts it, and the server starts', [
     seen.status === 3 && seen.text.includes(segment) ? null : `check: ${seen.status} ${seen.text}`,

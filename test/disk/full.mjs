@@ -1,9 +1,11 @@
 // The disk is full: writes are refused, reads go on, sessions live, and all is well again once
 // there is space. The disk is a small tmpfs of the test's own.
+
 import { fourLetterWord } from '../lib/servers.mjs';
+import { pauseMs, waitFor } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { Ledger } from './lib/ledger.mjs';
-import { eventually, Place, pauseMs } from './lib/place.mjs';
+import { Place } from './lib/place.mjs';
 import { SmallDisk } from './lib/small-disk.mjs';
 
 /** Together with what the server lays out ahead it leaves some 25 MB for the log. */
@@ -57,7 +59,7 @@ class Scenario {
     this.ledger.forgetRefusals();
     const before = this.ledger.ackedCount;
     await this.ledger.start({ stopAtRefusal: true });
-    const isRefused = await eventually(() => this.ledger.isRefusedByAll, 60_000);
+    const isRefused = await waitFor(() => this.ledger.isRefusedByAll, 60_000);
     const isSettled = await this.ledger.stop();
     const { ackedCount, refusalCodes } = this.ledger;
     const free = this.disk.freeMegabytes;
@@ -98,7 +100,7 @@ class Scenario {
   async comesBack(name) {
     this.disk.makeSpace();
     const started = performance.now();
-    const isBack = await eventually(async () => {
+    const isBack = await waitFor(async () => {
       const reply = await this.reader.write({ kind: 'set', path: '/', data: 'x', version: -1 });
       return reply.err === 0;
     }, 10_000);
@@ -106,7 +108,7 @@ class Scenario {
     this.ledger.forgetRefusals();
     const before = this.ledger.ackedCount;
     await this.ledger.start();
-    await eventually(() => this.ledger.ackedCount > before + 100, 10_000);
+    await waitFor(() => this.ledger.ackedCount > before + 100, 10_000);
     await this.ledger.stop();
     this.report.check(`${name}: writes come back when there is space`, [
       isBack ? null : 'still refused after 10 s',
@@ -122,7 +124,7 @@ class Scenario {
     await this.place.kill();
     this.idler.stop();
     await this.place.start({ wait: false });
-    const isServing = await eventually(async () => {
+    const isServing = await waitFor(async () => {
       this.reader = await Connection.open(this.place.port).catch(() => null);
       return this.reader !== null;
     }, 15_000);

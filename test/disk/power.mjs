@@ -1,11 +1,13 @@
 // The power goes, again and again, on a disk that keeps what was synced and little else: every
 // acknowledged write must be there afterwards. The same without forceSync must lose something, or
 // the test proves nothing.
+
 import { Random } from '../durability/lib/random.mjs';
 import { sequenceRoot, sharedRoot, Worker } from '../durability/lib/worker.mjs';
+import { pauseMs } from '../lib/waiting.mjs';
 import { Connection, Flag } from '../lib/wire.mjs';
 import { compileShim, Device } from './lib/device.mjs';
-import { Place, pauseMs } from './lib/place.mjs';
+import { Place } from './lib/place.mjs';
 
 const workerCount = 4;
 const controlRounds = 6;

@@ -1,6 +1,7 @@
 // Kills the server under load, again and again, and checks that it has lost nothing it promised.
 //   node test/durability/kill.mjs [--rounds N] [--seed N] [--workers N] [--peer quoll|zookeeper]
 //        [--binary FILE]
+
 import { mkdirSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -11,6 +12,7 @@ import {
   startServer,
   writeConfig,
 } from '../lib/servers.mjs';
+import { pauseMs } from '../lib/waiting.mjs';
 import { Connection, Flag } from '../lib/wire.mjs';
 import { Random } from './lib/random.mjs';
 import { verifyShared } from './lib/shared.mjs';
@@ -31,10 +33,6 @@ const settings = { snapCount: 1000, snapSizeLimitInKb: 512, preAllocSize: 256 };
 
 function print(line) {
   writeSync(1, `${line}\n`);
-}
-
-function pauseMs(milliseconds) {
-  return new Promise((done) => setTimeout(done, milliseconds));
 }
 
 class Rounds {

@@ -1,6 +1,7 @@
 // A throw-away Kerberos realm on loopback, with Debian's krb5-kdc and krb5-admin-server.
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { launch } from './commands.mjs';
 import { freePort } from './servers.mjs';
 import { eventually } from './waiting.mjs';
 
@@ -13,9 +14,7 @@ export class Kdc {
     kdc.#run('/usr/sbin/kdb5_util', 'create', '-s', '-P', 'throwaway');
     const probe = ['-kt', kdc.keytab('probe', 'probe'), '-c', 'MEMORY:probe', 'probe'];
     const { env } = kdc;
-    const child = spawn('/usr/sbin/krb5kdc', ['-n'], { env, stdio: 'ignore' });
-    process.once('exit', () => child.kill('SIGKILL'));
-    child.unref();
+    launch(['/usr/sbin/krb5kdc', '-n'], { env, stdio: 'ignore' }).unref();
     await eventually('the KDC answers', () => spawnSync('kinit', probe, { env }).status === 0);
     return kdc;
   }

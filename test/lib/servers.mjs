@@ -1,10 +1,11 @@
 // Starts the server under test, Quoll or Apache ZooKeeper, with the same zoo.cfg, on a free
 // loopback port. See test/README.md.
-import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { buildRelease, projectRoot } from './builds.mjs';
+import { launch } from './commands.mjs';
 import { classPath, zookeeperClassPath } from './jars.mjs';
 import { pauseMs } from './waiting.mjs';
 import { Connection } from './wire.mjs';
@@ -148,11 +149,6 @@ async function waitUntilServing(server, timeoutMs) {
   throw new Error(`the ${server.kind} server did not start (${why}). Its log ends:\n${log}`);
 }
 
-const children = new Set();
-process.once('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
-});
-
 class Server {
   constructor(kind, port, logPath, child) {
     this.kind = kind;
@@ -194,12 +190,8 @@ class Server {
 export async function startServer(kind, configPath, port, options = {}) {
   const { env, wrapper = [], logPath = `${configPath}.out`, wait = true } = options;
   const { startTimeoutMs = 60_000 } = options;
-  const [program, ...args] = [...wrapper, ...(await commandLine(kind, configPath, options))];
-  const log = openSync(logPath, 'a');
-  const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: projectRoot, env });
-  children.add(child);
-  child.once('exit', () => children.delete(child));
-  closeSync(log);
+  const command = [...wrapper, ...(await commandLine(kind, configPath, options))];
+  const child = launch(command, { logPath, cwd: projectRoot, env });
   const server = new Server(kind, port, logPath, child);
   if (wait) await waitUntilServing(server, startTimeoutMs);
   return server;

@@ -1,14 +1,9 @@
 // Three ZooKeeper servers, and the commands with which an operator replaces them by Quoll.
-import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { promisify } from 'node:util';
-import { freePort, projectRoot, startServer, writeConfig } from './servers.mjs';
-import { eventually } from './waiting.mjs';
 
-export async function quoll(args, options) {
-  const program = `${projectRoot}/dist/quoll.cjs`;
-  return (await promisify(execFile)(process.execPath, [program, ...args], options)).stdout;
-}
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { quoll } from './commands.mjs';
+import { freePort, startServer, writeConfig } from './servers.mjs';
+import { eventually } from './waiting.mjs';
 
 export class TakeOver {
   /** `settings(machine)` adds to zoo.cfg. Both servers get `flags`; only ZooKeeper gets `jvm`. */

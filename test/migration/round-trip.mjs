@@ -1,11 +1,11 @@
 // Real ZooKeepers write data directories under load. Each is imported, served and changed by Quoll,
 // exported, and served by ZooKeeper again, with equal trees and a session that survives.
+
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { promisify } from 'node:util';
+import { quoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import {
   fourLetterWord,
@@ -28,11 +28,6 @@ const CASES = [
   { from: '3.8', back: '3.9.5', codec: 'gz' },
   { from: '3.9.5', back: '3.8', codec: 'snappy' },
 ];
-
-async function quoll(...args) {
-  const program = join(projectRoot, 'dist/quoll.cjs');
-  return (await promisify(execFile)(process.execPath, [program, ...args])).stdout;
-}
 
 async function start(t, kind, directory, settings = {}) {
   const port = await freePort();
@@ -113,7 +108,7 @@ async function importOlderSnapshots(source, verdict) {
   assert(names.length > 1, 'ZooKeeper took no snapshot under load');
   for (const name of names) {
     rmSync(join(directory, name));
-    assert.match(await quoll('import', join(source, 'zoo.cfg'), '--dry-run'), verdict);
+    assert.match(await quoll(['import', join(source, 'zoo.cfg'), '--dry-run']), verdict);
   }
 }
 
@@ -135,17 +130,20 @@ async function standalone(t, { from, back, codec, isExtended = true }) {
   const before = await treeOf(zookeeper.port);
   await zookeeper.stop(0);
 
-  const report = await quoll('import', config, '--into', join(middle, 'data'));
+  const report = await quoll(['import', config, '--into', join(middle, 'data')]);
   assert.match(report, new RegExp(`snapshot\\.[0-9a-f]{2,}${codec ? `\\.${codec}` : ''}\n`));
-  assert.match(await quoll('log', config, '--path', '/early/queue'), /delete \S+0001 cause=multi/);
+  assert.match(
+    await quoll(['log', config, '--path', '/early/queue']),
+    /delete \S+0001 cause=multi/,
+  );
   await importOlderSnapshots(source, codec ? /verified at zxid/ : /not verified/);
-  await quoll('import', config, '--into', join(replayed, 'data'));
+  await quoll(['import', config, '--into', join(replayed, 'data')]);
   await assertServes((await start(t, 'quoll', replayed)).port, before, session);
   const server = await start(t, 'quoll', middle);
   await assertServes(server.port, before, session);
   const after = await useQuoll(server.port, isExtended);
 
-  const exportIt = () => quoll('export', join(middle, 'data'), '--into', join(target, 'data'));
+  const exportIt = () => quoll(['export', join(middle, 'data'), '--into', join(target, 'data')]);
   await assert.rejects(exportIt(), /locked/);
   if (codec) await assert.rejects(start(t, `zookeeper-${back}`, target), /exited: code 1/);
   await server.stop(0);
@@ -154,7 +152,7 @@ async function standalone(t, { from, back, codec, isExtended = true }) {
   await assertServes(returned.port, after, session);
   assert.match(await fourLetterWord(returned.port, 'mntr'), /digest_mismatches_count\t0/);
   await returned.stop();
-  assert.match(await quoll('import', join(target, 'data'), '--dry-run'), /verified at zxid/);
+  assert.match(await quoll(['import', join(target, 'data'), '--dry-run']), /verified at zxid/);
   t.after(() => rmSync(root, { recursive: true, force: true, maxRetries: 3 }));
 }
 
@@ -167,7 +165,7 @@ async function replicated(t) {
     await Promise.all(ensemble.runningIds.map((id) => ensemble.kill(id)));
     for (const data of ensemble.ids.map(dataOf)) {
       renameSync(data, `${data}-${command}`);
-      await quoll(command, `${data}-${command}`, '--into', data);
+      await quoll([command, `${data}-${command}`, '--into', data]);
     }
   };
   await ensemble.startAll();
@@ -183,7 +181,7 @@ async function replicated(t) {
   const leader = await ensemble.leader();
   const after = await useQuoll(ensemble.port(leader));
   assert.match(
-    await quoll('log', dataOf(leader), '--path', '/quoll'),
+    await quoll(['log', dataOf(leader), '--path', '/quoll']),
     /deleteContainer \/quoll\/ttl-short/,
   );
 

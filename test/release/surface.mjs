@@ -1,19 +1,15 @@
 // The public surface of a build as a flat table, and the rules by which it may change.
-import { execFile } from 'node:child_process';
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'yaml';
+import { runQuoll } from '../lib/commands.mjs';
 import { declarationsOf } from './declarations.mjs';
 
 /** Runs a `quoll` command to its end. Returns `{ code, stdout, stderr }`. */
 export function quoll({ root, binary }, ...args) {
-  return new Promise((done) => {
-    const options = { cwd: root, env: {}, timeout: 50_000, killSignal: 'SIGKILL' };
-    execFile(process.execPath, [binary, ...args], options, (error, stdout, stderr) =>
-      done({ code: error === null ? 0 : error.code, stdout, stderr }),
-    );
-  });
+  return runQuoll(args, { binary, cwd: root, env: {}, timeout: 50_000 });
 }
 
 function valuesOf(name, value) {

@@ -1,12 +1,12 @@
 // Real clients, a KDC and Kafka against secured servers. INTEROP_MATCH=TEXT selects checks.
+
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { connect } from '../../dist/client.js';
 import { startServer as startEmbedded } from '../../dist/server.js';
 import { check, runAll } from '../interop/lib/checks.mjs';
-import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { scratchDirectory } from '../lib/builds.mjs';
+import { quoll } from '../lib/commands.mjs';
 import { Kdc, kerberosSection, realm } from '../lib/kdc.mjs';
 import { SecuredKafka } from '../lib/secured-kafka.mjs';
 import { SecuredSite, saslPassword, storePassword } from '../lib/secured-site.mjs';
@@ -132,7 +132,7 @@ check('an embedded server maps the principal of kazoo', async () => {
 check('a command takes a key store and SASL credentials from variables', async () => {
   const server = await digest();
   const replace = (password) => {
-    const args = ['dist/quoll.cjs', 'replace', '2', '--server', `127.0.0.1:${server.securePort}`];
+    const args = ['replace', '2', '--server', `127.0.0.1:${server.securePort}`];
     const env = {
       QUOLL_TLS_CA: site.path('ca.pem'),
       QUOLL_TLS_CERT: site.path('server.jks'),
@@ -140,7 +140,7 @@ check('a command takes a key store and SASL credentials from variables', async (
       QUOLL_SASL_USER: 'bob',
       QUOLL_SASL_PASSWORD: password,
     };
-    return promisify(execFile)(process.execPath, args, { cwd: projectRoot, env });
+    return quoll(args, { env });
   };
   await assert.rejects(replace('wrong'), /authentication failed with the SASL credentials/);
   await assert.rejects(replace(saslPassword), /not part of an ensemble|only the super user/);

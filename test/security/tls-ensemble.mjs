@@ -1,20 +1,21 @@
 // Tests the built package, which loads its certificate libraries on demand: `quoll ensemble --tls`
 // with a dynamic observer, and `quoll/server` with PKCS#12 stores in both module formats.
+
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { connect } from '../../dist/client.js';
 import * as esm from '../../dist/server.js';
+import { launch } from '../lib/commands.mjs';
 import { fourLetterWord, freePort, projectRoot } from '../lib/servers.mjs';
 
 const directory = mkdtempSync(`${tmpdir()}/quoll-tls-`);
 const certs = `${directory}/certs`;
 const port = await freePort();
 const args = ['ensemble', '--tls', '--dir', directory, '--client-port-base', String(port)];
-const ensemble = spawn(process.execPath, [`${projectRoot}/dist/quoll.cjs`, ...args]);
+const ensemble = launch([process.execPath, `${projectRoot}/dist/quoll.cjs`, ...args]);
 const exited = once(ensemble, 'exit');
 let log = '';
 ensemble.stderr.on('data', (text) => {

@@ -6,16 +6,8 @@ import { parseArgs } from 'node:util';
 import { Report } from '../disk/lib/report.mjs';
 import { Random } from '../durability/lib/random.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
-import {
-  deleteBelow,
-  Glutton,
-  pauseMs,
-  root,
-  Tally,
-  Visitor,
-  Watcher,
-  Writer,
-} from './lib/actors.mjs';
+import { pauseMs } from '../lib/waiting.mjs';
+import { deleteBelow, Glutton, root, Tally, Visitor, Watcher, Writer } from './lib/actors.mjs';
 import { Client } from './lib/client.mjs';
 import { growth, sample } from './lib/samples.mjs';
 

@@ -1,10 +1,12 @@
 // A dynamic observer and a backup right after a preloaded take-over, while the servers' only
 // snapshot is the one with a trailer.
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
+import { quoll } from '../lib/commands.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
-import { keepWriting, quoll, TakeOver } from '../lib/take-over.mjs';
+import { keepWriting, TakeOver } from '../lib/take-over.mjs';
 
 const directory = `${projectRoot}/.tmp/take-over/copies`;
 

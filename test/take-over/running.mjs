@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
+import { quoll } from '../lib/commands.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
-import { quoll } from '../lib/take-over.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const directory = `${projectRoot}/.tmp/take-over/running`;

@@ -1,21 +1,9 @@
 // A server with a directory of its own, started and ended as a test wants it.
+
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort, projectRoot, startServer, writeConfig } from '../../lib/servers.mjs';
-
-export function pauseMs(milliseconds) {
-  return new Promise((done) => setTimeout(done, milliseconds));
-}
-
-/** Waits until `condition` holds; false when it never does. */
-export async function eventually(condition, limitMs) {
-  const deadline = performance.now() + limitMs;
-  while (performance.now() < deadline) {
-    if (await condition()) return true;
-    await pauseMs(20);
-  }
-  return false;
-}
+import { waitFor } from '../../lib/waiting.mjs';
 
 export class Place {
   server = null;
@@ -61,7 +49,7 @@ export class Place {
 
   /** How the server ended by itself: `code 3`, `SIGKILL`; null if it did not within the time. */
   async ended(limitMs) {
-    await eventually(() => this.server.exit !== null, limitMs);
+    await waitFor(() => this.server.exit !== null, limitMs);
     return this.server.exit;
   }
 

@@ -4,24 +4,13 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
+export { eventually } from '../../lib/waiting.mjs';
+
 const checkLimitMs = 90_000;
 const checks = [];
 
 export function check(name, body) {
   checks.push({ name, body });
-}
-
-export function pauseMs(milliseconds) {
-  return new Promise((done) => setTimeout(done, milliseconds));
-}
-
-export async function eventually(what, condition, limitMs = 20_000) {
-  const deadline = Date.now() + limitMs;
-  while (Date.now() < deadline) {
-    if (await condition()) return;
-    await pauseMs(10);
-  }
-  throw new Error(`never happened within ${limitMs} ms: ${what}`);
 }
 
 /** Sends one command to the runner's proxy, and waits until it is done. */

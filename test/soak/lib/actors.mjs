@@ -1,15 +1,12 @@
 // What keeps the server busy: each actor loops until it is told to stop, at a pace of its own, and
 // keeps the size of what it leaves in the server stationary.
+import { pauseMs } from '../../lib/waiting.mjs';
 import { Client, Code, WatchMode } from './client.mjs';
 
 export const root = '/soak';
 const nodesMax = 300;
 const watchesPerRound = 40;
 const churnTimeoutMs = 1000;
-
-export function pauseMs(milliseconds) {
-  return new Promise((done) => setTimeout(done, milliseconds));
-}
 
 /** Counts what the actors did, and keeps errors that nobody expects. */
 export class Tally {
