@@ -36,10 +36,16 @@ export type Encodable<A> =
 
 /** A codec for JSON of a type that nobody checks: use it where you alone write the znode. */
 export function json<T>(): Codec<T> {
-  return {
-    encode: toJson,
-    decode: (bytes) => JSON.parse(text.decode(bytes)) as T,
-  };
+  return { encode: toJson, decode: fromJson };
+}
+
+export function isJson(as: As | undefined): boolean {
+  if (typeof as !== 'object') return as === 'json';
+  return as.encode === toJson && as.decode === fromJson;
+}
+
+function fromJson<T>(bytes: Uint8Array): T {
+  return JSON.parse(text.decode(bytes)) as T;
 }
 
 const text = new TextDecoder();

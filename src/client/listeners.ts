@@ -14,9 +14,14 @@ export class Listeners<T> {
 
   /** One that throws does not keep the others from being told: its error is uncaught, later. */
   tell(value: T): void {
+    this.tellEach(() => value);
+  }
+
+  /** Like `tell`, with a new value for each listener, so that none can modify that of the next. */
+  tellEach(make: () => T): void {
     for (const listener of [...this.listeners]) {
       try {
-        listener(value);
+        listener(make());
       } catch (error) {
         queueMicrotask(() => {
           throw error;

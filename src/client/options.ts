@@ -18,11 +18,13 @@ export interface Rule {
 
 export type Rules = Readonly<Record<string, Rule>>;
 
+type WarningHandler = (message: string, code: string) => void;
+
 const INVALID = Symbol('invalid');
 /** Bounds the memory used when a program passes data as options. */
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
-let warn = (message: string): void => console.warn(`quoll: ${message}`);
+let warn: WarningHandler = (message) => console.warn(`quoll: ${message}`);
 
 const BOOLEANS = new Map<string, boolean | undefined>([
   ...['true', '1', 'yes', 'on'].map((word) => [word, true] as const),
@@ -182,16 +184,22 @@ function describe(name: string, value: unknown): string {
 
 function warnOfUnknown(subject: string, key: string, rules: Rules): void {
   const problem = `${subject}: unknown option ${JSON.stringify(key)} is ignored`;
-  if (warned.has(problem) || warned.size >= WARNINGS_MAX) return;
-  warned.add(problem);
+  if (warned.has(problem)) return;
   const similar = Object.keys(rules).find((name) =>
     name.toLowerCase().startsWith(key.toLowerCase()),
   );
   const message = similar === undefined ? problem : `${problem}; did you mean "${similar}"?`;
-  warn(message);
+  warnOnce('QUOLL_UNKNOWN_OPTION', message, problem);
+}
+
+/** Prints a warning, unless one with the same `key` has been printed. */
+export function warnOnce(code: string, message: string, key: string = message): void {
+  if (warned.has(key) || warned.size >= WARNINGS_MAX) return;
+  warned.add(key);
+  warn(message, code);
 }
 
 /** Lets a runtime's entry point send warnings somewhere other than the console. */
-export function setWarningHandler(handler: (message: string) => void): void {
+export function setWarningHandler(handler: WarningHandler): void {
   warn = handler;
 }

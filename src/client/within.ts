@@ -35,7 +35,7 @@ export function withOneDeadline(
   options: CallOptions = {},
 ): CallOptions {
   const { timeoutMs } = limitsOf(options);
-  if (timeoutMs === undefined) return options;
+  if (timeoutMs === undefined) return { ...options };
   const endMs = clock.monotonicMs() + timeoutMs;
   return {
     ...options,

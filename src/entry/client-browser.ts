@@ -99,6 +99,7 @@ export type { Grant, Holding } from '../recipes/grant.ts';
 export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
 export { LeaderLatch } from '../recipes/leader-latch.ts';
 export { LeaderSelector } from '../recipes/leader-selector.ts';
+export type { RecipeState } from '../recipes/lifecycle.ts';
 export { InvalidConfigError, LiveConfig, type LiveConfigOptions } from '../recipes/live-config.ts';
 export type { LiveMap } from '../recipes/live-map.ts';
 export type { Lock } from '../recipes/lock.ts';
@@ -139,3 +140,4 @@ export {
   weighted,
 } from '../recipes/strategies.ts';
 export type { Job, QueueOptions, WorkQueue } from '../recipes/work-queue.ts';
+export type { WriteGrant } from '../recipes/write-grant.ts';

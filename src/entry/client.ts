@@ -15,9 +15,7 @@ import { readTlsOption } from './client-tls.ts';
 export * from './client-browser.ts';
 export type { DialerTls as TlsOptions };
 
-setWarningHandler((message) =>
-  process.emitWarning(message, { type: 'QuollWarning', code: 'QUOLL_UNKNOWN_OPTION' }),
-);
+setWarningHandler((message, code) => process.emitWarning(message, { type: 'QuollWarning', code }));
 
 export interface ClientOptions extends CommonOptions {
   /** TLS to the servers' secure port; `true` trusts the default certificate authorities. */

@@ -13,8 +13,10 @@ import {
 import type { AclEntry } from '../client/reply.ts';
 import { withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
+import { bytesOf, codecOf, type Data, type Edit, isSameData, type RecipeCodec } from './codecs.ts';
+import { copyOf, isCopyable } from './copies.ts';
 import { withinLimits } from './deadline.ts';
-import { codecOf, numberArgument, recipeOptions } from './options.ts';
+import { numberArgument, recipeOptions } from './options.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
 import { acrossSessions } from './waiting.ts';
 
@@ -39,8 +41,8 @@ const CHANGED = [BadVersionError, NodeExistsError, NoNodeError];
 export class AtomicValue<T> {
   readonly path: string;
   protected readonly zk: Client;
-  protected readonly initial: T;
-  protected readonly codec: Codec<T>;
+  protected readonly codec: RecipeCodec<T>;
+  private readonly makeInitial: () => T;
   private readonly options: ValueOptions;
 
   /** It is `initial` as long as nobody has set it. */
@@ -48,32 +50,33 @@ export class AtomicValue<T> {
     this.zk = zk;
     this.path = path;
     this.codec = codecOf('AtomicValue', codec);
-    this.initial = initial;
+    this.makeInitial = copier(initial, this.codec);
     this.options = recipeOptions('AtomicValue', options, ['acl']);
   }
 
+  /** A new copy each time, because an update's callback may modify it. */
+  protected get initial(): T {
+    return this.makeInitial();
+  }
+
   async get(options?: CallOptions): Promise<Versioned<T>> {
-    try {
-      const { data, stat } = await this.zk.getData(this.path, { as: this.codec, ...options });
-      return { value: data, version: stat.version };
-    } catch (error) {
-      if (!(error instanceof NoNodeError)) throw error;
-      return { value: this.initial, version: NO_ZNODE };
-    }
+    const { value: data, version } = await this.stored(options);
+    return { value: this.decode(data), version };
   }
 
   /** Sets it, whatever it was. */
   async set(value: T, options: CallOptions = {}): Promise<void> {
-    const { zk, path, codec: as } = this;
+    const { zk, path } = this;
     const limits = withOneDeadline(zk, options);
+    const data = this.codec.encode(value);
     for (;;) {
       try {
-        await zk.setData(path, value, { as, ...limits });
+        await zk.setData(path, data, limits);
         return;
       } catch (error) {
         if (!(error instanceof NoNodeError)) throw error;
       }
-      if ((await this.write(value, NO_ZNODE, limits)) !== null) return;
+      if ((await this.write(data, NO_ZNODE, limits)) !== null) return;
     }
   }
 
@@ -90,14 +93,8 @@ export class AtomicValue<T> {
     // Without a version, setData would overwrite any value.
     const expected = numberArgument('compareAndSet', 'version', version);
     const limits = withOneDeadline(this.zk, options);
-    try {
-      return await this.write(value, expected, limits);
-    } catch (error) {
-      const isLoss = error instanceof ConnectionLossError || error instanceof SessionExpiredError;
-      if (!isLoss) throw error;
-      if (error.isOutcomeUnknown) await this.findOut(value, expected, error, limits);
-      return null;
-    }
+    const after = await this.swap(this.codec.encode(value), expected, limits);
+    return after === null ? null : { value, version: after };
   }
 
   /**
@@ -109,17 +106,20 @@ export class AtomicValue<T> {
     change: (value: T) => T | PromiseLike<T>,
     options: CallOptions = {},
   ): Promise<Versioned<T>> {
-    const { zk, path } = this;
+    const { zk, path, codec } = this;
     let isOutcomeUnknown = false;
     const late = (): ZooKeeperError =>
       errorOf({ code: Err.operationTimeout, operation: 'update', path, isOutcomeUnknown });
     const apply = async (signal: AbortSignal): Promise<Versioned<T>> => {
       for (;;) {
-        const { value, version } = await acrossSessions(() => this.get({ signal }));
-        const next = await awaitStep(zk, path, change(value), { signal });
+        const { value: stored, version } = await acrossSessions(() => this.stored({ signal }));
+        const edit: Edit<T> =
+          stored === null ? { value: this.initial, encode: codec.encode } : codec.edit(stored);
+        const value = await awaitStep(zk, path, change(edit.value), { signal });
+        const data = edit.encode(value);
         isOutcomeUnknown = true;
-        const after = await this.compareAndSet(version, next, { signal });
-        if (after !== null) return after;
+        const after = await this.swap(data, version, { signal });
+        if (after !== null) return { value, version: after };
         isOutcomeUnknown = false;
       }
     };
@@ -128,20 +128,41 @@ export class AtomicValue<T> {
     );
   }
 
-  private async write(
-    value: T,
-    version: number,
-    options: CallOptions,
-  ): Promise<Versioned<T> | null> {
-    const { zk, path, codec: as } = this;
+  protected decode(data: Uint8Array | null): T {
+    return data === null ? this.initial : this.codec.decode(data);
+  }
+
+  /** The data is null if there is no znode. */
+  protected async stored(options?: CallOptions): Promise<Versioned<Uint8Array | null>> {
     try {
-      if (version !== NO_ZNODE) {
-        const stat = await zk.setData(path, value, { as, version, ...options });
-        return { value, version: stat.version };
-      }
-      const how = { as, parents: 'container', ...this.options, ...options } as const;
-      await zk.createRecursive(path, value, how);
-      return { value, version: 0 };
+      const { data, stat } = await this.zk.getData(this.path, options);
+      return { value: data, version: stat.version };
+    } catch (error) {
+      if (!(error instanceof NoNodeError)) throw error;
+      return { value: null, version: NO_ZNODE };
+    }
+  }
+
+  /** Like `write`, but determines the outcome after a lost reply. */
+  private async swap(data: Data, version: number, limits: CallOptions): Promise<number | null> {
+    try {
+      return await this.write(data, version, limits);
+    } catch (error) {
+      const isLoss = error instanceof ConnectionLossError || error instanceof SessionExpiredError;
+      if (!isLoss) throw error;
+      if (error.isOutcomeUnknown) await this.findOut(data, version, error, limits);
+      return null;
+    }
+  }
+
+  /** Returns the new version, or null if the znode did not have `version`. */
+  private async write(data: Data, version: number, options: CallOptions): Promise<number | null> {
+    const { zk, path } = this;
+    try {
+      if (version !== NO_ZNODE)
+        return (await zk.setData(path, data, { version, ...options })).version;
+      await zk.createRecursive(path, data, { parents: 'container', ...this.options, ...options });
+      return 0;
     } catch (error) {
       // Whichever it is, it is not the version that it had to be.
       if (CHANGED.some((one) => error instanceof one)) return null;
@@ -154,17 +175,30 @@ export class AtomicValue<T> {
    * next version has other data; anything else can't be told from somebody's who wrote the same.
    */
   private async findOut(
-    value: T,
+    data: Data,
     version: number,
     doubt: ZooKeeperError,
     options: CallOptions,
   ): Promise<void> {
-    const { zk, path, codec } = this;
+    const { zk, path } = this;
     await acrossSessions(() => zk.sync(path, options));
-    const now = await acrossSessions(() => this.get(options));
+    const now = await acrossSessions(() => this.stored(options));
     if (now.version === version) return;
-    const [ours, theirs] = [codec.encode(value), codec.encode(now.value)];
-    if (now.version === version + 1 && String(ours) !== String(theirs)) return;
+    if (now.version === version + 1 && !isSameData(data, now.value ?? '')) return;
     throw doubt;
+  }
+}
+
+/** Returns a function that makes copies of `value` as it is now. */
+function copier<T>(value: T, codec: Codec<T>): () => T {
+  const kept = copyOf(value);
+  if (typeof value !== 'object' || value === null || isCopyable(value)) return () => copyOf(kept);
+  // Only the codec can copy an instance of a class, and only if it restores that class.
+  try {
+    const data = codec.encode(value);
+    const decode = (): T => codec.decode(bytesOf(data));
+    return decode() instanceof Object(value).constructor ? decode : () => value;
+  } catch {
+    return () => value;
   }
 }

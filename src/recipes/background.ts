@@ -2,7 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { ClosedError, SessionExpiredError } from '../client/errors.ts';
 import { Listeners } from '../client/listeners.ts';
-import { closedError, Lifecycle } from './lifecycle.ts';
+import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';
 import { pause } from './waiting.ts';
 
 /**
@@ -43,6 +43,10 @@ export class Background {
     this.step = step;
     this.undo = undo;
     this.lifecycle = new Lifecycle(zk, path, (stop) => this.begin(stop));
+  }
+
+  get state(): RecipeState {
+    return this.lifecycle.state;
   }
 
   /** Resolves when a step has called `up`. */

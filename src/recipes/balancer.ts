@@ -71,7 +71,8 @@ export class Balancer<P = unknown> {
     if (typeof options !== 'object')
       throw new TypeError('pick: options must be an object, such as { key }');
     const { key = '', except } = options;
-    const candidates = [...this.service.values()].filter(
+    const known = this.service.state === 'unstarted' ? [] : [...this.service.values()];
+    const candidates = known.filter(
       (one) => one.isEnabled && except?.has(one.id) !== true && this.filter(one),
     );
     if (candidates.length === 0) throw new NoInstanceError(this.service.path);

@@ -1,4 +1,5 @@
 import type { Client } from '../client/client.ts';
+import { ClosedError } from '../client/errors.ts';
 import { Background } from './background.ts';
 import { awaitTurn, type Contest } from './contender.ts';
 import { HeldNode } from './grant.ts';
@@ -6,15 +7,16 @@ import { HeldNode } from './grant.ts';
 /**
  * Stands for election, leads, and stands again, until it is closed. `lead` returns to give the
  * leadership up, and has to when the leadership's signal fires. It is up when it has
- * a place in the line.
+ * a place in the line. With `onFailure` the start does not fail: every error is reported and retried.
  */
 export function candidacy(
   zk: Client,
   contest: Contest,
   lead: (leadership: HeldNode) => Promise<void>,
+  onFailure?: (error: unknown) => void,
 ): Background {
   let last: HeldNode | null = null;
-  const background = new Background(zk, contest.directory, async () => {
+  const term = async (): Promise<void> => {
     const { closing } = background;
     // Where its release was refused, for lack of rights say, we would stand behind ourselves.
     await last?.release();
@@ -30,7 +32,21 @@ export function candidacy(
       revoke();
       await leadership.release();
     }
+  };
+  const background: Background = new Background(zk, contest.directory, async () => {
+    if (onFailure !== undefined) background.up();
+    try {
+      await term();
+    } catch (error) {
+      if (!background.closing.aborted && !(error instanceof ClosedError)) onFailure?.(error);
+      throw error;
+    }
   });
   const placed = { ...contest, onPlace: () => background.up() };
   return background;
+}
+
+/** Whether the signal caused the error. `fetch` throws its reason, most others an AbortError. */
+export function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  return aborted && (error === reason || (error instanceof Error && error.name === 'AbortError'));
 }

@@ -1,3 +1,5 @@
+import type { Guarded } from './copies.ts';
+
 /** What has happened to one key of a live map. */
 export type Change<V> =
   | { readonly type: 'added'; readonly key: string; readonly value: V; readonly before: undefined }
@@ -11,16 +13,15 @@ export type Change<V> =
 
 type Result<V> = IteratorResult<Change<V>, undefined>;
 
-/** Null: it is as it was. */
+/** The change between two entries; null if there is none. */
 export function changeOf<V>(
   key: string,
-  before: V | undefined,
-  value: V | undefined,
+  before: Guarded<V> | undefined,
+  now: Guarded<V> | undefined,
 ): Change<V> | null {
-  if (before === value) return null;
-  if (before === undefined) return { type: 'added', key, value: value as V, before: undefined };
-  if (value === undefined) return { type: 'removed', key, value: undefined, before };
-  return { type: 'changed', key, value, before };
+  if (before?.original === now?.original) return null;
+  const type = before === undefined ? 'added' : now === undefined ? 'removed' : 'changed';
+  return { type, key, value: now?.read(), before: before?.read() } as Change<V>;
 }
 
 /**
@@ -29,20 +30,20 @@ export function changeOf<V>(
  * knew to what the map has.
  */
 export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefined> {
-  private readonly map: ReadonlyMap<string, V>;
+  private readonly map: ReadonlyMap<string, Guarded<V>>;
   private readonly onClose: (queue: ChangeQueue<V>) => void;
   /** What was there before the first change that has not been taken, by key. */
-  private readonly pending = new Map<string, V | undefined>();
+  private readonly pending = new Map<string, Guarded<V> | undefined>();
   private readonly waiting: ((result: Result<V>) => void)[] = [];
   private isEnded = false;
 
-  constructor(map: ReadonlyMap<string, V>, onClose: (queue: ChangeQueue<V>) => void) {
+  constructor(map: ReadonlyMap<string, Guarded<V>>, onClose: (queue: ChangeQueue<V>) => void) {
     this.map = map;
     this.onClose = onClose;
   }
 
   /** The map has changed already. */
-  note({ key, before }: Change<V>): void {
+  note(key: string, before: Guarded<V> | undefined): void {
     if (!this.pending.has(key)) this.pending.set(key, before);
     if (this.waiting.length === 0) return;
     const change = this.take();

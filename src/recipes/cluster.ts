@@ -1,14 +1,17 @@
 import type { Client } from '../client/client.ts';
-import type { As, Encodable } from '../client/data.ts';
+import { type As, decodeBytes, type Encodable } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { Listeners } from '../client/listeners.ts';
+import type { NodeData } from '../client/reply.ts';
 import { withOneDeadline } from '../client/within.ts';
-import { Cache } from './cache.ts';
 import { awaitCleanup } from './deadline.ts';
+import { FollowedMap } from './followed-map.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
-import { LeaderLatch } from './leader-latch.ts';
+import { LATCH_NAMES, LeaderLatch } from './leader-latch.ts';
 import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
+import type { Subscription } from './subscription.ts';
+import { acrossSessions } from './waiting.ts';
 
 export interface JoinOptions extends CallOptions {
   /** False: it never leads. Default: true. */
@@ -21,15 +24,15 @@ export interface JoinOptions extends CallOptions {
  */
 export class Cluster<const A extends As = 'string'> extends Group<A> {
   /** Those that stand for election, in line. */
-  private readonly line: Cache<'string'>;
+  private readonly line: Candidates;
   private readonly leaderListeners: Listeners<string | null> = new Listeners();
 
   constructor(zk: Client, path: string, options: GroupOptions<A> = {}) {
     super(zk, childPath(path, 'members'), options);
-    this.line = new Cache(zk, childPath(path, 'leader'), { as: 'string', reach: 'children' });
+    this.line = new Candidates(zk, childPath(path, 'leader'));
     let told: string | null = null;
     this.line.onChange(() => {
-      const { leader } = this;
+      const { leader } = this.line;
       if (leader === told) return;
       told = leader;
       this.leaderListeners.tell(leader);
@@ -41,11 +44,9 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
    * know for certain: see {@link ClusterMember.election}.
    */
   get leader(): string | null {
-    let first: { readonly data: string; readonly stat: { readonly czxid: number } } | null = null;
-    for (const node of this.line.values()) {
-      if (first === null || node.stat.czxid < first.stat.czxid) first = node;
-    }
-    return first?.data ?? null;
+    // Listeners run during the initial load.
+    if (this.state !== 'starting') this.checkReadable();
+    return this.line.leader;
   }
 
   /** Calls back when another leads, or nobody; returns the way to stop. */
@@ -78,11 +79,46 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
     const election = new LeaderLatch(this.zk, this.line.path, { data: id, ...this.acl });
     try {
       if (stands) await election.start(limits);
+      await this.line.refresh(limits);
     } catch (error) {
+      election.close().catch(() => {});
       await member.leave(limits).catch(() => {});
       throw error;
     }
-    return new ClusterMember(this.zk, member, election);
+    return new ClusterMember(this.zk, member, election, this.subscription, this.line);
+  }
+}
+
+/** The znodes of a cluster's election, by path. The data of each is a member's id. */
+class Candidates extends FollowedMap<NodeData<string>> {
+  constructor(zk: Client, path: string) {
+    super(zk, path, {
+      reach: 'children',
+      isEphemeralOnly: true,
+      keyOf: (found) => (LATCH_NAMES.test(found) ? found : null),
+      valueOf: ({ data, stat }) => ({ data: decodeBytes(data, 'string') as string, stat }),
+    });
+  }
+
+  get leader(): string | null {
+    let first: NodeData<string> | null = null;
+    for (const { original } of this.content.values()) {
+      if (first === null || original.stat.czxid < first.stat.czxid) first = original;
+    }
+    return first?.data ?? null;
+  }
+
+  /** Waits until the map has every candidate that this client has created. */
+  async refresh(limits: CallOptions): Promise<void> {
+    if (this.state === 'unstarted') return;
+    const paths = await acrossSessions(() => this.zk.getEphemerals(`${this.path}/`, limits));
+    await Promise.all(paths.map((path) => this.subscription.caughtUp(path, 0, limits)));
+  }
+
+  /** Waits until the map no longer has the deleted znode of a member. */
+  async removed(id: string): Promise<void> {
+    const own = [...this.content].filter(([, { original }]) => original.data === id);
+    await Promise.all(own.map(([path]) => this.subscription.removed(path)));
   }
 }
 
@@ -93,17 +129,26 @@ export class ClusterMember<A extends As> extends Member<A> {
    * fires before another can (`leadership`), and waits for it (`leading`).
    */
   readonly election: LeaderLatch;
-  private readonly zk: Client;
+  private readonly line: Candidates;
 
-  constructor(zk: Client, member: Member<A>, election: LeaderLatch) {
-    super(member.id, member.node, member.as);
-    this.zk = zk;
+  constructor(
+    zk: Client,
+    member: Member<A>,
+    election: LeaderLatch,
+    group: Subscription,
+    line: Candidates,
+  ) {
+    super(zk, member.id, member.node, member.as, group);
+    this.line = line;
     this.election = election;
   }
 
   /** Gives up the leadership first, so that the next one leads at once. */
   override leave(options?: CallOptions): Promise<void> {
-    const left = this.election.close().then(() => super.leave());
+    const left = this.election
+      .close()
+      .then(() => super.leave())
+      .then(() => this.line.removed(this.id));
     return awaitCleanup(this.zk, 'leave', this.node.path, left, options);
   }
 }

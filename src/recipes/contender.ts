@@ -1,12 +1,12 @@
 import { assert } from '../base/assert.ts';
 import type { Client } from '../client/client.ts';
-import { NoNodeError, SessionExpiredError } from '../client/errors.ts';
+import { SessionExpiredError } from '../client/errors.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { unlessAborted } from '../client/within.ts';
 import { createOnce, discard, type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { inFrontOf, type LineNames } from './line.ts';
 import { childPath, nameOf } from './paths.ts';
-import { changeOf, persistently, UNLIMITED } from './waiting.ts';
+import { changeOf, childrenOf, persistently, UNLIMITED } from './waiting.ts';
 
 /**
  * Looks at the numbered names that are in the directory, our own among them. Null: it is our turn.
@@ -148,12 +148,7 @@ class Contender {
     return first?.includes(name) === true ? first : unlessAborted(this.list(), this.signal);
   }
 
-  private async list(): Promise<readonly string[]> {
-    try {
-      return await persistently(() => this.zk.getChildren(this.contest.directory, UNLIMITED));
-    } catch (error) {
-      if (error instanceof NoNodeError) return [];
-      throw error;
-    }
+  private list(): Promise<readonly string[]> {
+    return persistently(() => childrenOf(this.zk, this.contest.directory, UNLIMITED));
   }
 }

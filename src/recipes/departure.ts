@@ -10,7 +10,7 @@ import type { CreatedNode } from '../client/reply.ts';
 import type { Stat } from '../protocol/records.ts';
 import { removeEphemeral } from './ephemeral.ts';
 import { childPath, nameOf } from './paths.ts';
-import { acrossSessions, insistently, isSo, UNLIMITED } from './waiting.ts';
+import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from './waiting.ts';
 
 /** The znode by which those that wait before a double barrier are let in. */
 export const READY = 'ready';
@@ -70,14 +70,9 @@ export class Departure {
     }
   }
 
-  private async children(): Promise<string[]> {
+  private children(): Promise<string[]> {
     const { zk, path, signal } = this;
-    try {
-      return await acrossSessions(() => zk.getChildren(path, { signal, ...UNLIMITED }));
-    } catch (error) {
-      if (error instanceof NoNodeError) return [];
-      throw error;
-    }
+    return acrossSessions(() => childrenOf(zk, path, { signal, ...UNLIMITED }));
   }
 
   /**

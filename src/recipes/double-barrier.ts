@@ -10,6 +10,7 @@ import { Departure, READY, unlessOvertaken } from './departure.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
+import { addVersionBump } from './version-bump.ts';
 import { isSo, UNLIMITED } from './waiting.ts';
 
 /**
@@ -122,7 +123,7 @@ export class DoubleBarrier {
     else {
       multi.create(ready, '', contest.acl === undefined ? {} : { acl: contest.acl });
       // Its versions begin at 0 again: see Departure.cleanUp.
-      multi.setData(path, '');
+      await unlessOvertaken(addVersionBump(zk, multi, path, limits));
     }
     await unlessOvertaken(multi.commit(limits));
   }

@@ -26,7 +26,13 @@ export function encodeProvider(record: InstanceRecord): string {
     ...payload,
   };
   const query = Object.entries(parameters).flatMap(encodeParameter).sort().join('&');
-  return encodeURIComponent(`${protocol}://${hostOf(address)}:${port}/${name}?${query}`);
+  const id = encodeURIComponent(`${protocol}://${hostOf(address)}:${port}/${name}?${query}`);
+  if (/[/?@]/.test(address) || !PROVIDER.test(decodeURIComponent(id))) {
+    throw new TypeError(
+      `\`address\` must be a host name or IP address, got ${JSON.stringify(address)}`,
+    );
+  }
+  return id;
 }
 
 function encodeParameter([key, value]: [string, unknown]): string[] {

@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { NodeData } from '../client/reply.ts';
 import { tooLate, withinLimits } from './deadline.ts';
+import { type RecipeState, warnUnlessStarted } from './lifecycle.ts';
 import { LiveMap } from './live-map.ts';
 import type { Reach } from './mirror.ts';
 import { Subscription } from './subscription.ts';
@@ -11,6 +12,8 @@ export interface View<V> {
   readonly reach: Reach;
   /** Null: it is none of them. */
   keyOf(path: string): string | null;
+  /** Whether only ephemeral znodes are entries. */
+  readonly isEphemeralOnly?: boolean;
   /** Throws where the data is not as it should be: then there is no such entry. */
   valueOf(node: NodeData<Uint8Array>, path: string): V;
 }
@@ -50,6 +53,7 @@ export class FollowedMap<V> extends LiveMap<V> {
       seen: (seen, node) => {
         const key = view.keyOf(seen);
         if (key === null) return;
+        if (view.isEphemeralOnly === true && node.stat.ephemeralOwner === 0n) return leave(seen);
         let value: V;
         try {
           value = view.valueOf(node, seen);
@@ -70,10 +74,15 @@ export class FollowedMap<V> extends LiveMap<V> {
       loaded: (stop) => this.loaded(stop),
       reset: () => {
         this.loadErrors.clear();
-        for (const key of [...this.keys()].reverse()) this.remove(key);
+        for (const key of [...this.content.keys()].reverse()) this.remove(key);
       },
       ended: () => this.end(),
     });
+  }
+
+  /** Reading an `unstarted` map throws. Reading a `starting` or `closed` one warns once. */
+  get state(): RecipeState {
+    return this.subscription.state;
   }
 
   /**
@@ -86,9 +95,15 @@ export class FollowedMap<V> extends LiveMap<V> {
     return this;
   }
 
+  protected override checkReadable(): void {
+    const { state, path } = this;
+    if (state === 'unstarted') throw new Error(`map ${path} is not started; await start() first`);
+    warnUnlessStarted(state, path);
+  }
+
   /** The last step of a start. A map that could not be read must not pass for an empty one. */
   protected async loaded(_stop: AbortSignal): Promise<void> {
-    const hasEntries = this.size > (this.has(this.path) ? 1 : 0);
+    const hasEntries = this.content.size > (this.content.has(this.path) ? 1 : 0);
     for (const [path, error] of this.loadErrors) if (path === this.path || !hasEntries) throw error;
     this.loadErrors.clear();
   }
@@ -97,6 +112,7 @@ export class FollowedMap<V> extends LiveMap<V> {
   protected async showing(node: OwnEntry, options: CallOptions): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', node.path);
     await withinLimits(this.zk, options, late, async (signal) => {
+      this.subscription.throwIfClosed('start');
       await node.start({ signal });
       try {
         await this.subscription.caughtUp(node.path, 0, { signal });

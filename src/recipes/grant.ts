@@ -48,8 +48,8 @@ export class HeldNode implements Grant {
    * again when the parent is removed and made anew, as containers are.
    */
   readonly fencingToken: number;
-  private readonly zk: Client;
-  private readonly created: CreatedNode;
+  protected readonly zk: Client;
+  protected readonly created: CreatedNode;
   private readonly guard: SessionGuard;
   private releasing: Promise<void> | null = null;
 
@@ -124,7 +124,10 @@ export class HeldNode implements Grant {
 }
 
 /** Runs `task` with a grant that is given back afterwards, whatever comes of it. */
-export async function runWith<T>(grant: Grant, task: (grant: Grant) => Promise<T> | T): Promise<T> {
+export async function runWith<G extends Grant, T>(
+  grant: G,
+  task: (grant: G) => Promise<T> | T,
+): Promise<T> {
   try {
     return await task(grant);
   } finally {

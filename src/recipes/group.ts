@@ -1,10 +1,14 @@
 import type { Client } from '../client/client.ts';
-import { type As, type Decoded, decodeBytes, type Encodable, encodeData } from '../client/data.ts';
+import { type As, type Decoded, decodeBytes, type Encodable } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
+import { withOneDeadline } from '../client/within.ts';
+import { encodeValue } from './codecs.ts';
+import { awaitCleanup } from './deadline.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import { type AclOptions, recipeOptions } from './options.ts';
 import { entryPath, nameOf } from './paths.ts';
 import { PersistentNode } from './persistent-node.ts';
+import type { Subscription } from './subscription.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {
   /** What members say of themselves, as for `getData`. Default: `string`. */
@@ -27,6 +31,7 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
     const codec = as ?? ('string' as A);
     const view = {
       reach: 'children',
+      isEphemeralOnly: true,
       keyOf: (found: string) => (found === path ? null : nameOf(found)),
       valueOf: ({ data }: { readonly data: Uint8Array }) => decodeBytes(data, codec) as Decoded<A>,
     } as const;
@@ -41,10 +46,10 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
    */
   async join(id: string, value: Encodable<A>, options: CallOptions = {}): Promise<Member<A>> {
     const path = entryPath(this.path, id);
-    const data = encodeData(value, this.as);
+    const data = encodeValue(value, this.as);
     const node = new PersistentNode(this.zk, path, { data, ...this.acl });
     await this.showing(node, options);
-    return new Member(id, node, this.as);
+    return new Member(this.zk, id, node, this.as, this.subscription);
   }
 }
 
@@ -55,20 +60,30 @@ export class Member<A extends As> implements AsyncDisposable {
   readonly node: PersistentNode;
   /** How its data is written. */
   readonly as: A;
+  protected readonly zk: Client;
+  /** That of the group which it joined. */
+  private readonly group: Subscription;
 
-  constructor(id: string, node: PersistentNode, as: A) {
+  constructor(zk: Client, id: string, node: PersistentNode, as: A, group: Subscription) {
+    this.zk = zk;
+    this.group = group;
     this.id = id;
     this.node = node;
     this.as = as;
   }
 
-  /** Tells the others something else of this member. */
-  set(value: Encodable<A>, options?: CallOptions): Promise<void> {
-    return this.node.set(encodeData(value, this.as), options);
+  /** Replaces the member's data. The local group shows it when the promise resolves. */
+  async set(value: Encodable<A>, options?: CallOptions): Promise<void> {
+    const limits = withOneDeadline(this.zk, options);
+    await this.node.set(encodeValue(value, this.as), limits);
+    await this.group.reread(this.node.path, limits);
   }
 
+  /** If the client is connected, the local group no longer shows the member afterwards. */
   leave(options?: CallOptions): Promise<void> {
-    return this.node.close(options);
+    const { zk, node, group } = this;
+    const left = node.close().then(() => group.removed(node.path));
+    return awaitCleanup(zk, 'leave', node.path, left, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -13,7 +13,7 @@ import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 import { firstOf } from './waiting.ts';
 
-const RIVALS = /(?:latch-|__lock__)(-?\d{10})$/;
+export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;
 const OWN = { curator: curatorName('latch-'), kazoo: kazooName('__lock__') };
 
 /**
@@ -34,7 +34,7 @@ export class LeaderLatch {
     const { names = 'curator', ...node } = recipeOptions('LeaderLatch', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    const contest = lineAt(zk, path, { own: OWN[names], rivals: RIVALS }, node);
+    const contest = lineAt(zk, path, { own: OWN[names], rivals: LATCH_NAMES }, node);
     this.candidacy = candidacy(zk, contest, async (leadership) => {
       this.changed(leadership);
       await firstOf([leadership.signal]);
@@ -58,7 +58,7 @@ export class LeaderLatch {
    * With the fencing token, and the signal that fires before another can lead; null: it does not.
    */
   get leadership(): Holding | null {
-    return this.held;
+    return this.isLeader ? this.held : null;
   }
 
   /**
@@ -88,7 +88,7 @@ export class LeaderLatch {
 
   /** The leader first, then those that stand in line. */
   participants(options?: CallOptions): Promise<Participant[]> {
-    return participantsOf(this.zk, this.path, RIVALS, options);
+    return participantsOf(this.zk, this.path, LATCH_NAMES, options);
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { Background } from './background.ts';
-import { candidacy } from './candidacy.ts';
+import { candidacy, isAbortOf } from './candidacy.ts';
 import { lineAt } from './contender.ts';
 import { awaitCleanup } from './deadline.ts';
 import type { Holding } from './grant.ts';
@@ -40,7 +40,7 @@ export class LeaderSelector {
       try {
         await task(leadership);
       } catch (error) {
-        if (isOwnDoing(leadership.signal, error)) return;
+        if (isAbortOf(leadership.signal, error)) return;
         queueMicrotask(() => {
           throw error;
         });
@@ -67,9 +67,4 @@ export class LeaderSelector {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-/** `fetch` rejects with the signal's reason, and most others with an AbortError. */
-function isOwnDoing({ aborted, reason }: AbortSignal, error: unknown): boolean {
-  return aborted && (error === reason || (error instanceof Error && error.name === 'AbortError'));
 }

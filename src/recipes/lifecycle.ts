@@ -2,17 +2,23 @@ import type { Client } from '../client/client.ts';
 import { ERR_CLOSING } from '../client/core/call.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { errorOf } from '../client/errors.ts';
+import { warnOnce } from '../client/options.ts';
 import { unlessAborted } from '../client/within.ts';
+import { Err } from '../protocol/constants.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 
 /** Starts the work and resolves when it is ready. The work must be undone when `stop` fires. */
 type Begin = (stop: AbortSignal) => Promise<void>;
+
+/** A failed start returns to `unstarted`. A recipe is also `closed` when its client is. */
+export type RecipeState = 'unstarted' | 'starting' | 'started' | 'closed';
 
 interface Attempt {
   readonly controller: AbortController;
   readonly ready: Promise<void>;
   /** Calls of `start` that are waiting or have succeeded. */
   callers: number;
+  isReady: boolean;
 }
 
 /**
@@ -32,6 +38,13 @@ export class Lifecycle {
     this.begin = begin;
   }
 
+  get state(): RecipeState {
+    if (this.isClosed) return 'closed';
+    if (this.attempt === null) return 'unstarted';
+    if (this.zk.state === 'closed') return 'closed';
+    return this.attempt.isReady ? 'started' : 'starting';
+  }
+
   start(options: CallOptions = {}): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', this.path);
     return withinLimits(this.zk, options, late, async (signal) => {
@@ -41,6 +54,7 @@ export class Lifecycle {
       attempt.callers += 1;
       try {
         await unlessAborted(attempt.ready, signal);
+        attempt.isReady = true;
       } catch (error) {
         attempt.callers -= 1;
         if (attempt.callers === 0) {
@@ -60,8 +74,25 @@ export class Lifecycle {
   private newAttempt(): Attempt {
     const controller = new AbortController();
     const ready = unlessAborted(this.begin(controller.signal), controller.signal);
-    return { controller, ready, callers: 0 };
+    return { controller, ready, callers: 0, isReady: false };
   }
+}
+
+/** For a read of a local copy. It only warns, because reads during shutdown are common. */
+export function warnUnlessStarted(state: RecipeState, path: string): void {
+  if (state === 'started') return;
+  const problem =
+    state === 'closed'
+      ? 'is closed, so it may be out of date'
+      : 'is not loaded yet; await start() before reading it';
+  warnOnce('QUOLL_NOT_FOLLOWING', `the local copy of ${path} ${problem}`);
+}
+
+/** The write has been applied, so a caller must not assume the opposite. */
+export function notShownError(path: string): Error {
+  const note = 'the write succeeded, but the local copy did not catch up in time';
+  const code = Err.operationTimeout;
+  return errorOf({ code, operation: 'follow', path, isOutcomeUnknown: true, note });
 }
 
 export function closedError(operation: string, path: string): Error {

@@ -7,8 +7,11 @@ import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { Change } from './change-queue.ts';
+import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from './codecs.ts';
+import { copyOf } from './copies.ts';
+import { type RecipeState, warnUnlessStarted } from './lifecycle.ts';
 import { LiveMap } from './live-map.ts';
-import { type AclOptions, codecOf, recipeOptions } from './options.ts';
+import { type AclOptions, recipeOptions } from './options.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
 import { Subscription } from './subscription.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
@@ -47,7 +50,7 @@ export class LiveConfig<Input, Output = Input> {
   readonly path: string;
   private readonly zk: Client;
   private readonly schema: StandardSchema<Input, Output>;
-  private readonly codec: Codec<unknown>;
+  private readonly codec: RecipeCodec<unknown>;
   private readonly onError: (error: Error) => void;
   private readonly acl: AclOptions;
   private readonly subscription: Subscription;
@@ -110,7 +113,13 @@ export class LiveConfig<Input, Output = Input> {
     const value = this.inForce.get(this.path);
     if (value === undefined)
       throw new Error(`configuration ${this.path} is not loaded; await start() first`);
+    if (this.state === 'closed') warnUnlessStarted(this.state, this.path);
     return value;
+  }
+
+  /** Reading `value` warns once if this is `closed`. */
+  get state(): RecipeState {
+    return this.subscription.state;
   }
 
   /** Why the newest document is not in force; null: it is, or there never was one. */
@@ -140,7 +149,8 @@ export class LiveConfig<Input, Output = Input> {
 
   /** Checks a configuration and writes it, whatever was there. It is in force here on return. */
   set(value: Input, options?: CallOptions): Promise<void> {
-    return this.write(() => value, options);
+    const document = copyOf(value);
+    return this.write(() => this.encode(document, this.codec), options);
   }
 
   /**
@@ -151,8 +161,10 @@ export class LiveConfig<Input, Output = Input> {
     change: (document: Input | undefined) => Input | PromiseLike<Input>,
     options?: CallOptions,
   ): Promise<void> {
-    const make = (data: Uint8Array | null): Input | PromiseLike<Input> =>
-      change(data === null ? undefined : (this.decode(data) as Input));
+    const make = async (data: Uint8Array | null): Promise<Data> => {
+      const edit = data === null ? null : this.edit(data);
+      return this.encode(await change(edit?.value as Input | undefined), edit ?? this.codec);
+    };
     return this.write(make, options);
   }
 
@@ -166,7 +178,7 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   private async write(
-    make: (data: Uint8Array | null) => Input | PromiseLike<Input>,
+    make: (data: Uint8Array | null) => Promise<Data>,
     options: CallOptions | undefined,
   ): Promise<void> {
     const { zk, path } = this;
@@ -194,7 +206,7 @@ export class LiveConfig<Input, Output = Input> {
 
   /** Null: somebody was faster. */
   private async tryWrite(
-    make: (data: Uint8Array | null) => Input | PromiseLike<Input>,
+    make: (data: Uint8Array | null) => Promise<Data>,
     options: CallOptions,
   ): Promise<Pick<Stat, 'mzxid'> | null> {
     const { path, zk } = this;
@@ -202,9 +214,7 @@ export class LiveConfig<Input, Output = Input> {
       if (error instanceof NoNodeError) return null;
       throw error;
     });
-    const document = await awaitStep(zk, path, make(present?.data ?? null), options);
-    await awaitStep(zk, path, this.check(document), options);
-    const data = this.codec.encode(document);
+    const data = await awaitStep(zk, path, make(present?.data ?? null), options);
     try {
       if (present !== null) {
         return await zk.setData(path, data, { ...options, version: present.stat.version });
@@ -215,6 +225,14 @@ export class LiveConfig<Input, Output = Input> {
       if (RACES.some((race) => error instanceof race)) return null;
       throw error;
     }
+  }
+
+  /** Also validates what readers will decode, which can differ: JSON turns a Date into a string. */
+  private async encode(value: unknown, codec: Pick<Edit<unknown>, 'encode'>): Promise<Data> {
+    await this.check(copyOf(value));
+    const data = codec.encode(value);
+    await this.check(this.edit(bytesOf(data)).value);
+    return data;
   }
 
   private async check(document: unknown): Promise<Output> {
@@ -228,7 +246,7 @@ export class LiveConfig<Input, Output = Input> {
     const number = this.documents;
     const judge = async (): Promise<void> => {
       try {
-        const value = await this.check(this.decode(data));
+        const value = await this.check(this.edit(data).value);
         if (number !== this.documents) return;
         this.failure = null;
         this.inForce.fill(value);
@@ -239,9 +257,9 @@ export class LiveConfig<Input, Output = Input> {
     this.judging = judge();
   }
 
-  private decode(data: Uint8Array): unknown {
+  private edit(data: Uint8Array): Edit<unknown> {
     try {
-      return this.codec.decode(data);
+      return this.codec.edit(data);
     } catch (error) {
       throw new InvalidConfigError(this.path, [{ message: String(error) }]);
     }

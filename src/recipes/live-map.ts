@@ -1,46 +1,48 @@
 import { Listeners } from '../client/listeners.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
+import { Guarded } from './copies.ts';
 
 /**
  * A map that follows what others do, can be read at any time, and tells of its changes. Whoever
  * applies them to a copy of the map has what the map has.
  */
 export class LiveMap<V> implements ReadonlyMap<string, V> {
-  private readonly content = new Map<string, V>();
+  protected readonly content: Map<string, Guarded<V>> = new Map();
   private readonly listeners: Listeners<Change<V>> = new Listeners();
   private readonly queues = new Set<ChangeQueue<V>>();
   private isEnded = false;
+  private isNotifying = false;
 
   get size(): number {
-    return this.content.size;
+    return this.readable.size;
   }
 
   get(key: string): V | undefined {
-    return this.content.get(key);
+    return this.readable.get(key)?.read();
   }
 
   has(key: string): boolean {
-    return this.content.has(key);
+    return this.readable.has(key);
   }
 
   keys(): MapIterator<string> {
-    return this.content.keys();
+    return this.readable.keys();
   }
 
   values(): MapIterator<V> {
-    return this.content.values();
+    return mapped(this.readable.values(), (entry) => entry.read());
   }
 
   entries(): MapIterator<[string, V]> {
-    return this.content.entries();
+    return mapped(this.readable, ([key, entry]) => [key, entry.read()]);
   }
 
   [Symbol.iterator](): MapIterator<[string, V]> {
-    return this.content.entries();
+    return this.entries();
   }
 
   forEach(visit: (value: V, key: string, map: ReadonlyMap<string, V>) => void): void {
-    for (const [key, value] of this.content) visit(value, key, this);
+    for (const [key, value] of this) visit(value, key, this);
   }
 
   /** Calls back at each change, when the map shows it; returns the way to stop. */
@@ -53,24 +55,28 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
    * gets those of one key as one, so it never has more to do than to look at each key.
    */
   changes(): AsyncIterableIterator<Change<V>, undefined> {
-    const queue = new ChangeQueue<V>(this, (left) => this.queues.delete(left));
+    const queue = new ChangeQueue<V>(this.content, (left) => this.queues.delete(left));
     if (this.isEnded) queue.end();
     else this.queues.add(queue);
     return queue;
   }
 
+  /** Called before each read, except by listeners, which also run during the initial load. */
+  protected checkReadable(): void {}
+
+  /** The map keeps `value`, so no caller may have a reference to it. */
   protected put(key: string, value: V): void {
-    const change = changeOf(key, this.content.get(key), value);
-    if (change === null) return;
-    this.content.set(key, value);
-    this.tell(change);
+    const before = this.content.get(key);
+    if (value === undefined) this.remove(key);
+    if (value === undefined || before?.original === value) return;
+    const now = new Guarded(value);
+    this.content.set(key, now);
+    this.tell(key, before, now);
   }
 
   protected remove(key: string): void {
-    const change = changeOf(key, this.content.get(key), undefined);
-    if (change === null) return;
-    this.content.delete(key);
-    this.tell(change);
+    const before = this.content.get(key);
+    if (this.content.delete(key)) this.tell(key, before, undefined);
   }
 
   /** No change comes any more; what the map has can still be read. */
@@ -81,8 +87,19 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     this.queues.clear();
   }
 
-  private tell(change: Change<V>): void {
-    for (const queue of this.queues) queue.note(change);
-    this.listeners.tell(change);
+  private get readable(): ReadonlyMap<string, Guarded<V>> {
+    if (!this.isNotifying) this.checkReadable();
+    return this.content;
   }
+
+  private tell(key: string, before: Guarded<V> | undefined, now: Guarded<V> | undefined): void {
+    for (const queue of this.queues) queue.note(key, before);
+    this.isNotifying = true;
+    this.listeners.tellEach(() => changeOf(key, before, now) as Change<V>);
+    this.isNotifying = false;
+  }
+}
+
+function* mapped<A, B>(items: Iterable<A>, convert: (item: A) => B): MapIterator<B> {
+  for (const item of items) yield convert(item);
 }

@@ -5,7 +5,6 @@ import type { CallOptions } from '../client/engine.ts';
 import {
   ClosedError,
   ConnectionLossError,
-  errorOf,
   NoNodeError,
   SessionExpiredError,
   ThrottledError,
@@ -13,8 +12,9 @@ import {
 import type { NodeData } from '../client/reply.ts';
 import type { Watch } from '../client/watch.ts';
 import { unlessAborted, within } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
+import { sleep } from '../io/clock.ts';
 import type { Stat } from '../protocol/records.ts';
+import { notShownError } from './lifecycle.ts';
 import { childPath, nameOf, parentPath } from './paths.ts';
 import { UNLIMITED } from './waiting.ts';
 
@@ -119,14 +119,7 @@ export class Mirror {
    * that takes until there is another, or until the caller's time is over.
    */
   caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
-    const late = (): Error =>
-      errorOf({
-        code: Err.operationTimeout,
-        operation: 'follow',
-        path,
-        isOutcomeUnknown: true,
-        note: 'the write succeeded, but the local copy did not catch up in time',
-      });
+    const late = (): Error => notShownError(path);
     return within(this.zk, options, late, (signal) =>
       unlessAborted(this.catchUp(path, mzxid), signal),
     );
@@ -167,7 +160,7 @@ export class Mirror {
         return await this.zk.watch(this.path, options);
       } catch (error) {
         if (this.isClosed || !isPassing(error)) throw error;
-        if (error instanceof ThrottledError) await this.pause();
+        if (error instanceof ThrottledError) await sleep(this.zk.clock, PAUSE_MS);
       }
     }
   }
@@ -211,6 +204,11 @@ export class Mirror {
     return look;
   }
 
+  /** Callers that wait for the failed read wait for the next one instead. */
+  private repeat({ path, isDeep, onEnd }: Look): void {
+    this.want(path, isDeep).onEnd.push(...onEnd.splice(0));
+  }
+
   private beginLooks(): void {
     if (this.isSuspended) return;
     for (const look of this.wanted.values()) {
@@ -232,7 +230,7 @@ export class Mirror {
       const hasAny = stat.numChildren > 0 || (this.entries.get(path)?.children?.size ?? 0) > 0;
       if (isDeep && hasAny && this.showsChildrenOf(path)) await this.lookBelow(path);
     } catch (error) {
-      if (error instanceof ThrottledError) await this.pause();
+      if (error instanceof ThrottledError) await sleep(this.zk.clock, PAUSE_MS);
       if (!this.isClosed) this.failed(look, error);
     } finally {
       this.underWay.delete(path);
@@ -256,7 +254,8 @@ export class Mirror {
   }
 
   /** False: its parent is not known. */
-  private enter({ path, isDeep }: Look, { mzxid, mtime }: Revision): boolean {
+  private enter(look: Look, { mzxid, mtime }: Revision): boolean {
+    const { path } = look;
     const entry = this.entries.get(path);
     if (entry !== undefined) {
       entry.mzxid = mzxid;
@@ -268,7 +267,7 @@ export class Mirror {
       if (parent === undefined) {
         // It was deleted and created again, and is seen next: no child is told of before it.
         this.want(parentPath(path), false);
-        this.want(path, isDeep);
+        this.repeat(look);
         return false;
       }
       parent.children ??= new Set();
@@ -290,7 +289,7 @@ export class Mirror {
   private failed(look: Look, error: unknown): void {
     const { path, isDeep } = look;
     if (error instanceof NoNodeError) this.leave(path);
-    else if (isPassing(error)) this.want(path, isDeep);
+    else if (isPassing(error)) this.repeat(look);
     else if (error instanceof ClosedError) this.end(this.zk.closeReason);
     else if (this.enter(look, UNREADABLE)) {
       // The children cannot be listed, but those already known must not go stale.
@@ -308,12 +307,6 @@ export class Mirror {
     this.entries.delete(path);
     if (path !== this.path) this.entries.get(parentPath(path))?.children?.delete(nameOf(path));
     this.owner.gone(path);
-  }
-
-  private pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.zk.clock.after(PAUSE_MS, resolve);
-    });
   }
 
   private finished(look: Look): void {

@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { lineAt } from './contender.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
+import { HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
@@ -29,7 +30,7 @@ export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', LineNames>> = {
 export class Mutex extends Lock {
   constructor(zk: Client, path: string, options: LockOptions = {}) {
     const { names = 'curator', ...node } = recipeOptions('Mutex', options, LOCK_KEYS);
-    super(zk, lineAt(zk, path, MUTEX_NAMES[names], node));
+    super(zk, lineAt(zk, path, MUTEX_NAMES[names], node), (turn) => new HeldNode(zk, turn));
   }
 
   /** Who holds it, and behind it those that wait. */

@@ -1,4 +1,3 @@
-import { type As, type Codec, decodeBytes, encodeData } from '../client/data.ts';
 import {
   checkOptions,
   checkValue,
@@ -8,6 +7,7 @@ import {
   satisfying,
 } from '../client/options.ts';
 import type { AclEntry } from '../client/reply.ts';
+import { copyOf } from './copies.ts';
 
 export interface AclOptions {
   /** The ACL of every znode that the recipe creates, parents included. Default: the client's. */
@@ -55,7 +55,8 @@ const RULES: Rules = {
 
 /**
  * Validates and normalises options; see `checkOptions`. The result has only those of `keys` that
- * are set, so it can be spread into the options of a request.
+ * are set, so it can be spread into the options of a request. Data is copied, because a recipe
+ * uses it long after the call.
  */
 export function recipeOptions<T extends object>(
   subject: string,
@@ -65,7 +66,9 @@ export function recipeOptions<T extends object>(
   const rules = Object.fromEntries(keys.map((key) => [key, RULES[key] ?? Option.any]));
   const checked = checkOptions(subject, options, rules);
   const present = keys.filter((key) => checked[key] !== undefined);
-  return Object.fromEntries(present.map((key) => [key, checked[key]])) as T;
+  const kept = (key: keyof T): unknown =>
+    key === 'as' || key === 'signal' ? checked[key] : copyOf(checked[key]);
+  return Object.fromEntries(present.map((key) => [key, kept(key)])) as T;
 }
 
 /** A required number, which may arrive as the text of an environment variable. */
@@ -73,13 +76,4 @@ export function numberArgument(subject: string, name: string, value: unknown): n
   const number = checkValue(subject, name, value, NUMBER);
   if (typeof number === 'number') return number;
   throw new TypeError(`${subject}: ${name} must be a number (got an empty string)`);
-}
-
-/** The codec for any `as`. It throws for a value that has no encoding, such as undefined in JSON. */
-export function codecOf<T>(subject: string, format: As): Codec<T> {
-  const as = checkValue(subject, 'the codec', format, Option.as);
-  return {
-    encode: (value) => encodeData(value, as) ?? '',
-    decode: (bytes) => decodeBytes(bytes, as) as T,
-  };
 }

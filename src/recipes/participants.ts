@@ -3,6 +3,7 @@ import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError } from '../client/errors.ts';
 import { withOneDeadline } from '../client/within.ts';
 import { childPath } from './paths.ts';
+import { childrenOf } from './waiting.ts';
 
 /** One of those that stand in a line: the first holds what the others wait for. */
 export interface Participant {
@@ -13,28 +14,45 @@ export interface Participant {
   readonly fencingToken: number;
 }
 
-/** Whoever has such a name, in the order in which they came. Not of one moment. */
+const INHERITED_TOKEN = /token(\d+)-?__(?:READ|rlock)__-?\d{10}$/;
+
+/** An id for the znode of a downgraded lock, whose fencing token is not its own czxid. */
+export function withToken(id: string, fencingToken: number): string {
+  return `${id}-token${fencingToken}`;
+}
+
+/** The children whose names match, oldest first. They are not read at one moment. */
 export async function participantsOf(
   zk: Client,
   directory: string,
   names: RegExp,
   options?: CallOptions,
 ): Promise<Participant[]> {
+  return (await contendersOf(zk, directory, names, options)).map(({ participant }) => participant);
+}
+
+/** Like {@link participantsOf}, with the session of each. */
+export async function contendersOf(
+  zk: Client,
+  directory: string,
+  names: RegExp,
+  options?: CallOptions,
+): Promise<{ readonly participant: Participant; readonly session: bigint }[]> {
   const limits = withOneDeadline(zk, options);
-  const children = await zk.getChildren(directory, limits).catch(missing([]));
-  const found = children
+  const found = (await childrenOf(zk, directory, limits))
     .filter((name) => names.test(name))
     .map(async (name) => {
       const path = childPath(directory, name);
-      const read = await zk.getData(path, { ...limits, as: 'string' }).catch(missing(null));
-      return read === null ? [] : [{ path, data: read.data, fencingToken: read.stat.czxid }];
+      try {
+        const { data, stat } = await zk.getData(path, { ...limits, as: 'string' });
+        const fencingToken = Number(INHERITED_TOKEN.exec(name)?.[1] ?? stat.czxid);
+        return [{ participant: { path, data, fencingToken }, session: stat.ephemeralOwner }];
+      } catch (error) {
+        if (error instanceof NoNodeError) return [];
+        throw error;
+      }
     });
-  return (await Promise.all(found)).flat().sort((a, b) => a.fencingToken - b.fencingToken);
-}
-
-function missing<T>(instead: T): (error: unknown) => T {
-  return (error) => {
-    if (error instanceof NoNodeError) return instead;
-    throw error;
-  };
+  return (await Promise.all(found))
+    .flat()
+    .sort((a, b) => a.participant.fencingToken - b.participant.fencingToken);
 }

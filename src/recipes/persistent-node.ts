@@ -1,6 +1,5 @@
 import type { Client } from '../client/client.ts';
 import type { Encodable } from '../client/data.ts';
-import { encodeData } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import {
   ConnectionLossError,
@@ -13,6 +12,7 @@ import { Listeners } from '../client/listeners.ts';
 import { unlessAborted } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
 import { Background } from './background.ts';
+import { encodeValue } from './codecs.ts';
 import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { type EphemeralOptions, makeDirectory, untilGone } from './ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from './options.ts';
@@ -105,7 +105,7 @@ export class PersistentNode {
     return withinLimits(this.zk, options, late, async (signal) => {
       this.background.throwIfStopped('set');
       // Rejects streams, which could not be sent again when the znode is recreated.
-      const content = this.want(encodeData(data, undefined));
+      const content = this.want(encodeValue(data, undefined));
       try {
         await this.settled(content, signal);
       } finally {

@@ -1,7 +1,10 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../client/client.ts';
+import { errorOf, OperationTimeoutError } from '../client/errors.ts';
+import { Err } from '../protocol/constants.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Scene, untilChildren } from './recipes.test-helper.ts';
+import { LockLostError } from './session-guard.ts';
 
 let scene: Scene;
 let zk: Client;
@@ -31,6 +34,67 @@ describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s
     expect(reader.fencingToken).toBeGreaterThan(writer.fencingToken);
     await reader.release();
     expect(await zk.getChildren(`/${names}`)).toEqual([]);
+  });
+
+  it('downgrades ahead of a waiting writer, and admits the readers before that writer', async () => {
+    const lock = new ReadWriteLock(zk, `/${names}`, { names, data: 'me' });
+    const writer = await lock.write.acquire();
+    const reading = lock.read.acquire();
+    const writing = lock.write.acquire();
+    await untilChildren(zk, lock.path, 3);
+    const reader = await writer.downgrade();
+    await (await reading).release();
+    await writer.release();
+    expect([writer.isHeld, writer.signal.aborted, reader.isHeld]).toEqual([false, false, true]);
+    const { path, fencingToken } = reader;
+    expect(fencingToken).toBe(writer.fencingToken);
+    expect(await lock.participants()).toEqual([
+      { path, fencingToken, data: 'me' },
+      expect.anything(),
+    ]);
+    expect(await Promise.race([writing, zk.sync().then(() => 'waits')])).toBe('waits');
+    await reader.release();
+    await using next = await writing;
+    expect(next.fencingToken).toBeGreaterThan(fencingToken);
+  });
+
+  it('refuses to downgrade a lock that was released or deleted', async () => {
+    const { write } = new ReadWriteLock(zk, `/${names}`, { names });
+    const released = await write.run((grant) => grant);
+    await expect(released.downgrade()).rejects.toThrow('it was released');
+    const deleted = await write.acquire();
+    const deletion = zk.delete(deleted.path);
+    await expect(deleted.downgrade()).rejects.toThrow(LockLostError);
+    await deletion;
+    await untilChildren(zk, write.path, 0);
+  });
+
+  it('downgrades once if the reply is lost', async () => {
+    const writer = await new ReadWriteLock(zk, `/${names}`, { names }).write.acquire();
+    const multi = zk.multi();
+    const commit = multi.commit.bind(multi);
+    vi.spyOn(zk, 'multi').mockReturnValueOnce(multi);
+    vi.spyOn(multi, 'commit').mockImplementationOnce(async () => {
+      await commit();
+      throw errorOf({
+        code: Err.connectionLoss,
+        operation: 'multi',
+        path: null,
+        isOutcomeUnknown: true,
+      });
+    });
+    await using reader = await writer.downgrade();
+    expect(reader.isHeld).toBe(true);
+    await untilChildren(zk, `/${names}`, 1);
+  });
+
+  it('holds neither lock after a downgrade that timed out', async () => {
+    const { zk: far, proxy } = await scene.cuttable();
+    const writer = await new ReadWriteLock(far, `/${names}`, { names }).write.acquire();
+    proxy.refuse();
+    await expect(writer.downgrade({ timeoutMs: 10 })).rejects.toThrow(OperationTimeoutError);
+    proxy.accept();
+    await untilChildren(zk, `/${names}`, 0);
   });
 
   it('goes on when the writer that readers wait for gives up', async () => {

@@ -1,11 +1,13 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { lineAt } from './contender.ts';
+import { type Grant, HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
+import { HeldWriteNode, type WriteGrant } from './write-grant.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;
 const ALL = /(?:__READ__|__WRIT__|__lock__|__rlock__)(-?\d{10})$/;
@@ -29,15 +31,17 @@ const OWN: Readonly<Record<'curator' | 'kazoo', { read: LineNames; write: LineNa
 export class ReadWriteLock {
   readonly path: string;
   readonly read: Lock;
-  readonly write: Lock;
+  readonly write: Lock<WriteGrant>;
   private readonly zk: Client;
 
   constructor(zk: Client, path: string, options: LockOptions = {}) {
     const { names = 'curator', ...node } = recipeOptions('ReadWriteLock', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    this.read = new Lock(zk, lineAt(zk, path, OWN[names].read, node));
-    this.write = new Lock(zk, lineAt(zk, path, OWN[names].write, node));
+    const readers = lineAt(zk, path, OWN[names].read, node);
+    const writers = lineAt(zk, path, OWN[names].write, node);
+    this.read = new Lock<Grant>(zk, readers, (turn) => new HeldNode(zk, turn));
+    this.write = new Lock<WriteGrant>(zk, writers, (turn) => new HeldWriteNode(zk, turn, readers));
   }
 
   /** Who reads, writes or waits, in the order in which they came. */

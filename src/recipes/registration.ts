@@ -1,25 +1,36 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { unlessAborted } from '../client/within.ts';
+import { copyOf } from './copies.ts';
 import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { checkPeriodically, type HealthCheck } from './health-check.ts';
 import { recipeOptions } from './options.ts';
 import { nameOf } from './paths.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import type { InstanceRecord, Publication } from './service-layout.ts';
+import type { Subscription } from './subscription.ts';
 
 /** This process, as an instance of a service. */
 export class Registration<P> implements AsyncDisposable {
   private readonly zk: Client;
   private readonly publication: Publication;
+  /** That of the service where it is registered. */
+  private readonly service: Subscription;
   private wanted: InstanceRecord<P>;
   /** The newest record that a server has accepted. */
   private accepted: InstanceRecord<P>;
   private isHealthy: boolean;
   private stopChecks: () => void = () => {};
 
-  constructor(zk: Client, publication: Publication, record: InstanceRecord<P>, isHealthy: boolean) {
+  constructor(
+    zk: Client,
+    publication: Publication,
+    record: InstanceRecord<P>,
+    isHealthy: boolean,
+    service: Subscription,
+  ) {
     this.zk = zk;
+    this.service = service;
     this.publication = publication;
     this.wanted = record;
     this.accepted = record;
@@ -34,23 +45,34 @@ export class Registration<P> implements AsyncDisposable {
   /**
    * Publishes a new payload, or enables or disables the instance. If the server rejects the change,
    * for example because the payload is too large, this throws and the instance stays as it was.
+   * Otherwise the local service shows the change when the promise resolves.
    */
   update(
     change: Partial<Pick<ServiceInstance<P>, 'payload' | 'isEnabled'>>,
     options: CallOptions = {},
   ): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'update', this.publication.path);
-    return withinLimits(this.zk, options, late, (signal) => {
+    return withinLimits(this.zk, options, late, async (signal) => {
       const checked = recipeOptions('Registration.update', change, ['payload', 'isEnabled']);
       const isEnabled = checked.isEnabled ?? this.wanted.isEnabled;
-      return unlessAborted(this.publish({ ...this.wanted, ...change, isEnabled }), signal);
+      const before = this.publication.path;
+      await unlessAborted(
+        this.publish({ ...this.wanted, ...copyOf({ ...change }), isEnabled }),
+        signal,
+      );
+      // In Dubbo's layout an update replaces the znode.
+      for (const path of new Set([before, this.publication.path])) {
+        await this.service.reread(path, { signal });
+      }
     });
   }
 
   /** Removes the instance from the registry. */
   close(options?: CallOptions): Promise<void> {
     this.stopChecks();
-    return awaitCleanup(this.zk, 'close', this.publication.path, this.publication.close(), options);
+    const { zk, publication, service } = this;
+    const closed = publication.close().then(() => service.removed(publication.path));
+    return awaitCleanup(zk, 'close', publication.path, closed, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

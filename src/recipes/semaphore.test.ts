@@ -22,6 +22,7 @@ describe('a semaphore', () => {
     expect(await semaphore.holders()).toHaveLength(2);
     const third = semaphore.acquire();
     await untilChildren(zk, '/pool/leases', 3);
+    expect(await semaphore.holders()).toMatchObject([{ path: first.path }, { path: second.path }]);
     await second.release();
     const lease = await third;
     expect(lease.isHeld).toBe(true);
@@ -46,6 +47,29 @@ describe('a semaphore', () => {
     await Promise.all(tasks);
     expect(most).toBeLessThanOrEqual(3);
     await untilChildren(zk, '/busy/leases', 0);
+  });
+
+  it.each([100, 3])(
+    'gives each of %i free leases to concurrent callers of tryAcquire',
+    async (size) => {
+      const clients = await Promise.all(Array.from({ length: 8 }, () => scene.client()));
+      const leases = await Promise.all(
+        clients.map((one) => new Semaphore(one, `/try-${size}`, size).tryAcquire()),
+      );
+      expect(leases.filter(Boolean)).toHaveLength(Math.min(size, 8));
+    },
+  );
+
+  it('reports the holders of more leases than a lowered count allows, and no waiter', async () => {
+    await using count = await new SharedCount(zk, '/shrinking-size', 2).start();
+    const semaphore = new Semaphore(zk, '/shrinking', count);
+    const held = [await semaphore.acquire(), await semaphore.acquire()];
+    await count.set(1);
+    const waiting = semaphore.acquire();
+    await untilChildren(zk, '/shrinking/leases', 3);
+    expect(await semaphore.holders()).toMatchObject(held.map(({ path }) => ({ path })));
+    for (const lease of held) await lease.release();
+    await (await waiting).release();
   });
 
   it('follows a shared count', async () => {

@@ -2,15 +2,16 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { CreatedNode } from '../client/reply.ts';
+import { withOneDeadline } from '../client/within.ts';
 import { awaitTurn, type Contest, type Gate, lineAt, tryTurn } from './contender.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 import { type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
 import { curatorName, inFrontOf } from './line.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
-import { type Participant, participantsOf } from './participants.ts';
+import { contendersOf, type Participant } from './participants.ts';
 import { childPath } from './paths.ts';
-import { isSo } from './waiting.ts';
+import { acrossSessions, childrenOf, isSo, UNLIMITED } from './waiting.ts';
 
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
 const LEASES = /lease-(-?\d{10})$/;
@@ -33,6 +34,8 @@ export class Semaphore {
   private readonly zk: Client;
   private readonly door: Contest;
   private readonly leases: Contest;
+  private readonly count: LeaseCount;
+  private readonly isFixed: boolean;
 
   constructor(
     zk: Client,
@@ -45,6 +48,8 @@ export class Semaphore {
     const directory = childPath(path, 'leases');
     this.zk = zk;
     this.path = path;
+    this.count = count;
+    this.isFixed = count !== leases;
     this.door = lineAt(zk, childPath(path, 'locks'), DOOR, node);
     this.leases = {
       directory,
@@ -65,14 +70,21 @@ export class Semaphore {
     });
   }
 
-  /** As {@link acquire}, but null at once if there is no lease left or others wait for one. */
+  /**
+   * Like {@link acquire}, but returns null if no lease is free. It skips the lock, which another
+   * caller may hold just then. That is safe, because the order of the lease znodes decides.
+   */
   tryAcquire(options: CallOptions = {}): Promise<Grant | null> {
-    return withinLimits(this.zk, options, this.late, async (signal) => {
-      const door = await tryTurn(this.zk, this.door, signal);
-      if (door === null) return null;
-      const lease = tryTurn(this.zk, this.leases, signal);
-      const turn = await lease.finally(() => this.leave(door));
-      return turn === null ? null : new HeldNode(this.zk, turn);
+    const { zk, leases } = this;
+    return withinLimits(zk, options, this.late, async (signal) => {
+      // A caller that is certain to fail creates no znode, which would count against others.
+      const names = await acrossSessions(async () => {
+        await zk.sync(leases.directory, { signal, ...UNLIMITED });
+        return childrenOf(zk, leases.directory, { signal, ...UNLIMITED });
+      });
+      if (names.filter((name) => LEASES.test(name)).length >= this.count.value) return null;
+      const turn = await tryTurn(zk, leases, signal);
+      return turn === null ? null : new HeldNode(zk, turn);
     });
   }
 
@@ -81,9 +93,21 @@ export class Semaphore {
     return runWith(await this.acquire(options), task);
   }
 
-  /** Who holds a lease, the oldest first. */
-  holders(options?: CallOptions): Promise<Participant[]> {
-    return participantsOf(this.zk, this.leases.directory, LEASES, options);
+  /** The holders, oldest first. The first waiter also has a lease znode, and is left out. */
+  async holders(options?: CallOptions): Promise<Participant[]> {
+    const { zk, count } = this;
+    const limits = withOneDeadline(zk, options);
+    const leases = await contendersOf(zk, this.leases.directory, LEASES, limits);
+    const all = leases.map(({ participant }) => participant);
+    if (this.isFixed || all.length <= count.value)
+      return all.slice(0, Math.max(Math.ceil(count.value), 0));
+    // Leases granted before the count was lowered are still held. The waiter has the lock.
+    const [first] = await contendersOf(zk, this.door.directory, DOOR.rivals, limits);
+    const waiter = leases.findLastIndex(
+      ({ participant, session }) =>
+        session === first?.session && participant.fencingToken > first.participant.fencingToken,
+    );
+    return all.filter((_, rank) => rank < count.value || rank !== waiter);
   }
 
   /** Behind the scenes: the lease does not have to wait for it. */

@@ -1,3 +1,5 @@
+import { encodeJson } from './codecs.ts';
+
 /** One process that offers a service. */
 export interface ServiceInstance<P = unknown> {
   /** Of the service. */
@@ -69,7 +71,7 @@ export function encodeInstance<P>(instance: Omit<ServiceInstance<P>, 'url'>): st
     uriSpec: null,
     ...(isEnabled ? {} : { enabled: false }),
   };
-  return JSON.stringify(record);
+  return encodeJson(record);
 }
 
 /** Throws where it is none. */

@@ -81,7 +81,13 @@ export class Service<P = unknown> extends FollowedMap<ServiceInstance<P>> {
     const isEnabled = record.isEnabled && isHealthy;
     const publication = this.layout.publication({ ...record, isEnabled });
     await this.showing(publication, limits);
-    const registration = new Registration(this.zk, publication, record, isHealthy);
+    const registration = new Registration(
+      this.zk,
+      publication,
+      record,
+      isHealthy,
+      this.subscription,
+    );
     if (check !== undefined) registration.watchHealth(check, everyMs);
     return registration;
   }
@@ -97,8 +103,8 @@ export class Service<P = unknown> extends FollowedMap<ServiceInstance<P>> {
       sslPort: null,
       isEnabled: true,
       registeredMs: this.zk.clock.wallMs(),
+      payload: undefined as P,
       ...recipeOptions('register', instance, INSTANCE_KEYS),
-      payload: instance.payload as P,
     };
   }
 }

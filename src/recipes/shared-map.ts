@@ -3,11 +3,13 @@ import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../client/errors.ts';
 import { withOneDeadline } from '../client/within.ts';
+import { codecOf, type Data, isSameData, type RecipeCodec } from './codecs.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import { keyOfName, nameOfKey } from './key-names.ts';
-import { type AclOptions, codecOf, recipeOptions } from './options.ts';
+import { type AclOptions, recipeOptions } from './options.ts';
 import { childPath, nameOf } from './paths.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
+import { addVersionBump } from './version-bump.ts';
 
 export interface SharedMapOptions<V> extends AclOptions {
   /** How values become data. Default: JSON. */
@@ -17,9 +19,9 @@ export interface SharedMapOptions<V> extends AclOptions {
 }
 
 /** A value as a server has it now. */
-interface Current<V> {
-  /** Undefined: there is none. */
-  readonly value: V | undefined;
+interface Current {
+  /** Null if the key has no value. */
+  readonly data: Uint8Array | null;
   readonly version: number;
   /** Null: there is none. */
   readonly mzxid: number | null;
@@ -34,12 +36,14 @@ interface Current<V> {
  * A value is the data of one znode below the path, named after its key.
  *
  * A znode that is deleted and created again starts at version 0, so that a version alone does not
- * tell whether a value is still the one that was read. So each deletion writes the parent as well,
- * and whoever changes a value on condition names the parent's version too.
+ * tell whether a value is still the one that was read. So each deletion increments the parent's
+ * version, and whoever changes a value on condition names the parent's version too.
  */
 export class SharedMap<V> extends FollowedMap<V> {
-  private readonly codec: Codec<V>;
+  private readonly codec: RecipeCodec<V>;
   private readonly acl: AclOptions;
+  /** Deletions in flight, by path. They start with a read, which later calls must not overtake. */
+  private readonly deletions = new Map<string, Promise<unknown>>();
 
   constructor(zk: Client, path: string, options: SharedMapOptions<V> = {}) {
     const {
@@ -63,6 +67,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
     const data = this.codec.encode(value);
+    if (this.deletions.has(path)) await this.afterDeletion(path, limits);
     for (;;) {
       try {
         const { mzxid } = await this.zk.setData(path, data, limits);
@@ -79,10 +84,14 @@ export class SharedMap<V> extends FollowedMap<V> {
   async delete(key: string, options?: CallOptions): Promise<boolean> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
-    const deletion = this.zk.multi().delete(path).setData(this.path, '');
-    const results = await unlessChanged(deletion.commit(limits));
+    const deletion = this.inTurn(limits, () => this.deleteAnyVersion(path, limits));
+    const settled = deletion.catch(() => {});
+    this.deletions.set(path, settled);
+    const wasThere = await deletion.finally(() => {
+      if (this.deletions.get(path) === settled) this.deletions.delete(path);
+    });
     await this.subscription.caughtUp(path, null, limits);
-    return results !== null;
+    return wasThere;
   }
 
   /**
@@ -98,13 +107,15 @@ export class SharedMap<V> extends FollowedMap<V> {
   ): Promise<boolean> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
+    const wanted = expected === undefined ? null : this.codec.encode(expected);
+    const data = value === undefined ? null : this.codec.encode(value);
     for (;;) {
       const current = await this.read(path, limits);
-      if (this.textOf(current.value) !== this.textOf(expected)) {
+      if (!this.matches(current.data, wanted)) {
         await this.subscription.caughtUp(path, current.mzxid, limits);
         return false;
       }
-      if (await this.replace(path, current, value, limits)) return true;
+      if (await this.replace(path, current, data, limits)) return true;
     }
   }
 
@@ -122,69 +133,99 @@ export class SharedMap<V> extends FollowedMap<V> {
     return queueUpdate(this.zk, path, limits, async () => {
       for (;;) {
         const current = await this.read(path, limits);
-        const value = await awaitStep(this.zk, path, change(current.value), limits);
-        if (await this.replace(path, current, value, limits)) return value;
+        const edit = current.data === null ? null : this.codec.edit(current.data);
+        const value = await awaitStep(this.zk, path, change(edit?.value), limits);
+        const data = value === undefined ? null : (edit ?? this.codec).encode(value);
+        if (await this.replace(path, current, data, limits)) return value;
       }
     });
   }
 
   private pathOf(key: string): string {
+    this.subscription.throwIfClosed('write');
     return childPath(this.path, nameOfKey(key));
   }
 
-  private textOf(value: V | undefined): string | undefined {
-    return value === undefined ? undefined : String(this.codec.encode(value));
+  /** Encodes the stored value again, because another program may format it differently. */
+  private matches(stored: Uint8Array | null, expected: Data | null): boolean {
+    if (stored === null || expected === null) return stored === expected;
+    return isSameData(this.codec.encode(this.codec.decode(stored)), expected);
   }
 
-  /** The value and its parent's version, of one moment. */
-  private async read(path: string, options: CallOptions | undefined): Promise<Current<V>> {
+  private async afterDeletion(path: string, limits: CallOptions): Promise<void> {
+    await awaitStep(this.zk, path, this.deletions.get(path), limits);
+  }
+
+  /** Runs this client's writes that depend on the parent's version one at a time. */
+  private inTurn<T>(limits: CallOptions, write: () => Promise<T>): Promise<T> {
+    // Not the parent's own queue: an update of its data may be waiting for this call.
+    return queueUpdate(this.zk, `${this.path}/`, limits, write);
+  }
+
+  /** Returns false if the znode does not exist. */
+  private async deleteAnyVersion(path: string, limits: CallOptions): Promise<boolean> {
+    for (;;) {
+      try {
+        const deletion = this.zk.multi().delete(path);
+        await addVersionBump(this.zk, deletion, this.path, limits);
+        await deletion.commit(limits);
+        return true;
+      } catch (error) {
+        if (error instanceof NoNodeError) return false;
+        if (!(error instanceof BadVersionError)) throw error;
+      }
+    }
+  }
+
+  private async read(path: string, limits: CallOptions): Promise<Current> {
+    if (this.deletions.has(path)) await this.afterDeletion(path, limits);
+    return this.readNow(path, limits);
+  }
+
+  /** Reads the value and its parent's version atomically. */
+  private async readNow(path: string, limits: CallOptions): Promise<Current> {
     const reads = this.zk.multiRead().getData(path).getData(this.path);
-    const [node, parent] = await reads.run(options);
+    const [node, parent] = await reads.run(limits);
     const deletions = parent.status === 'fulfilled' ? parent.value.stat.version : 0;
     if (node.status === 'fulfilled') {
       const { data, stat } = node.value;
-      const { version, mzxid } = stat;
-      return { value: this.codec.decode(data), version, mzxid, deletions };
+      return { data, version: stat.version, mzxid: stat.mzxid, deletions };
     }
     if (!(node.reason instanceof NoNodeError)) throw node.reason;
-    return { value: undefined, version: 0, mzxid: null, deletions };
+    return { data: null, version: 0, mzxid: null, deletions };
   }
 
-  /** False: the value is no longer `current`. */
+  /** Writes `data`, or deletes the key if it is null. False if the value is no longer `current`. */
   private async replace(
     path: string,
-    current: Current<V>,
-    value: V | undefined,
+    current: Current,
+    data: Data | null,
     limits: CallOptions,
   ): Promise<boolean> {
-    if (await this.write(path, current, value, limits)) return true;
+    if (await this.write(path, current, data, limits)) return true;
     // Deleting any key fails the conditional writes of all others, so their retries take turns.
-    return queueUpdate(this.zk, this.path, limits, async () => {
-      const latest = await this.read(path, limits);
-      return latest.mzxid === current.mzxid && this.write(path, latest, value, limits);
+    return this.inTurn(limits, async () => {
+      const latest = await this.readNow(path, limits);
+      return latest.mzxid === current.mzxid && this.write(path, latest, data, limits);
     });
   }
 
-  /** False: the value has changed, or some key was deleted. */
+  /** False if the value has changed, or some key was deleted. */
   private async write(
     path: string,
-    { mzxid, version, deletions }: Current<V>,
-    value: V | undefined,
-    options: CallOptions | undefined,
+    { mzxid, version, deletions }: Current,
+    data: Data | null,
+    options: CallOptions,
   ): Promise<boolean> {
-    if (mzxid === null) {
-      if (value === undefined) return true;
-      return this.create(path, this.codec.encode(value), options);
-    }
+    if (mzxid === null) return data === null || this.create(path, data, options);
     const multi = this.zk.multi().check(this.path, { version: deletions });
-    if (value === undefined) {
-      const deletion = multi.delete(path, { version }).setData(this.path, '');
-      if ((await unlessChanged(deletion.commit(options))) === null) return false;
+    if (data === null) {
+      const bumped = addVersionBump(this.zk, multi.delete(path, { version }), this.path, options);
+      if ((await unlessChanged(bumped.then(() => multi.commit(options)))) === null) return false;
       await this.subscription.caughtUp(path, null, options);
       return true;
     }
-    const write = multi.setData(path, this.codec.encode(value), { version });
-    const results = await unlessChanged(write.commit(options));
+    const results = await unlessChanged(multi.setData(path, data, { version }).commit(options));
     if (results === null) return false;
     await this.subscription.caughtUp(path, results[1].mzxid, options);
     return true;

@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { awaitCleanup } from './deadline.ts';
-import { closedError, Lifecycle } from './lifecycle.ts';
+import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
 
 export interface Subscriber extends MirrorOwner {
@@ -30,6 +30,15 @@ export class Subscription {
     this.lifecycle = new Lifecycle(zk, path, (stop) => this.load(stop));
   }
 
+  get state(): RecipeState {
+    return this.lifecycle.state;
+  }
+
+  /** For a write, whose result a closed copy would never show. */
+  throwIfClosed(operation: string): void {
+    if (this.state === 'closed') throw closedError(operation, this.path);
+  }
+
   start(options?: CallOptions): Promise<void> {
     return this.lifecycle.start(options);
   }
@@ -37,6 +46,20 @@ export class Subscription {
   /** See {@link Mirror.caughtUp}. Resolves at once if it has not been started. */
   async caughtUp(path: string, mzxid: number | null, options?: CallOptions): Promise<void> {
     await this.mirror?.caughtUp(path, mzxid, options);
+  }
+
+  /** Like `caughtUp`, for a write whose zxid is not known. */
+  reread(path: string, options?: CallOptions): Promise<void> {
+    return this.caughtUp(path, Number.POSITIVE_INFINITY, options);
+  }
+
+  /** Like `caughtUp`, for a cleanup, which must also finish while no server is reachable. */
+  async removed(path: string): Promise<void> {
+    if (this.zk.state !== 'connected') return;
+    const disconnected = new AbortController();
+    const stop = this.zk.onState(() => disconnected.abort());
+    await this.caughtUp(path, null, { signal: disconnected.signal }).catch(() => {});
+    stop();
   }
 
   close(options?: CallOptions): Promise<void> {

@@ -154,3 +154,17 @@ export async function changeOf(zk: Client, path: string, signal: AbortSignal): P
     if (!(error instanceof NoNodeError)) throw error;
   }
 }
+
+/** Like `getChildren`, but a missing znode has none. No watch is set on a missing znode. */
+export async function childrenOf(
+  zk: Client,
+  path: string,
+  options?: ReadOptions,
+): Promise<string[]> {
+  try {
+    return await zk.getChildren(path, options);
+  } catch (error) {
+    if (error instanceof NoNodeError) return [];
+    throw error;
+  }
+}

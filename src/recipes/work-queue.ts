@@ -5,16 +5,17 @@ import { NoNodeError, SessionExpiredError } from '../client/errors.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../client/reply.ts';
 import { unlessAborted, withOneDeadline } from '../client/within.ts';
+import { codecOf } from './codecs.ts';
 import { awaitTurn, type Contest, lineAt } from './contender.ts';
 import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { createOnce, discard, makeDirectory, removeEphemeral } from './ephemeral.ts';
 import type { OnNodeError } from './followed-map.ts';
 import { HeldNode, type Holding } from './grant.ts';
 import { MUTEX_NAMES } from './mutex.ts';
-import { codecOf, recipeOptions } from './options.ts';
+import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 import { LockLostError } from './session-guard.ts';
-import { insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
+import { childrenOf, insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
 
 export interface QueueOptions {
   /** Of all znodes. Default: the client's ACL. */
@@ -74,7 +75,8 @@ export abstract class WorkQueue<T> {
 
   /** How many items there are, those under way among them. */
   async size(options?: CallOptions): Promise<number> {
-    return (await this.names(options)).filter((name) => ITEM.test(name)).length;
+    const names = await childrenOf(this.zk, this.items, options);
+    return names.filter((name) => ITEM.test(name)).length;
   }
 
   /** Items with the lowest key come first, and of those the oldest. */
@@ -233,6 +235,7 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
   private readonly zk: Client;
   private readonly item: string;
   private readonly held: HeldNode;
+  private isRemoved = false;
 
   constructor(zk: Client, item: string, data: T, held: HeldNode) {
     this.zk = zk;
@@ -267,11 +270,16 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
         const isOver = error instanceof NoNodeError || error instanceof SessionExpiredError;
         if (!isOver) throw error;
         // Of a repeated attempt, or another has been faster: either way it is done.
-        if ((await persistently(() => zk.exists(item, UNLIMITED))) === null) return;
-        throw new LockLostError(held.path, 'the session that claimed the item has ended');
+        if ((await persistently(() => zk.exists(item, UNLIMITED))) !== null) {
+          throw new LockLostError(held.path, 'the session that claimed the item has ended');
+        }
       }
+      this.isRemoved = true;
     });
-    return awaitCleanup(zk, 'done', item, removed, options);
+    const done = removed.then(() => {
+      if (!this.isRemoved) throw new LockLostError(held.path, 'the job was released');
+    });
+    return awaitCleanup(zk, 'done', item, done, options);
   }
 
   /** Leaves the item to whoever is next; nothing happens if it is done. */

@@ -30,7 +30,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   runtime: SERVER,
   console: ['admin'],
   client: ['base', 'protocol', 'io'],
-  recipes: ['base', 'protocol', 'client'],
+  recipes: ['base', 'protocol', 'io', 'client'],
   sim: SERVER,
   testing: ['base', 'client', 'protocol', 'config', 'io', 'replica', 'runtime'],
   entry: [...SERVER, 'client', 'recipes', 'testing'],

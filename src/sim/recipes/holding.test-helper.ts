@@ -5,6 +5,7 @@ import { LeaderLatch } from '../../recipes/leader-latch.ts';
 import { Mutex } from '../../recipes/mutex.ts';
 import { PriorityQueue } from '../../recipes/priority-queue.ts';
 import { Queue } from '../../recipes/queue.ts';
+import { ReadWriteLock } from '../../recipes/read-write-lock.ts';
 import { Semaphore } from '../../recipes/semaphore.ts';
 import type { WorkQueue } from '../../recipes/work-queue.ts';
 import { type Exercise, type ReplicaInstance, type Turn, unlessLost } from './drill.test-helper.ts';
@@ -66,7 +67,36 @@ export function semaphore(): Exercise {
       }
       grants.delete(grant);
     };
-    return () => leases.run(work);
+    return async () => {
+      await using tried = life.prng.chance(0.5) ? await leases.tryAcquire() : null;
+      await (tried === null ? leases.run(work) : work(tried));
+    };
+  };
+  return { breaches, begin };
+}
+
+/** No writer runs together with another holder, also during a downgrade. */
+export function readWriteLock(): Exercise {
+  const breaches: string[] = [];
+  const grants = new Map<Holding, { life: ReplicaInstance; isWriter: boolean }>();
+  const hold = async (life: ReplicaInstance, grant: Holding, isWriter: boolean): Promise<void> => {
+    grants.set(grant, { life, isWriter });
+    for (const [one, holder] of grants) if (!holder.life.isAlive || !one.isHeld) grants.delete(one);
+    const holders = [...grants.values()];
+    if (holders.length > 1 && holders.some((holder) => holder.isWriter)) {
+      breaches.push(`${holders.map((holder) => holder.life.name)} hold it at ${life.nowUs} µs`);
+    }
+    await life.pause(50);
+  };
+  const begin = (life: ReplicaInstance): Turn => {
+    const { read, write } = new ReadWriteLock(life.zk, '/files');
+    return async () => {
+      await read.run((reader) => hold(life, reader, false));
+      await using writer = await write.acquire();
+      await hold(life, writer, true);
+      await using reader = await unlessLost(writer.downgrade());
+      if (reader !== null) await hold(life, reader, false);
+    };
   };
   return { breaches, begin };
 }

@@ -97,12 +97,21 @@ const mutex = (names) => (zk, root) =>
   new quoll.Mutex(zk, `${root}/lock`, { names }).run(() => critical(zk, root));
 const writing = (names) => (zk, root) =>
   new quoll.ReadWriteLock(zk, `${root}/lock`, { names }).write.run(() => critical(zk, root));
-const reading = (names) => (zk, root) =>
-  new quoll.ReadWriteLock(zk, `${root}/lock`, { names }).read.run(async () => {
-    for (let look = 0; look < 3; look += 1) {
-      if ((await zk.exists(`${root}/inside`)) !== null) await violation(zk, root);
-    }
+const downgrading = (names) => (zk, root) =>
+  new quoll.ReadWriteLock(zk, `${root}/lock`, { names }).write.run(async (writer) => {
+    await critical(zk, root);
+    const reader = await writer.downgrade();
+    await expectNoWriter(zk, root);
+    await reader.release();
   });
+const reading = (names) => (zk, root) =>
+  new quoll.ReadWriteLock(zk, `${root}/lock`, { names }).read.run(() => expectNoWriter(zk, root));
+
+async function expectNoWriter(zk, root) {
+  for (let look = 0; look < 3; look += 1) {
+    if ((await zk.exists(`${root}/inside`)) !== null) await violation(zk, root);
+  }
+}
 
 const latching = async (zk, root) => {
   const latch = await new quoll.LeaderLatch(zk, `${root}/lock`, { data: 'quoll' }).start();
@@ -162,15 +171,15 @@ excludes(
   'ReadWriteLock and InterProcessReadWriteLock',
   'curator',
   ['write-lock', 'read-lock'],
-  [writing(), reading(), reading()],
-  2,
+  [writing(), downgrading(), reading(), reading()],
+  3,
 );
 excludes(
   'ReadWriteLock and kazoo’s WriteLock',
   'kazoo',
   ['write-lock'],
-  [writing('kazoo'), reading('kazoo'), reading('kazoo')],
-  2,
+  [writing('kazoo'), downgrading('kazoo'), reading('kazoo'), reading('kazoo')],
+  3,
 );
 excludes(
   'Semaphore and InterProcessSemaphoreV2',

@@ -1,0 +1,78 @@
+import type { Client } from '../client/client.ts';
+import type { CallOptions } from '../client/engine.ts';
+import { NodeExistsError, NoNodeError, SessionExpiredError } from '../client/errors.ts';
+import type { CreatedNode } from '../client/reply.ts';
+import { unlessAborted } from '../client/within.ts';
+import type { Contest } from './contender.ts';
+import { tooLate, withinLimits } from './deadline.ts';
+import { removeEphemeral } from './ephemeral.ts';
+import { type Grant, HeldNode } from './grant.ts';
+import { withToken } from './participants.ts';
+import { childPath } from './paths.ts';
+import { LockLostError } from './session-guard.ts';
+import { insistently, UNLIMITED } from './waiting.ts';
+
+export interface WriteGrant extends Grant {
+  /**
+   * Exchanges the write lock for a read lock with the same fencing token. No writer can come in
+   * between. The write lock counts as released from this call on, and if the call fails neither
+   * lock is held. Throws LockLostError if the write lock was lost or released before.
+   */
+  downgrade(options?: CallOptions): Promise<Grant>;
+}
+
+export class HeldWriteNode extends HeldNode implements WriteGrant {
+  private readonly readers: Contest;
+
+  constructor(zk: Client, created: CreatedNode, readers: Contest) {
+    super(zk, created);
+    this.readers = readers;
+  }
+
+  async downgrade(options: CallOptions = {}): Promise<Grant> {
+    const { zk, path } = this;
+    const late = (): Error => tooLate(zk, 'downgrade', path);
+    try {
+      return await withinLimits(zk, options, late, (signal) => this.exchange(signal));
+    } catch (error) {
+      this.release().catch(() => {});
+      throw error;
+    }
+  }
+
+  private async exchange(signal: AbortSignal): Promise<Grant> {
+    const { zk, path, fencingToken, readers } = this;
+    if (!this.isHeld) throw this.signal.reason ?? new LockLostError(path, 'it was released');
+    // With a new sequence number the reader would queue after the writers that are waiting.
+    const sequence = /-?\d{10}$/.exec(path)?.[0];
+    const name = readers.own(withToken(zk.newId(), fencingToken)) + sequence;
+    const reader = { path: childPath(readers.directory, name), stat: this.created.stat };
+    const swapped = this.releaseBy(() => this.swap(reader.path));
+    try {
+      await unlessAborted(swapped, signal);
+    } catch (error) {
+      const removeBoth = (): Promise<unknown> =>
+        Promise.all([this.release(), removeEphemeral(zk, reader)]);
+      swapped.then(removeBoth, removeBoth).catch(() => {});
+      throw error;
+    }
+    // The writer's stat supplies the session and the token. The reader's own czxid would exceed
+    // the tokens of the waiting writers.
+    return new HeldNode(zk, reader);
+  }
+
+  private async swap(reader: string): Promise<void> {
+    const { zk, path, owner } = this;
+    const { data, acl } = this.readers;
+    const how = { mode: 'ephemeral', ...(acl === undefined ? {} : { acl }) } as const;
+    const multi = zk.multi().create(reader, data, how).delete(path);
+    try {
+      await insistently(zk, () => multi.commit(UNLIMITED), owner);
+    } catch (error) {
+      if (error instanceof NoNodeError) throw new LockLostError(path, 'its znode was deleted');
+      // NodeExists means that an attempt whose reply was lost has succeeded.
+      if (!(error instanceof NodeExistsError || error instanceof SessionExpiredError)) throw error;
+    }
+    if (zk.sessionId !== owner) throw new LockLostError(path, 'its session has ended');
+  }
+}
