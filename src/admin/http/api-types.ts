@@ -228,7 +228,9 @@ export interface Contender {
 /** A parent of ephemeral sequential znodes: a lock or an election. */
 export interface Lock {
   path: string;
+  /** The first 100. */
   holders: Contender[];
+  holderCount: number;
   /** The first 100, in order. */
   waiters: Contender[];
   waiterCount: number;

@@ -5,7 +5,7 @@ import { useApi } from '../resource.ts';
 import { linkTo } from '../route.ts';
 import { Badge, Button, Card, Loaded, Note, PageHeader, SessionLink, Table } from '../ui/parts.tsx';
 
-function LockCard({ path, holders, waiters, waiterCount }: Lock): VNode {
+function LockCard({ path, holders, holderCount, waiters, waiterCount }: Lock): VNode {
   const row = ({ name, label, session, sinceMs }: Contender, state: VNode): VNode => (
     <tr key={name}>
       <td>{state}</td>
@@ -27,6 +27,9 @@ function LockCard({ path, holders, waiters, waiterCount }: Lock): VNode {
           row(waiter, <Badge tone="neutral">waiting #{index + 1}</Badge>),
         )}
       </Table>
+      {holderCount > holders.length && (
+        <Note>{formatCount(holderCount - holders.length)} more holding.</Note>
+      )}
       {waiterCount > waiters.length && (
         <Note>{formatCount(waiterCount - waiters.length)} more waiting.</Note>
       )}

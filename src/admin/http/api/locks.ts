@@ -1,10 +1,18 @@
 import * as z from 'zod';
+import { utf8Encode } from '../../../base/utf8.ts';
 import { kindOf, NodeKind } from '../../../state/node-kind.ts';
 import type { Row } from '../../../state/tree/layout.ts';
 import { sessionHex } from '../../four-letter/format.ts';
 import type { Contender, Lock, Locks } from '../api-types.ts';
 import { visitEphemerals } from '../session-paths.ts';
 import { TreeView } from '../tree-view.ts';
+import {
+  areLeases,
+  divideLock,
+  divideSemaphore,
+  type QueueEntry,
+  sequenceOf,
+} from './lock-queue.ts';
 import { type Route, route } from './route.ts';
 
 const LOCKS_MAX = 200;
@@ -13,9 +21,10 @@ const SHOWN_MAX = 100;
 const EPHEMERALS_MAX = 100_000;
 const TEXT_BYTES_MAX = 1_024;
 const LABEL_CHARS = 100;
-const SEQUENCE = /\d{10}$/;
-/** Read locks and semaphore leases of Curator, kazoo and ZooKeeper's recipe. */
-const SHARED = /(__READ__|__rlock__|\bread-|\blease-)\d{10}$/;
+
+interface Entry extends QueueEntry {
+  readonly row: Row;
+}
 
 const contenders = z.array(
   z.object({ name: z.string(), session: z.string(), sinceMs: z.int(), label: z.string() }),
@@ -23,6 +32,7 @@ const contenders = z.array(
 const lock = z.object({
   path: z.string(),
   holders: contenders,
+  holderCount: z.int(),
   waiters: contenders,
   waiterCount: z.int(),
 });
@@ -44,8 +54,9 @@ async function findLocks(view: TreeView): Promise<Locks> {
   for (const session of view.context.state.sessions.values()) {
     truncated ||= tree.listSize(session.list) > EPHEMERALS_MAX;
     await visitEphemerals(view, session, EPHEMERALS_MAX, (row) => {
-      if (parents.has(tree.parent(row)) || !SEQUENCE.test(view.name(row))) return;
-      if (parents.size < LOCKS_MAX) parents.add(tree.parent(row));
+      const parent = tree.parent(row);
+      if (parents.has(parent) || sequenceOf(view.name(row), tree.cversion(parent)) === null) return;
+      if (parents.size < LOCKS_MAX) parents.add(parent);
       else truncated = true;
     });
     if (view.shouldPause()) await view.pause();
@@ -55,34 +66,56 @@ async function findLocks(view: TreeView): Promise<Locks> {
     await view.pause();
     if (!view.mayList(parent) || !view.mayRead(parent)) continue;
     if (view.isFull || tree.childCount(parent) > CONTENDERS_MAX) truncated = true;
-    else items.push(lockAt(view, parent));
+    else if (!areLeases(siblingQueue(view, parent, 'locks', 'leases')))
+      items.push(lockAt(view, parent));
   }
   items.sort((a, b) => b.waiterCount - a.waiterCount || (a.path < b.path ? -1 : 1));
-  return { items: items.filter(({ holders }) => holders.length > 0), truncated };
+  return {
+    items: items.filter(({ holderCount, waiterCount }) => holderCount + waiterCount > 0),
+    truncated,
+  };
 }
 
 /** Runs without a pause, so that holders and waiters are those of one moment. */
 function lockAt(view: TreeView, parent: Row): Lock {
+  const queue = queueAt(view, parent);
+  const { holders, waiters } = areLeases(queue)
+    ? divideSemaphore(queue, siblingQueue(view, parent, 'leases', 'locks'))
+    : divideLock(queue);
+  const shown = (part: readonly Entry[]): Contender[] =>
+    part.slice(0, SHOWN_MAX).map(({ row, name }) => contenderOf(view, row, view.keep(name)));
+  return {
+    path: view.keep(view.path(parent)),
+    holders: shown(holders),
+    holderCount: holders.length,
+    waiters: shown(waiters),
+    waiterCount: waiters.length,
+  };
+}
+
+/** A semaphore has two directories, `leases` and `locks`. Empty unless `row` is the one named `own`. */
+function siblingQueue(view: TreeView, row: Row, own: string, other: string): Entry[] {
   const { tree } = view;
-  const queue: { row: Row; name: string; sequence: number }[] = [];
+  if (tree.nameLength(row) !== own.length || view.name(row) !== own) return [];
+  const path = utf8Encode(view.path(row).slice(0, -own.length) + other);
+  const sibling = tree.find(path, 0, path.length);
+  if (sibling === 0 || !view.mayRead(sibling) || tree.childCount(sibling) > CONTENDERS_MAX)
+    return [];
+  return queueAt(view, sibling);
+}
+
+function queueAt(view: TreeView, parent: Row): Entry[] {
+  const { tree } = view;
+  const queue: Entry[] = [];
   for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
     const isEphemeral = kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ephemeral;
     if (!isEphemeral || tree.nameLength(row) > TEXT_BYTES_MAX) continue;
     const name = view.name(row);
-    const digits = SEQUENCE.exec(name);
-    if (digits !== null) queue.push({ row, name, sequence: Number(digits[0]) });
+    const sequence = sequenceOf(name, tree.cversion(parent));
+    const session = sessionHex(tree.ownerHigh(row), tree.ownerLow(row));
+    if (sequence !== null) queue.push({ row, name, sequence, session, czxid: tree.czxid(row) });
   }
-  queue.sort((a, b) => a.sequence - b.sequence);
-  const exclusive = queue.findIndex(({ name }) => !SHARED.test(name));
-  const held = exclusive < 0 ? queue.length : Math.max(exclusive, 1);
-  const shown = (part: typeof queue): Contender[] =>
-    part.slice(0, SHOWN_MAX).map(({ row, name }) => contenderOf(view, row, view.keep(name)));
-  return {
-    path: view.keep(view.path(parent)),
-    holders: shown(queue.slice(0, held)),
-    waiters: shown(queue.slice(held)),
-    waiterCount: queue.length - held,
-  };
+  return queue.sort((a, b) => a.sequence - b.sequence);
 }
 
 function contenderOf(view: TreeView, row: Row, name: string): Contender {

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { soon, untilChildren } from '../recipes/recipes.test-helper.ts';
+import * as q from './client.ts';
+import { startHttp, superClient } from './http.test-helper.ts';
+
+type Labelled = { readonly label: string }[];
+
+async function start() {
+  const { run, http } = await startHttp();
+  const locks = async () =>
+    (await http.get('locks')).json.items.map(
+      (lock: { path: string; holders: Labelled; waiters: Labelled; holderCount: number }) => ({
+        path: lock.path,
+        holders: lock.holders.map(({ label }) => label),
+        holderCount: lock.holderCount,
+        waiters: lock.waiters.map(({ label }) => label),
+      }),
+    );
+  return { zk: await superClient(run), locks };
+}
+
+it('shows a semaphore once, and its first waiter as waiting', async () => {
+  const { zk, locks } = await start();
+  const acquire = (data: string) => new q.Semaphore(zk, '/pool', 2, { data }).acquire();
+  await acquire('a');
+  await acquire('b');
+  for (const data of 'cd') acquire(data).catch(() => {});
+  await untilChildren(zk, '/pool/leases', 3);
+  await soon(locks).toEqual([
+    { path: '/pool/leases', holders: ['a', 'b'], holderCount: 2, waiters: ['c', 'd'] },
+  ]);
+});
+
+it('shows a downgraded lock as held, ahead of the writer that waited for it', async () => {
+  const { zk, locks } = await start();
+  const acquire = (data: string) => new q.ReadWriteLock(zk, '/files', { data }).write.acquire();
+  const writer = await acquire('a');
+  acquire('b').catch(() => {});
+  await untilChildren(zk, '/files', 2);
+  await writer.downgrade();
+  expect(await locks()).toMatchObject([{ holders: ['a'], waiters: ['b'] }]);
+});
+
+it('shows every claimed item of a queue as held', async () => {
+  const { zk, locks } = await start();
+  const queue = new q.Queue(zk, '/jobs', q.json());
+  for (const item of [1, 2]) await queue.put(item).then(() => queue.take());
+  await soon(locks).toMatchObject([{ path: '/jobs/items', holderCount: 2, waiters: [] }]);
+});
+
+it('does not show barrier members or Dubbo providers as locks', async () => {
+  const { zk, locks } = await start();
+  await Promise.all([1, 2].map(() => new q.DoubleBarrier(zk, '/step', 2).enter()));
+  await zk.createRecursive('/providers/url%26timestamp%3D1766705671234', '', { ephemeral: true });
+  expect(await locks()).toEqual([]);
+});
