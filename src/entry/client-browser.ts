@@ -106,7 +106,15 @@ export type { Lock } from '../recipes/lock.ts';
 export type { Reach } from '../recipes/mirror.ts';
 export { type LockOptions, Mutex } from '../recipes/mutex.ts';
 export type { AclOptions } from '../recipes/options.ts';
+export type { Ownership, PartitionTask } from '../recipes/owned-partitions.ts';
 export type { Participant } from '../recipes/participants.ts';
+export {
+  PartitionAssignment,
+  type PartitionAssignmentOptions,
+  type PartitionOwner,
+} from '../recipes/partition-assignment.ts';
+export type { PartitionMember } from '../recipes/partition-member.ts';
+export type { Partitions } from '../recipes/partition-plan.ts';
 export { PersistentNode, type PersistentNodeOptions } from '../recipes/persistent-node.ts';
 export { PriorityQueue } from '../recipes/priority-queue.ts';
 export { Queue } from '../recipes/queue.ts';

@@ -10,7 +10,11 @@ type Finish = (limits?: Limits) => Promise<unknown>;
 interface Subject {
   /** The main operation. It creates znodes; the function that it may return removes them. */
   use?(limits?: Limits): Promise<Finish | null>;
-  readonly live?: { start(limits?: Limits): Promise<unknown>; close: Finish };
+  readonly live?: {
+    start(limits?: Limits): Promise<unknown>;
+    close: Finish;
+    state?: q.RecipeState;
+  };
 }
 
 const anything: q.StandardSchema<number> = {
@@ -59,6 +63,16 @@ const RECIPES: Record<string, (zk: q.Client, path: string, options: object) => S
   Semaphore: (zk, path, options) => lock(new q.Semaphore(zk, path, 1, options)),
   LeaderLatch: (...args) => started(new q.LeaderLatch(...args)),
   LeaderSelector: (zk, path, options) => started(new q.LeaderSelector(zk, path, lead, options)),
+  PartitionAssignment: (zk, path, options) => {
+    const assignment = new q.PartitionAssignment(zk, path, 1, options);
+    return {
+      use: async (limits) => {
+        const me = await assignment.join('me', () => {}, limits);
+        await soon(() => me.owned.size).toBe(1);
+        return (end) => me.leave(end);
+      },
+    };
+  },
   PersistentNode: (...args) => started(new q.PersistentNode(...args)),
   Barrier: (...args) => {
     const barrier = new q.Barrier(...args);
@@ -82,7 +96,11 @@ const RECIPES: Record<string, (zk: q.Client, path: string, options: object) => S
   Cache: (...args) => ({ live: new q.Cache(...args) }),
   SharedMap: (...args) => {
     const live = new q.SharedMap(...args);
-    return { live, use: (limits) => live.update('key', () => 1, limits).then(nothing) };
+    return {
+      live,
+      use: (limits) =>
+        live.update('key', () => 1, limits).then(() => (end) => live.delete('key', end)),
+    };
   },
   Group: (...args) => group(new q.Group(...args)),
   Cluster: (...args) => group(new q.Cluster(...args)),
@@ -90,6 +108,10 @@ const RECIPES: Record<string, (zk: q.Client, path: string, options: object) => S
   DubboService: (zk, path, options) =>
     service(new q.Service(zk, path, { layout: 'dubbo', ...options })),
 };
+
+/** The recipes whose state is the znode at their path. The others work below it. */
+const OWN_THEIR_PATH =
+  /^(PersistentNode|Barrier|Counter|AtomicValue|SharedValue|SharedCount|LiveConfig)$/;
 
 const auth = [{ scheme: 'digest', auth: 'owner:secret' }];
 const acl = [{ scheme: 'auth', id: '', perms: q.Perm.all }];
@@ -170,6 +192,28 @@ describe.each(Object.entries(RECIPES))('%s', (name, make) => {
       warn.mockRestore();
     });
 
+    it('copies its options', async () => {
+      vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      const root = newPath();
+      const options = { acl: structuredClone(acl), data: Buffer.from('one') };
+      const subject = make(owner, `${root}/a`, options);
+      Object.assign(options.acl[0] ?? {}, q.OPEN_ACL[0]);
+      options.data.write('two');
+      const finish = await subject.use?.();
+      vi.restoreAllMocks();
+      expect((await owner.getACL(root)).acl).toMatchObject([{ scheme: 'digest' }]);
+      const tree = await owner.readTree(root, { as: 'string' });
+      expect([...tree.values()].map(({ data }) => data)).not.toContain('two');
+      await finish?.();
+    });
+
+    it('keeps the data of znodes that are not its own', async () => {
+      const root = await owner.create(newPath(), 'user data');
+      const finish = await make(owner, OWN_THEIR_PATH.test(name) ? `${root}/a` : root, {}).use?.();
+      await finish?.();
+      expect((await owner.getData(root, { as: 'string' })).data).toBe('user data');
+    });
+
     it('honours signal and timeoutMs during an outage, and works after it', async () => {
       const subject = make(flaky.zk, newPath(), {});
       await duringOutage(() => expectLimitsHonoured(async (limits) => subject.use?.(limits)));
@@ -193,6 +237,20 @@ describe.each(Object.entries(RECIPES))('%s', (name, make) => {
       await expect(live?.start()).rejects.toThrow(q.ClosedError);
       await soon(() => traces(flaky.zk)).toEqual({ watches: 0, listeners: 0, calls: 0 });
     });
+
+    if (shape.live.state !== undefined) {
+      it('reports its state, also when its client closes', async () => {
+        const zk = await scene.client();
+        const { live } = make(zk, newPath(), {});
+        const states = [live?.state];
+        const starting = live?.start();
+        states.push(live?.state);
+        await starting;
+        states.push(live?.state);
+        await zk.close();
+        expect([...states, live?.state]).toEqual(['unstarted', 'starting', 'started', 'closed']);
+      });
+    }
 
     it('keeps starting for one caller when another gives up', async () => {
       const { live } = make(flaky.zk, newPath(), {});

@@ -1,0 +1,119 @@
+import { warnOnce } from '../client/options.ts';
+import type { Background } from './background.ts';
+import { candidacy, isAbortOf } from './candidacy.ts';
+import { lineAt } from './contender.ts';
+import type { OnNodeError } from './followed-map.ts';
+import type { Holding } from './grant.ts';
+import { MUTEX_NAMES } from './mutex.ts';
+import type { PartitionStore } from './partition-store.ts';
+import { firstOf, pause } from './waiting.ts';
+
+/** A partition, for as long as this member owns it. */
+export interface Ownership extends Holding {
+  readonly partition: string;
+}
+
+/** The partition stays owned until its signal has fired and the task has returned. */
+export type PartitionTask = (ownership: Ownership) => unknown;
+
+/** Holds the lock of each partition that is assigned to one member, and runs the member's task. */
+export class OwnedPartitions {
+  private readonly store: PartitionStore;
+  private readonly id: string;
+  private readonly task: PartitionTask;
+  private readonly onError: OnNodeError | undefined;
+  private assigned: ReadonlySet<string> = new Set();
+  /** An entry stays until its task has returned, so that a partition never has two tasks here. */
+  private readonly candidacies = new Map<string, Background>();
+  private readonly stopping = new Map<string, Promise<void>>();
+  private readonly running = new Map<string, Ownership>();
+
+  constructor(store: PartitionStore, id: string, task: PartitionTask, onError?: OnNodeError) {
+    this.store = store;
+    this.id = id;
+    this.task = task;
+    this.onError = onError;
+  }
+
+  get held(): Map<string, Ownership> {
+    return new Map([...this.running].filter(([, { isHeld }]) => isHeld));
+  }
+
+  /** Fires the signals of all other partitions at once. Resolves when they have been released. */
+  async assign(partitions: readonly string[]): Promise<void> {
+    this.assigned = new Set(partitions);
+    for (const [partition, running] of this.candidacies) {
+      if (this.assigned.has(partition) || this.stopping.has(partition)) continue;
+      // Closes after the entry is set, because the signal's listeners may call `leave`.
+      this.stopping.set(
+        partition,
+        running.ended.then(() => this.stopped(partition)),
+      );
+      void running.close();
+    }
+    for (const partition of this.assigned) this.contend(partition);
+    await Promise.all(this.stopping.values());
+  }
+
+  /** Reports a failure that will be retried. */
+  report(error: unknown, path: string): void {
+    if (this.onError === undefined)
+      warnOnce(
+        'QUOLL_RETRYING',
+        `${path}: ${error}; retrying`,
+        this.store.path + (error as Error).name,
+      );
+    else queueMicrotask(() => this.onError?.(error, path));
+  }
+
+  private stopped(partition: string): void {
+    this.stopping.delete(partition);
+    this.candidacies.delete(partition);
+    if (this.assigned.has(partition)) this.contend(partition);
+  }
+
+  private contend(partition: string): void {
+    if (this.candidacies.has(partition)) return;
+    const { store, id } = this;
+    const path = store.lockOf(partition);
+    const contest = lineAt(store.zk, path, MUTEX_NAMES.curator, { data: id, ...store.acl });
+    const lead = (holding: Holding): Promise<void> => this.run(ownershipOf(partition, holding));
+    const background = candidacy(store.zk, contest, lead, (error) => this.report(error, path));
+    this.candidacies.set(partition, background);
+    // It fails only if it is closed first.
+    background.start().catch(() => {});
+  }
+
+  private async run(ownership: Ownership): Promise<void> {
+    const { partition, signal } = ownership;
+    // The lock can be lost between its grant and this call. A listener would then never be called.
+    if (!ownership.isHeld) return;
+    this.running.set(partition, ownership);
+    try {
+      await this.task(ownership);
+      await firstOf([signal]);
+    } catch (error) {
+      if (isAbortOf(signal, error)) return;
+      queueMicrotask(() => {
+        if (this.onError === undefined) throw error;
+        this.onError(error, this.store.lockOf(partition));
+      });
+      await pause(this.store.zk, signal);
+    } finally {
+      this.running.delete(partition);
+    }
+  }
+}
+
+function ownershipOf(partition: string, holding: Holding): Ownership {
+  const { path, fencingToken, signal } = holding;
+  return Object.freeze({
+    partition,
+    path,
+    fencingToken,
+    signal,
+    get isHeld() {
+      return holding.isHeld;
+    },
+  });
+}

@@ -1,0 +1,129 @@
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import * as q from '../entry/client.ts';
+import { firing, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
+
+let scene: Scene;
+let zk: q.Client;
+let paths = 0;
+const newPath = () => `/partitions-${++paths}`;
+const idle = () => {};
+const sizes = (members: readonly q.PartitionMember[]) =>
+  members.map(({ owned }) => owned.size).sort();
+
+beforeAll(async () => {
+  scene = await Scene.start(QUICK);
+  zk = await scene.client();
+});
+afterAll(() => scene.end());
+
+describe('a partition assignment', () => {
+  it('moves only the share of a member that joins or leaves, and leaves nothing behind', async () => {
+    const own = await scene.client();
+    const assignment = new q.PartitionAssignment(own, newPath(), 12);
+    const started = vi.fn();
+    const members: q.PartitionMember[] = [];
+    for (const id of 'abcd') {
+      started.mockClear();
+      const share = 12 / members.push(await assignment.join(id, started));
+      await soon(() => sizes(members)).toEqual(members.map(() => share));
+      expect(started).toHaveBeenCalledTimes(share);
+    }
+    started.mockClear();
+    await members.shift()?.leave();
+    await soon(() => sizes(members)).toEqual([4, 4, 4]);
+    expect(started).toHaveBeenCalledTimes(3);
+    const owners = members.flatMap(({ id, owned }) =>
+      [...owned].map(([partition, { fencingToken }]) => [partition, { id, fencingToken }] as const),
+    );
+    expect(await assignment.owners()).toEqual(new Map(owners));
+    await Promise.all(members.map((member) => member.leave()));
+    expect((await assignment.owners()).size).toBe(0);
+    await soon(() => traces(own)).toEqual({ watches: 0, listeners: 0, calls: 0 });
+  });
+
+  it('hands a partition over only after its task has returned', async () => {
+    const assignment = new q.PartitionAssignment(zk, newPath(), ['a/b']);
+    let finish = (): void => {};
+    const first = await assignment.join(
+      'first',
+      () => new Promise<void>((resolve) => (finish = resolve)),
+    );
+    const second = await assignment.join('second', idle);
+    await soon(() => first.owned.size).toBe(1);
+    const { signal, fencingToken } = first.owned.get('a/b') as q.Ownership;
+    const left = first.leave();
+    expect([signal.reason, first.owned.size]).toEqual([expect.any(q.LockLostError), 0]);
+    await soon(() => zk.getChildren(`${assignment.path}/owners/a%2Fb`)).toHaveLength(2);
+    expect([second.owned.size, (await assignment.owners()).get('a/b')?.id]).toEqual([0, 'first']);
+    finish();
+    await left;
+    await soon(() => second.owned.get('a/b')?.fencingToken ?? 0).toBeGreaterThan(fencingToken);
+    await second.leave();
+  });
+
+  it('reassigns the partitions of a disconnected member, which rejoins by itself', async () => {
+    const path = newPath();
+    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 1_000 });
+    await using a = await new q.PartitionAssignment(zk, path, 4).join('a', idle);
+    await using b = await new q.PartitionAssignment(far, path, 4).join('b', idle);
+    await soon(() => sizes([a, b])).toEqual([2, 2]);
+    const signals = [...b.owned.values()].map(({ signal }) => signal);
+    proxy.refuse();
+    await soon(() => a.owned.size).toBe(4);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+    proxy.accept();
+    await soon(() => sizes([a, b])).toEqual([2, 2]);
+  });
+
+  it('follows the partitions of the last join or setPartitions', async () => {
+    const path = newPath();
+    const assignment = new q.PartitionAssignment(zk, path, 2);
+    await using a = await assignment.join('a', idle);
+    await using b = await new q.PartitionAssignment(zk, path, 6).join('b', idle);
+    await soon(() => sizes([a, b])).toEqual([3, 3]);
+    const [kept, dropped] = [...a.owned.values()] as [q.Ownership, q.Ownership];
+    await assignment.setPartitions([kept.partition, 'new']);
+    await firing(dropped.signal);
+    await soon(() => [...b.owned.keys()]).toEqual(['new']);
+    expect([...a.owned.values()]).toEqual([kept]);
+  });
+
+  it('runs a task again, with a new token, after it has thrown', async () => {
+    const onError = vi.fn();
+    const tokens: number[] = [];
+    const assignment = new q.PartitionAssignment(zk, newPath(), 1, { onError });
+    await using _ = await assignment.join('a', ({ fencingToken }) => {
+      if (tokens.push(fencingToken) === 1) throw new Error('failed');
+    });
+    await soon(() => new Set(tokens).size).toBe(2);
+    expect(onError.mock.calls).toEqual([[new Error('failed'), `${assignment.path}/owners/0`]]);
+  });
+
+  it('reports a lock that it may not take, and takes it when it may', async () => {
+    const path = newPath();
+    const acl = [{ scheme: 'world', id: 'anyone', perms: q.Perm.read | q.Perm.admin }];
+    await zk.create(path);
+    await zk.create(`${path}/owners`, '', { acl });
+    const onError = vi.fn();
+    await using a = await new q.PartitionAssignment(zk, path, 1, { onError }).join('a', idle);
+    await soon(() => onError.mock.calls[0]).toEqual([
+      expect.any(q.NoAuthError),
+      `${path}/owners/0`,
+    ]);
+    await zk.setACL(`${path}/owners`, q.OPEN_ACL);
+    await soon(() => a.owned.size).toBe(1);
+  });
+
+  it('does not overwrite other data, and rebuilds a deleted plan', async () => {
+    const assignment = new q.PartitionAssignment(zk, newPath(), 2);
+    const plan = await zk.createRecursive(`${assignment.path}/plan`, 'gold');
+    await expect(assignment.join('a', idle)).rejects.toThrow('does not hold a partition plan');
+    expect((await zk.getData(plan, { as: 'string' })).data).toBe('gold');
+    await zk.delete(plan);
+    await using a = await assignment.join('a', idle);
+    await soon(() => a.owned.size).toBe(2);
+    await zk.delete(plan);
+    await soon(() => zk.exists(plan)).not.toBeNull();
+    expect(a.owned.size).toBe(2);
+  });
+});
