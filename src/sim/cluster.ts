@@ -1,9 +1,9 @@
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { ServingHistories } from './checkers/histories.ts';
-import { CLIENT_PORT, KEY_FILE, type Role, simulatedConfig } from './config.ts';
+import { CLIENT_PORT, KEY_FILE, type Role, serverLine, simulatedConfig } from './config.ts';
 import { DecidedLog } from './decided.ts';
-import { type ServerSetup, SimServer, type Surroundings } from './server.ts';
+import { type ServerOptions, type ServerSetup, SimServer, type Surroundings } from './server.ts';
 
 export interface ClusterOptions {
   /** Servers that found the ensemble; the last ones are observers. */
@@ -37,6 +37,15 @@ export interface Failure {
   readonly wasBlank: boolean;
 }
 
+/** A server that runs beside the ensemble, with the same settings but its own server lines. */
+export interface Outsider
+  extends Pick<ServerOptions, 'id' | 'name' | 'hooks' | 'onExit' | 'host' | 'onContact' | 'onLog'> {
+  readonly serverLines: readonly string[];
+}
+
+/** Lines that are valid only together with the ensemble's original server lines. */
+const QUORUM_LINE = /^(quoll\.\w+QuorumSize|group\.|weight\.)/;
+
 /** How long systemd, or whoever starts processes again, waits. */
 const RESTART_US = 100_000;
 
@@ -66,6 +75,8 @@ export class Cluster {
   private impostor: SimServer | null = null;
   private readonly surroundings: Surroundings;
   private readonly starts = new Map<SimServer, () => void>();
+  private readonly serverLines = new Map<number, readonly string[]>();
+  private readonly keptDown = new Set<SimServer>();
 
   constructor(surroundings: Surroundings, options: ClusterOptions) {
     this.surroundings = surroundings;
@@ -96,6 +107,8 @@ export class Cluster {
       const id = i + 1;
       // Who is to join has a file with all founders and itself, as ZooKeeper's guide has it.
       const roles = new Map<number, Role>([...founders, [id, founders.get(id) ?? 'participant']]);
+      const named = [...roles].map(([other, role]) => `server.${other}=${serverLine(other, role)}`);
+      this.serverLines.set(id, named);
       return serverOf(id, `s${id}`, ownLines[i] ?? [], roles);
     });
     const through = `gossip.join=${[...founders.keys()].map((id) => `s${id}:2888`).join(',')}`;
@@ -153,7 +166,35 @@ export class Cluster {
   /** Takes effect at the server's next start. */
   writeServerLines(server: SimServer, serverLines: readonly string[]): void {
     const own = this.options.ownLines[server.id - 1] ?? [];
+    this.serverLines.set(server.id, serverLines);
     server.config = simulatedConfig([...this.lines, ...own, ...serverLines], server.id, new Map());
+  }
+
+  serverLinesOf(server: SimServer): readonly string[] {
+    return this.serverLines.get(server.id) ?? [];
+  }
+
+  /** Creates a server that the nemesis does not know, with an empty disk. The caller starts it. */
+  addOutsider({ serverLines, ...options }: Outsider): SimServer {
+    const lines = [...this.lines.filter((line) => !QUORUM_LINE.test(line)), ...serverLines];
+    const server = new SimServer(this.surroundings, {
+      ...options,
+      config: simulatedConfig(lines, options.id, new Map()),
+      clockRate: 1,
+      forgetfulDisk: false,
+      setup: this.options.setup,
+    });
+    server.level = LEVEL_SUPPORTED;
+    return server;
+  }
+
+  /** Prevents restarts of the server. The result allows them again, and starts it. */
+  keepDown(server: SimServer): () => void {
+    this.keptDown.add(server);
+    return () => {
+      this.keptDown.delete(server);
+      this.startLater(server, 0);
+    };
   }
 
   /** Starts an empty server with myid 1 on another machine. It must never get into the ensemble. */
@@ -166,17 +207,13 @@ export class Cluster {
     const onRecovering = (): void => {
       this.decided.breaches.push('wrong myid: an empty server has evicted server 1');
     };
-    this.impostor = new SimServer(this.surroundings, {
+    this.impostor = this.addOutsider({
       id: 1,
       name,
-      config: simulatedConfig([...this.lines, ...lines], 1, new Map()),
-      clockRate: 1,
-      forgetfulDisk: false,
-      setup: this.options.setup,
+      serverLines: lines,
       hooks: { onRecovering, onDecided: ignore, onApplied: ignore, onLeader: ignore },
       onExit: (server, error) => this.failures.push({ server, error, wasBlank: true }),
     });
-    this.impostor.level = LEVEL_SUPPORTED;
     this.impostor.start();
   }
 
@@ -209,7 +246,8 @@ export class Cluster {
   }
 
   private startNow(server: SimServer): void {
-    if (server.process !== null || this.spares.includes(server)) return;
+    if (server.process !== null || this.spares.includes(server) || this.keptDown.has(server))
+      return;
     server.start();
   }
 

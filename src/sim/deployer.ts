@@ -52,20 +52,25 @@ export class Deployer {
     return sameLayout(this.current, this.target) && this.outdated.length === 0;
   }
 
+  /** True until the last rollout has taken effect and its removed servers are stopped. */
+  get isRollingOut(): boolean {
+    return this.pending.length > 0;
+  }
+
   /** A sole voter's disk is the only copy. */
   get allowsWipe(): boolean {
     return [this.current, ...this.pending].every(({ size }) => size > 1);
   }
 
   /** Starts a rollout, sometimes in the middle of another one. */
-  edit(hasWipedServer: boolean): void {
+  edit(needsSeveralVoters: boolean): void {
     const { prng, cluster, target, pending, world } = this;
     if (!cluster.hasFormed) return;
     // Servers that are two address changes apart cannot find each other.
     const isMoving = pending.some(({ port }) => port !== target.port);
     if (isMoving || (pending.length > 0 && prng.chance(0.7))) return;
     const moves = pending.length === 0 && target.size > 1 && prng.chance(0.2);
-    const size = prng.pick(SIZES.filter((each) => each > 1 || !hasWipedServer));
+    const size = prng.pick(SIZES.filter((each) => each > 1 || !needsSeveralVoters));
     const next = moves ? { ...target, port: target.port + 1 } : { ...target, size };
     // After a rollback, nothing would show when the abandoned layout can no longer be decided.
     if ([target, ...pending].some((layout) => sameLayout(layout, next))) return;

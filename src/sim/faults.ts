@@ -244,8 +244,8 @@ export const ENSEMBLE_FAULTS: Readonly<Record<string, Fault>> = {
 
 /** Faults of runs in which files control the membership. */
 export const DEPLOYMENT_FAULTS: Readonly<Record<string, Fault>> = {
-  editFiles: ({ deployer, hasWipedServer }) => {
-    deployer?.edit(hasWipedServer());
+  editFiles: ({ deployer, needsSeveralVoters }) => {
+    deployer?.edit(needsSeveralVoters());
     return () => {};
   },
   // Never drawn: together with a lost disk or a long outage it does change the membership.

@@ -15,7 +15,7 @@ const USAGE = `npm run sim -- --seed S [--runs N] [options]
   --trace        print every event that people can make sense of, and whole stacks
   --options      print what the seed has drawn
   --NAME VALUE   set an option that the seed would draw: servers, clients, safetyMs, thinkMs,
-                 faultEveryMs, fragmentation, livenessMs, detectsOnly, deploys,
+                 faultEveryMs, fragmentation, livenessMs, detectsOnly, deploys, accidents, lies,
                  steps=a,b,c, faults=a,b,c
 
 npm run sim -- --reads 0,1,2,4 [--eventCostUs 25]

@@ -9,6 +9,7 @@ import type { Victims } from './victims.ts';
 /** Of what the nemesis does, where it may. */
 const LIE_SHARE = 0.2;
 const RECONFIGURE = 'reconfigure';
+const EDIT_FILES = 'editFiles';
 const FAULT_MS_MIN = 20;
 const FAULT_MS_MAX = 5_000;
 
@@ -20,6 +21,13 @@ export class Nemesis {
   private readonly prng: Prng;
   private readonly ends = new Set<() => void>();
   private isOver = false;
+  private isSuspended = false;
+  /** Faults that end by themselves, by name: see `accidents/`. */
+  readonly scripts: Map<string, () => void> = new Map();
+  /** Voters that were given an old volume and are not repaired yet. */
+  readonly rolledBack: Set<SimServer> = new Set<SimServer>();
+  /** Servers of which a copy runs that follows this ensemble. */
+  readonly copied: Set<SimServer> = new Set<SimServer>();
   /** Servers whose disk has lied. Nobody says when it is repaired, so they count until replaced. */
   readonly lying: Set<SimServer> = new Set<SimServer>();
   /** Servers that have lost their disk and do not have everything back yet. */
@@ -27,14 +35,14 @@ export class Nemesis {
 
   constructor(
     world: World,
-    victims: Omit<Victims, 'faults' | 'wipe' | 'hasWipedServer'>,
+    victims: Omit<Victims, 'faults' | 'wipe' | 'needsSeveralVoters'>,
     options: Options,
   ) {
     this.world = world;
     this.victims = {
       ...victims,
       faults: options.faults,
-      hasWipedServer: () => this.wiped.size > 0,
+      needsSeveralVoters: () => this.wiped.size + this.copied.size > 0,
       wipe: (server) => {
         if (this.mayLose(server)) this.wipe(server);
       },
@@ -54,21 +62,33 @@ export class Nemesis {
   }
 
   /** What stood on the disks of these can't be counted on. */
-  private get unsound(): Set<SimServer> {
-    return new Set([...this.lying, ...this.wiped]);
+  get unsound(): Set<SimServer> {
+    return new Set([...this.lying, ...this.wiped, ...this.rolledBack]);
   }
 
   /** Ends what is under way, and begins nothing any more. */
   stop(): void {
     this.isOver = true;
+    this.endFaults();
+  }
+
+  /** Ends the current faults and begins none until the result is called. */
+  suspend(): () => void {
+    this.isSuspended = true;
+    this.endFaults();
+    return () => {
+      this.isSuspended = false;
+    };
+  }
+
+  private endFaults(): void {
     for (const end of this.ends) end();
-    this.ends.clear();
   }
 
   private later(): void {
     this.world.schedule(this.prng.exponential(this.options.faultEveryMs * 1_000), () => {
       if (this.isOver) return;
-      this.strike();
+      if (!this.isSuspended) this.strike();
       this.later();
     });
   }
@@ -76,7 +96,7 @@ export class Nemesis {
   private strike(): void {
     const { options, prng } = this;
     // A disk that lies counts until the end of the run, and would rule out most rollouts.
-    const mayLie = this.victims.deployer === undefined;
+    const mayLie = options.lies && this.victims.deployer === undefined;
     if (mayLie && prng.chance(LIE_SHARE) && this.maySuffer.length > 0) {
       this.lie(prng.pick(this.maySuffer));
       return;
@@ -89,6 +109,13 @@ export class Nemesis {
     }
     // What is a minority of these voters might be none of the next.
     if (name === RECONFIGURE && this.unsound.size > 0) return;
+    // Empty servers could be a quorum of the edited file, and none of them knows of the rollback.
+    if (name === EDIT_FILES && this.rolledBack.size > 0) return;
+    const script = this.scripts.get(name);
+    if (script !== undefined) {
+      script();
+      return;
+    }
     const begin = FAULTS[name] ?? ENSEMBLE_FAULTS[name] ?? DEPLOYMENT_FAULTS[name];
     if (begin === undefined) throw new Error(`there is no fault ${name}`);
     const forMs = prng.magnitude(FAULT_MS_MIN, FAULT_MS_MAX);
@@ -104,11 +131,15 @@ export class Nemesis {
   }
 
   /** Whose disk may be lost, or lie: as many as whoever is left can do without. */
-  private get maySuffer(): readonly SimServer[] {
+  get maySuffer(): readonly SimServer[] {
+    return this.withinBudget.filter((server) => !this.rolledBack.has(server));
+  }
+
+  private get withinBudget(): readonly SimServer[] {
     const { options, unsound } = this;
     const { cluster, operator } = this.victims;
-    // Whose founder loses its disk before the others have heard of it founds another ensemble
-    // (seed 91 of 2026-11-25): nobody has lost anything, but slot 1 of two ensembles is not one.
+    // If the creator loses its disk before its peers have slot 1, it creates another ensemble. No
+    // data is lost, but the checkers would see two values for slot 1.
     if (!cluster.hasFormed || this.victims.deployer?.allowsWipe === false) return [];
     if (options.detectsOnly) return cluster.servers;
     const configuration = cluster.decided.settledConfiguration;

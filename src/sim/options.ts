@@ -1,5 +1,6 @@
 import { Prng } from '../base/prng.ts';
 import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { ACCIDENT_NAMES } from './accidents/accidents.ts';
 import { DEPLOYED_MAX } from './deployer.ts';
 import { ENSEMBLE_FAULTS, FAULTS, WIPE } from './faults.ts';
 import { STEP_NAMES } from './workload.ts';
@@ -48,6 +49,10 @@ export interface Options {
   readonly level: number;
   /** Files control the membership, and no command is run: see `Deployer`. */
   readonly deploys: boolean;
+  /** The faults include some of `accidents/`: copied, old and foreign volumes. */
+  readonly accidents: boolean;
+  /** Disks may return corrupt data, within `lyingDisksMax`. */
+  readonly lies: boolean;
   /** A planted bug, never drawn: disks that call synced what is not. It must be found. */
   readonly forgetfulDisks: boolean;
 }
@@ -55,6 +60,7 @@ export interface Options {
 /** What the product takes when nobody says otherwise. */
 const ELECTION_TIMEOUT_MS = 800;
 const LIVENESS_ELECTION_TIMEOUTS = 4;
+const ACCIDENT_SHARE = 0;
 
 /**
  * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of what is possible.
@@ -119,7 +125,25 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
   const isFree =
     said.faults === undefined && said.lines === undefined && said.servers === undefined;
   const deploys = said.deploys ?? (root.chance(0.2) && isFree);
-  return deploys ? { ...asDeployment(options, root.fork()), ...said } : options;
+  const run = deploys ? { ...asDeployment(options, root.fork()), ...said } : options;
+  const accidents = said.accidents ?? (root.chance(ACCIDENT_SHARE) && isFree);
+  const hasPeers = deploys || run.servers > 1;
+  return accidents && hasPeers ? { ...withAccidents(run, root.fork()), ...said } : run;
+}
+
+function withAccidents(options: Options, prng: Prng): Options {
+  const chosen = some(prng, ACCIDENT_NAMES);
+  // About a third of the faults that begin are accidents.
+  const repeats = Math.ceil(options.faults.length / 2 / chosen.length) || 1;
+  return {
+    ...options,
+    accidents: true,
+    faults: [...options.faults, ...Array.from({ length: repeats }, () => chosen).flat()],
+    faultEveryMs: Math.min(options.faultEveryMs, 800),
+    safetyMs: Math.max(options.safetyMs, 6_000),
+    // A disk that lies uses up the budget for the rest of the run, which rules out rollbacks.
+    lies: prng.chance(0.25),
+  };
 }
 
 function asDeployment(options: Options, prng: Prng): Options {
@@ -200,6 +224,8 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     sealed: prng.chance(0.3),
     level: faults.includes('upgrade') ? 1 : LEVEL_SUPPORTED,
     deploys: false,
+    accidents: false,
+    lies: true,
     ...said,
   };
 }

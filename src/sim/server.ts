@@ -14,6 +14,7 @@ import { SimProcess } from '../io/memory/process.ts';
 import { type MachineClock, ProcessClock } from '../io/memory/process-clock.ts';
 import { SimSecrets } from '../io/memory/secrets.ts';
 import type { World } from '../io/memory/world.ts';
+import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { MessageSizes, StorageSizes } from '../runtime/io.ts';
@@ -21,6 +22,7 @@ import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
 import { KEY_FILE, KEY_LINES } from './config.ts';
+import { reportingContacts } from './contacts.ts';
 import { type DiskSpeed, timedBy } from './disk-timing.ts';
 
 /** What all machines of a simulation share. */
@@ -53,6 +55,11 @@ export interface ServerOptions {
   readonly hooks: ReplicaHooks;
   /** The process has ended without being told to: with an error, or null for a clean end. */
   readonly onExit: (server: SimServer, error: unknown) => void;
+  /** The machine of another server, which must be stopped. Default: a new machine. */
+  readonly host?: Host;
+  /** Called with the destination of every connection attempt and packet. */
+  readonly onContact?: (destination: Peer) => void;
+  readonly onLog?: (level: string, message: string) => void;
 }
 
 /** Small, so that a run of seconds sees many of them. */
@@ -81,6 +88,8 @@ export class SimServer {
   runningLevel = 1;
   /** Some process of it has served on this disk. */
   hasServed = false;
+  /** How often the disk was wiped. Each empty disk gets a new replica identity. */
+  wipes = 0;
   /** Set while the process serves. */
   running: RunningServer | null = null;
   private readonly surroundings: Surroundings;
@@ -97,7 +106,7 @@ export class SimServer {
     this.clock = { wallAheadMs: 0, rate: options.clockRate };
     this.disk.forgetful = options.forgetfulDisk;
     this.disk.machineFiles = new Map([[KEY_FILE, utf8Encode(KEY_LINES)]]);
-    this.host = surroundings.network.addHost(options.name);
+    this.host = options.host ?? surroundings.network.addHost(options.name);
   }
 
   get isServing(): boolean {
@@ -118,11 +127,15 @@ export class SimServer {
     this.disk.schedule = timedBy(process, this.prng, this.speed);
     this.runningLevel = this.level;
     this.note('starts', { level: this.level });
+    const { onContact } = this.options;
+    const sockets = {
+      network: new SimNetwork(process, this.host),
+      datagrams: new SimDatagrams(process, this.host),
+    };
     startReplica(this.config, {
       clock: new ProcessClock(process, this.clock),
       disk: this.disk,
-      network: new SimNetwork(process, this.host),
-      datagrams: new SimDatagrams(process, this.host),
+      ...(onContact === undefined ? sockets : reportingContacts(sockets, onContact)),
       secrets: new SimSecrets(this.prng.fork(), hashes),
       checksums,
       logger: this.logger(process),
@@ -178,7 +191,20 @@ export class SimServer {
     this.note('gets a blank disk');
     this.endProcess();
     this.hasServed = false;
+    this.wipes += 1;
     this.replaceDisk(new SimDisk());
+  }
+
+  /** A snapshot of the volume, also while the process runs. It may lack unsynced writes. */
+  snapshotVolume(): SimDisk {
+    return this.prng.chance(0.5) ? this.rebooted() : this.disk.copy();
+  }
+
+  /** Kills the process. The next one starts on a copy of `volume`. */
+  mount(volume: SimDisk): void {
+    this.note('gets another volume');
+    this.endProcess();
+    this.replaceDisk(volume.copy());
   }
 
   /** What is wrong with the device stays wrong, whoever uses it. */
@@ -228,7 +254,9 @@ export class SimServer {
     const log =
       (level: string) =>
       (fields: LogFields, message: string): void => {
-        if (process.isAlive) this.note(`logs ${level}: ${message}`, plain(fields));
+        if (!process.isAlive) return;
+        this.note(`logs ${level}: ${message}`, plain(fields));
+        this.options.onLog?.(level, message);
       };
     return { debug: () => {}, info: log('info'), warn: log('warn'), error: log('error') };
   }

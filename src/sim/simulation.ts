@@ -13,6 +13,7 @@ import type { Secrets } from '../io/secrets.ts';
 import { Err } from '../protocol/constants.ts';
 import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
+import { Accidents, isAccident } from './accidents/accidents.ts';
 import { Actor } from './actor.ts';
 import { check } from './check.ts';
 import { SimCiphers } from './ciphers.ts';
@@ -49,6 +50,12 @@ export interface Result {
   readonly slots: number;
 }
 
+interface ClientSetup {
+  readonly auth?: string;
+  readonly servers?: readonly Peer[];
+  readonly history?: History;
+}
+
 /** It thinks of pinging when the server has long given it up. */
 const CARELESS_RATE = 0.2;
 
@@ -67,6 +74,7 @@ export class Simulation {
   private readonly clients: SimProcess[] = [];
   private nemesis: Nemesis | null = null;
   private readonly deployer: Deployer | undefined;
+  private accidents: Accidents | null = null;
   private visitors = 0;
   /** Nobody calls anything any more, and sessions are kept. */
   private isQuiet = false;
@@ -113,26 +121,35 @@ export class Simulation {
     };
     const nemesis = new Nemesis(world, victims, options);
     this.nemesis = nemesis;
+    if (options.faults.some(isAccident)) this.accidents = this.addAccidents(nemesis);
     await world.run(options.safetyMs * 1_000, this.hasFindings);
     if (nemesis.hasExceededBudget) return this.judgeDetection();
     if (this.findings().length > 0) return this.judge();
     nemesis.stop();
     this.heal();
-    if (!(await this.makesProgress())) {
-      const limit = `${options.livenessMs} ms after the last fault`;
-      return this.result(Verdict.liveness, [`no write was answered within ${limit}`]);
-    }
-    this.isQuiet = true;
-    if (!(await this.reconciles(nemesis))) {
-      return this.result(Verdict.liveness, [
-        'reconciler: the membership does not match the files and disks',
-      ]);
-    }
+    const stall = await this.findStall(nemesis);
+    if (this.hasFindings()) return this.judge();
+    if (stall !== null) return this.result(Verdict.liveness, [stall]);
     // A restarted member holds the feature level back, also in a new ensemble, which starts at 1.
     const holdMs = this.hasRaisedLevel() ? 0 : RECONNECT_MS_MAX;
     await world.run((SETTLING_MS + holdMs) * 1_000, this.hasFindings);
     this.isSettled = !this.hasFindings();
     return this.judge();
+  }
+
+  /** The liveness phase. Returns what did not happen in time, or null. */
+  private async findStall(nemesis: Nemesis): Promise<string | null> {
+    const { accidents, options } = this;
+    const unfinished = (await accidents?.finish(this.hasFindings)) ?? null;
+    if (unfinished !== null) return unfinished;
+    if (!(await this.makesProgress())) {
+      return `no write was answered within ${options.livenessMs} ms after the last fault`;
+    }
+    this.isQuiet = true;
+    if (!(await this.reconciles(nemesis))) {
+      return 'reconciler: the membership does not match the files and disks';
+    }
+    return (await accidents?.checkOtherEnsembles(this.hasFindings)) ?? null;
   }
 
   private hasRaisedLevel(): boolean {
@@ -151,16 +168,15 @@ export class Simulation {
   }
 
   /**
-   * Somebody who was never part of the trouble writes, through a server that was part of no more of
-   * it than ends: one whose disk has lied may be kept out by the others for good, and whoever dials
-   * it waits for as long as a client waits for a silent server (seed 1001503 of commit 7eac9a3).
+   * A new client writes. It avoids servers with a corrupt or wiped disk: their peers may reject them
+   * forever, and a connection attempt to one would use up most of the time limit.
    */
   private async makesProgress(): Promise<boolean> {
     const { nemesis, cluster } = this;
     const unsound = cluster.servers.filter((server) => nemesis?.isUnsound(server) === true);
     const names = unsound.map(({ name }) => name);
     const sound = cluster.peers.filter(({ host }) => !names.includes(host));
-    const probe = this.addClient('probe', 4_000, null, sound);
+    const probe = this.addClient('probe', 4_000, { servers: sound });
     let isDone = false;
     const write = async (): Promise<void> => {
       while (!isDone) {
@@ -198,7 +214,7 @@ export class Simulation {
 
   private addOperator(): Operator {
     const { world, cluster } = this;
-    const actor = this.addClient('operator', OPERATOR_TIMEOUT_MS, SUPER_AUTH);
+    const actor = this.addClient('operator', OPERATOR_TIMEOUT_MS, { auth: SUPER_AUTH });
     return new Operator(actor, cluster, (what, fields) =>
       world.trace.note(world.nowUs, 'operator', what, fields),
     );
@@ -208,13 +224,24 @@ export class Simulation {
     for (let i = 0; i < count; i++) this.runs(visit(this.addClient(`v${++this.visitors}`, 2_000)));
   }
 
-  private addClient(
-    name: string,
-    timeoutMs: number,
-    auth: string | null = null,
-    servers: readonly Peer[] = this.cluster.peers,
-  ): Actor {
-    const { world, network, history, cluster } = this;
+  private addAccidents(nemesis: Nemesis): Accidents {
+    const { world, network, cluster, deployer, options } = this;
+    return new Accidents({
+      world,
+      network,
+      cluster,
+      nemesis,
+      deployer,
+      mayReconfigure: options.faults.includes('reconfigure'),
+      addClient: (name, servers, history = this.history) =>
+        this.addClient(name, OPERATOR_TIMEOUT_MS, { servers, history }),
+      run: (program) => this.runs(program),
+    });
+  }
+
+  private addClient(name: string, timeoutMs: number, special: ClientSetup = {}): Actor {
+    const { world, network, cluster } = this;
+    const { auth = null, servers = cluster.peers, history = this.history } = special;
     const process = new SimProcess(world, name);
     const isCareless = auth === null && this.clients.length < this.options.carelessClients;
     const worn = WORN_SESSIONS[this.clients.length];
@@ -242,7 +269,13 @@ export class Simulation {
     const { failures } = this.cluster;
     const ends = failures.map(({ server, error }) => `${server.name} ended: ${error}`);
     const membership = [...this.cluster.histories.breaches, ...(this.deployer?.breaches ?? [])];
-    return [...membership, ...this.history.breaches, ...this.cluster.decided.breaches, ...ends];
+    return [
+      ...(this.accidents?.breaches ?? []),
+      ...membership,
+      ...this.history.breaches,
+      ...this.cluster.decided.breaches,
+      ...ends,
+    ];
   }
 
   private readonly hasFindings = (): boolean =>
@@ -250,6 +283,7 @@ export class Simulation {
       this.cluster.decided.breaches.length +
       this.cluster.histories.breaches.length +
       (this.deployer?.breaches.length ?? 0) +
+      (this.accidents?.breaches.length ?? 0) +
       this.cluster.failures.length >
     0;
 

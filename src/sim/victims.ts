@@ -22,5 +22,6 @@ export interface Victims {
   readonly faults: readonly string[];
   /** Gives it a blank disk, if the budget allows one more. */
   readonly wipe: (server: SimServer) => void;
-  readonly hasWipedServer: () => boolean;
+  /** True while shrinking to one voter could leave an empty disk or a copy as that voter. */
+  readonly needsSeveralVoters: () => boolean;
 }

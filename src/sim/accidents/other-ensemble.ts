@@ -1,0 +1,153 @@
+import { hexOf } from '../../base/bytes.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import { isMember } from '../budget.ts';
+import { CLIENT_PORT, type Role } from '../config.ts';
+import { History } from '../history.ts';
+import type { SimServer } from '../server.ts';
+import { act } from '../workload.ts';
+import { checkConflicts, type MemberRecord } from './conflicts.ts';
+import { addressOf, NO_HOOKS } from './copies.ts';
+import { type Site, writeOnce } from './site.ts';
+import type { Volume, Volumes } from './volumes.ts';
+
+const THINK_MS = 200;
+const RESTART_MS = 100;
+
+interface Member extends MemberRecord {
+  readonly server: SimServer;
+  slot: number;
+}
+
+/**
+ * An ensemble beside the source, with its own machines, files and client. It must never contact the
+ * source. Its volumes may be of different ages, so it may lose writes; but all its members must
+ * serve one history in the end, and report and keep what conflicts with it.
+ */
+export class OtherEnsemble {
+  readonly name: string;
+  private readonly site: Site;
+  private readonly members: Member[];
+  private isChecked = false;
+
+  constructor(site: Site, name: string, roles: ReadonlyMap<number, Role>) {
+    this.site = site;
+    this.name = name;
+    const lines = [...roles].map(
+      ([id, role]) => `server.${id}=${name}-${id}:2888:3888:${role};${CLIENT_PORT}`,
+    );
+    this.members = [...roles.keys()].map((id) => this.addMember(id, lines));
+    const client = site.options.addClient(`${name}-client`, this.addresses, new History());
+    site.options.run(act(client, ['write'], THINK_MS, () => site.isOver));
+  }
+
+  get servers(): SimServer[] {
+    return this.members.map(({ server }) => server);
+  }
+
+  /** True once every member has applied something. */
+  get hasFormed(): boolean {
+    return this.members.every(({ slot }) => slot > 0);
+  }
+
+  /** True once `check` has finished. */
+  get hasConverged(): boolean {
+    return this.isChecked;
+  }
+
+  /** Waits until every member has applied a new write, then compares their logs. */
+  async check(): Promise<void> {
+    const { site, members, name } = this;
+    // A member with a conflicting history may be ahead by slot, so each must serve a write itself.
+    for (const { server } of members) {
+      const probe = `${server.name}-probe`;
+      await writeOnce(site.options.addClient(probe, [addressOf(server)], new History()));
+    }
+    const slot = Math.max(...members.map((member) => member.slot));
+    await site.until(() => members.every((member) => member.slot >= slot));
+    site.breaches.push(...checkConflicts(members).map((text) => `conflicts: ${name}: ${text}`));
+    this.isChecked = true;
+  }
+
+  private get addresses(): ReturnType<typeof addressOf>[] {
+    return this.servers.map(addressOf);
+  }
+
+  private addMember(id: number, serverLines: readonly string[]): Member {
+    const { site } = this;
+    const name = `${this.name}-${id}`;
+    const server = site.cluster.addOutsider({
+      id,
+      name,
+      serverLines,
+      onContact: site.forbidContact(name),
+      onLog: (level, message) => {
+        if (level === 'error') member.errors.push(message);
+      },
+      onExit: (_, error) => {
+        if (error !== null) site.breaches.push(`${name} ended: ${error}`);
+        else site.options.run(site.sleep(RESTART_MS).then(() => server.start()));
+      },
+      hooks: {
+        ...NO_HOOKS,
+        onRecovering: (slot) => {
+          member.slot = slot;
+        },
+        onDecided: ({ slot, hash }) => {
+          member.slot = slot;
+          member.decided.push({ slot, hash: hexOf(hash) });
+        },
+      },
+    });
+    const member: Member = { server, slot: 0, decided: [], errors: [] };
+    return member;
+  }
+}
+
+/**
+ * Copies the volumes of all members, up to seconds apart, and starts a staging ensemble on them,
+ * again up to seconds apart. If the oldest volumes start first, their history replaces the others'.
+ */
+export async function cloneEnsemble(site: Site, volumes: Volumes): Promise<OtherEnsemble | null> {
+  const { cluster, prng, configuration } = site;
+  if (configuration === null) return null;
+  const originals = cluster.servers.filter(({ id }) => isMember(configuration, id));
+  if (originals.length < configuration.quorums.voters.length + configuration.observers.length) {
+    return null;
+  }
+  const taken: Volume[] = [];
+  const gapMs = prng.magnitude(1, 1_000);
+  for (const server of prng.shuffled(originals)) {
+    await site.sleep(prng.exponential(gapMs));
+    if (!volumes.sources.includes(server)) return null;
+    taken.push(volumes.take(server));
+  }
+  // The staging file lists these members, so no volume may have other ones.
+  if (!taken.every((volume) => volumes.isOfCurrentConfiguration(volume))) return null;
+  if (cluster.decided.settledConfiguration !== configuration) return null;
+  const roleOf = (id: number): Role => (isVoter(configuration, id) ? 'participant' : 'observer');
+  const roles = new Map(originals.map(({ id }) => [id, roleOf(id)]));
+  const staging = new OtherEnsemble(site, site.newName('staging'), roles);
+  await startOn(site, staging, prng.chance(0.5) ? taken : prng.shuffled(taken));
+  return staging;
+}
+
+/** Creates an unrelated ensemble whose servers have the same ids as the source's. */
+export async function createEnsemble(site: Site): Promise<OtherEnsemble> {
+  const roles = new Map<number, Role>([1, 2, 3].map((id) => [id, 'participant']));
+  const second = new OtherEnsemble(site, site.newName('second'), roles);
+  site.note('starts a second ensemble', { name: second.name });
+  for (const server of second.servers) server.start();
+  await site.until(() => second.hasFormed);
+  return second;
+}
+
+async function startOn(site: Site, ensemble: OtherEnsemble, taken: Volume[]): Promise<void> {
+  const gapMs = site.prng.magnitude(1, 2_000);
+  for (const { server: original, disk, slot } of taken) {
+    const server = ensemble.servers.find(({ id }) => id === original.id) as SimServer;
+    site.note('starts a copy', { name: server.name, of: original.name, slot });
+    server.mount(disk);
+    server.start();
+    await site.sleep(site.prng.between(0, gapMs));
+  }
+}

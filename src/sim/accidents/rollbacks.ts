@@ -1,0 +1,148 @@
+import { bears } from '../budget.ts';
+import type { SimServer } from '../server.ts';
+import type { Site } from './site.ts';
+import type { Volume, Volumes } from './volumes.ts';
+
+/** Two keepalives, which tell the peers what a voter has on its disk. */
+const KEEPALIVES_MS = 1_200;
+/** Long enough for an election. */
+const ELECTION_MS = 2_000;
+const RECOVERY_MS = 8_000;
+
+/**
+ * Rolls a server back to a kept volume during any other faults. It returns once its peers have
+ * decided a write without it, and sometimes cannot reach them at first.
+ */
+export async function rollBack(site: Site, volumes: Volumes): Promise<void> {
+  const { cluster, nemesis, prng } = site;
+  const usable = candidates(site).flatMap((server) =>
+    volumes.keptOf(server).filter((volume) => isSurvivable(site, volumes, volume)),
+  );
+  if (usable.length === 0) return;
+  const volume = prng.pick(usable);
+  const { server } = volume;
+  nemesis.rolledBack.add(server);
+  const start = restore(site, volume);
+  await site.write();
+  const isCutOff = prng.chance(0.3);
+  if (isCutOff) cutOff(site, [server]);
+  start();
+  if (isCutOff) {
+    await site.sleep(prng.between(100, ELECTION_MS));
+    site.options.network.links.heal();
+  }
+  if (cluster.servers.includes(server)) site.options.run(awaitRepair(site, server));
+}
+
+/**
+ * The schedule in which a rollback loses writes unless it is noticed. A voter acknowledges writes
+ * that the lagging voters lack. It is rolled back, the other voters that have the writes disappear,
+ * and it meets the lagging ones. Only their memory of the voter can prevent an election.
+ *
+ * Other faults are suspended meanwhile, because they could erase that memory or delay its message.
+ */
+export async function rollBackWithoutLeader(site: Site, volumes: Volumes): Promise<void> {
+  const { nemesis, prng, configuration } = site;
+  if (configuration === null || nemesis.unsound.size > 0) return;
+  if (site.options.deployer?.isRollingOut === true) return;
+  const voters = site.votersOf(configuration);
+  const possible = candidates(site).filter((server) => voters.includes(server));
+  if (possible.length === 0) return;
+  const server = prng.pick(possible);
+  const volume = volumes.take(server);
+  if (!volumes.isOfCurrentConfiguration(volume)) return;
+  const ahead = prng.shuffled(voters.filter((other) => other !== server));
+  const lagging = ahead.splice(0, Math.floor(voters.length / 2));
+  nemesis.rolledBack.add(server);
+  const resume = nemesis.suspend();
+  if (await letPeersSeeProgress(site, voters)) {
+    const bringBackLagging = await takeAway(site, lagging);
+    await site.writesWithin(ELECTION_MS);
+    const start = restore(site, volume);
+    const bringBackAhead = await takeAway(site, ahead);
+    await bringBackLagging(ahead);
+    start();
+    await site.sleep(ELECTION_MS);
+    await bringBackAhead([]);
+  }
+  resume();
+  site.options.run(awaitRepair(site, server));
+}
+
+/** A rollback counts against the same budget as a lost disk. */
+function candidates({ nemesis }: Site): SimServer[] {
+  return nemesis.maySuffer.filter((server) => !nemesis.isUnsound(server));
+}
+
+function isSurvivable(site: Site, volumes: Volumes, volume: Volume): boolean {
+  const { deployer } = site.options;
+  if (volume.wipes !== volume.server.wipes) return false;
+  if (volumes.isOfCurrentConfiguration(volume)) return true;
+  if (!volumes.hasNoStalePeer(volume)) return false;
+  // The deployer's file lists the current voters, so even a former sole voter must wait for them.
+  if (deployer !== undefined) return !deployer.isRollingOut;
+  const old = volumes.configurationOf(volume);
+  return old !== null && bears(old, new Set([volume.server.id]));
+}
+
+/** Stops the server and gives it the old volume. The result starts it. */
+function restore(site: Site, { server, disk, slot }: Volume): () => void {
+  site.note('rolls back', { server: server.name, toSlot: slot });
+  const start = site.cluster.keepDown(server);
+  server.mount(disk);
+  return start;
+}
+
+/** Resolves with true once every voter has applied a new write and has told its peers. */
+async function letPeersSeeProgress(site: Site, voters: readonly SimServer[]): Promise<boolean> {
+  const { decided } = site.cluster;
+  if (!(await site.writesWithin(RECOVERY_MS))) return false;
+  const { lastSlot } = decided;
+  const hasCaughtUp = (server: SimServer): boolean =>
+    server.isServing && decided.reachedBy(server.id) >= lastSlot;
+  if (!(await site.until(() => voters.every(hasCaughtUp), RECOVERY_MS))) return false;
+  const processes = voters.map(({ process }) => process);
+  await site.sleep(KEEPALIVES_MS);
+  return voters.every(({ process }, i) => process === processes[i]);
+}
+
+/**
+ * Partitions the servers or shuts them down. The result reverses that, and keeps the servers in its
+ * argument partitioned.
+ */
+async function takeAway(
+  site: Site,
+  servers: readonly SimServer[],
+): Promise<(stillAway: readonly SimServer[]) => Promise<void>> {
+  const isStopped = site.prng.chance(0.5);
+  const starts = isStopped ? servers.map((server) => site.cluster.keepDown(server)) : [];
+  if (isStopped) {
+    for (const server of servers) server.shutDown();
+    await site.until(() => servers.every(({ process }) => process === null), RECOVERY_MS);
+  } else cutOff(site, servers);
+  return async (stillAway) => {
+    site.options.network.links.heal();
+    cutOff(site, stillAway);
+    for (const start of starts) start();
+    if (isStopped) await site.sleep(500);
+  };
+}
+
+function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void {
+  const others = cluster.everyone.filter((server) => !servers.includes(server));
+  const names = (all: readonly SimServer[]): string[] => all.map(({ name }) => name);
+  options.network.links.split(names(servers), names(others));
+}
+
+/** Frees the budget once the server has followed a leader for two writes. */
+async function awaitRepair(site: Site, server: SimServer): Promise<void> {
+  const { decided } = site.cluster;
+  for (let writes = 0; writes < 2; writes++) {
+    await site.until(() => server.isServing);
+    await site.write();
+    const { lastSlot } = decided;
+    await site.until(() => server.isServing && decided.reachedBy(server.id) >= lastSlot);
+  }
+  site.note('is repaired', { server: server.name });
+  site.nemesis.rolledBack.delete(server);
+}
