@@ -168,7 +168,7 @@ export class Simulation {
   }
 
   /**
-   * A new client writes. It avoids servers with a corrupt or wiped disk: their peers may reject them
+   * A new client writes. It avoids servers with a corrupt or wiped disk: peers may reject them
    * forever, and a connection attempt to one would use up most of the time limit.
    */
   private async makesProgress(): Promise<boolean> {
