@@ -2,7 +2,6 @@ import type { Prng } from '../base/prng.ts';
 import type { World } from '../io/memory/world.ts';
 import { bears, hasUnboundVoter, isMember } from './budget.ts';
 import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults.ts';
-import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';
 
@@ -13,11 +12,23 @@ const EDIT_FILES = 'editFiles';
 const FAULT_MS_MIN = 20;
 const FAULT_MS_MAX = 5_000;
 
+export interface NemesisOptions {
+  /** Names of faults. A name that is listed twice is drawn twice as often. */
+  readonly faults: readonly string[];
+  readonly faultEveryMs: number;
+  /** Disks may return corrupt data. */
+  readonly lies: boolean;
+  /** The budget: how many disks may be corrupt, wiped or rolled back at a time. */
+  readonly lyingDisksMax: number;
+  /** Disks are corrupted beyond the budget, and the run checks only that servers report it. */
+  readonly detectsOnly: boolean;
+}
+
 /** Begins faults and ends them, at times that the seed has drawn. */
 export class Nemesis {
   private readonly world: World;
   private readonly victims: Victims;
-  private readonly options: Options;
+  private readonly options: NemesisOptions;
   private readonly prng: Prng;
   private readonly ends = new Set<() => void>();
   private isOver = false;
@@ -36,7 +47,7 @@ export class Nemesis {
   constructor(
     world: World,
     victims: Omit<Victims, 'faults' | 'wipe' | 'needsSeveralVoters'>,
-    options: Options,
+    options: NemesisOptions,
   ) {
     this.world = world;
     this.victims = {

@@ -3,10 +3,11 @@ import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { ACCIDENT_NAMES } from './accidents/accidents.ts';
 import { DEPLOYED_MAX } from './deployer.ts';
 import { ENSEMBLE_FAULTS, FAULTS, WIPE } from './faults.ts';
+import type { NemesisOptions } from './nemesis.ts';
 import { STEP_NAMES } from './workload.ts';
 
 /** All that a run is, besides the code. Drawn from the seed, unless the command line says more. */
-export interface Options {
+export interface Options extends NemesisOptions {
   readonly seed: number;
   /** Servers that found the ensemble, observers included. */
   readonly servers: number;
@@ -21,12 +22,6 @@ export interface Options {
   readonly carelessClients: number;
   readonly thinkMs: number;
   readonly steps: readonly string[];
-  readonly faults: readonly string[];
-  readonly faultEveryMs: number;
-  /** The budget: how many servers may have a disk that lies at one time, where voters bear it. */
-  readonly lyingDisksMax: number;
-  /** True: lies beyond the budget are told, and nothing is checked but that they are found. */
-  readonly detectsOnly: boolean;
   readonly safetyMs: number;
   /** Progress must come this long after the last fault has ended. */
   readonly livenessMs: number;
@@ -51,8 +46,6 @@ export interface Options {
   readonly deploys: boolean;
   /** The faults include some of `accidents/`: copied, old and foreign volumes. */
   readonly accidents: boolean;
-  /** Disks may return corrupt data, within `lyingDisksMax`. */
-  readonly lies: boolean;
   /** A planted bug, never drawn: disks that call synced what is not. It must be found. */
   readonly forgetfulDisks: boolean;
 }
