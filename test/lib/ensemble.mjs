@@ -253,6 +253,11 @@ export class Ensemble {
     return Number(told.at(-1)?.[1]);
   }
 
+  /** Waits until the client port answers, which it does before the server has a leader. */
+  listening(id) {
+    return eventually(`server ${id} listens`, () => fourLetterWord(this.port(id), 'ruok'));
+  }
+
   /** leader, follower, observer; null for one that does not serve. */
   async roleOf(id) {
     const text = await fourLetterWord(this.port(id), 'srvr');
