@@ -52,7 +52,7 @@ const launched = { QUOLL_PROGRAM_HASH: JSON.stringify(hash) };
 write('quoll', await bundle('src/cli/launch.ts', launched, 'cjs'), 'cjs');
 chmodSync('dist/quoll.cjs', 0o755);
 for (const [library, name] of Object.entries(libraries)) await writeWithoutMap(name, library, {});
-await buildConsole();
+moduleIds.push(...(await buildConsole()));
 writeFileSync('dist/THIRD-PARTY-NOTICES.txt', noticesOf(moduleIds));
 
 async function bundle(input, define, format = 'esm') {

@@ -167,8 +167,8 @@ async function checkContents(tarball) {
     const maps = readdirSync(dist).filter((name) => name.endsWith('.map'));
     const sources = maps.flatMap((name) => JSON.parse(read(name)).sources).join('\n');
     const mapped = sources.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+/g);
-    // These have no source map. The last two are dependencies of dependencies.
-    const bundled = [...mapped, 'pino', 'node-forge', '@peculiar/x509', 'sonic-boom', 'asn1js'];
+    // The console and the libraries that load on first use have no source maps.
+    const bundled = [...mapped, 'preact', '@codemirror/view', 'pino', 'sonic-boom', 'node-forge'];
     const notices = read('THIRD-PARTY-NOTICES.txt');
     for (const name of new Set(bundled)) assert(notices.includes(`=\n${name} `), name);
   });
