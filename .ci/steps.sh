@@ -11,28 +11,53 @@ PATH=$PWD/node_modules/.bin:$PATH
 export -n NODE_EXTRA_CA_CERTS
 online() { NODE_EXTRA_CA_CERTS=${NODE_EXTRA_CA_CERTS-} "$@"; }
 
-# Runs the named steps, or all. A step ends at its first failed command, and the next step runs.
+# These steps run beside the others, at the lowest priority. They must have no time limits.
+BACKGROUND=()
+
+contains() { [[ " ${*:2} " == *" $1 "* ]]; }
+
+# A step ends at its first failed command. Its result is appended to $RESULTS.
+run_step() {
+  local started=$SECONDS result=ok
+  printf '\n=== %s (after %s s)\n' "$1" "$SECONDS"
+  # Bash ignores `set -e` inside a command that `||` or `if` tests.
+  set +e
+  (set -e; "step_${1//-/_}")
+  (($? == 0)) || result=FAIL
+  set -e
+  printf '%-4s %5d s  %s\n' "$result" $((SECONDS - started)) "$1" >>"$RESULTS"
+}
+
+# Runs the named steps, or all. Only a failure of `install` prevents the later steps.
 run_steps() {
-  local name started status summary='' failed=''
-  for name in "$@"; do
-    [[ " ${STEPS[*]} " == *" $name "* ]] && continue
-    printf 'usage: %s [STEP...]\nsteps: %s\n' "$0" "${STEPS[*]}" >&2
-    exit 2
-  done
+  local name now=() beside=()
   (($# > 0)) || set -- "${STEPS[@]}"
-  [ "$1" = install ] || node tools/prepare.mjs
   for name in "$@"; do
-    printf '\n=== %s (after %s s)\n' "$name" "$SECONDS"
-    started=$SECONDS
-    # Bash ignores `set -e` inside a command that `||` or `if` tests.
-    set +e
-    (set -e; "step_${name//-/_}")
-    status=$?
-    set -e
-    ((status == 0)) && status=ok || { status=FAIL; failed+=" $name"; }
-    summary+=$(printf '\n%-4s %5d s  %s' "$status" $((SECONDS - started)) "$name")
-    [ "$status $name" != 'FAIL install' ] || break
+    if ! contains "$name" "${STEPS[@]}"; then
+      printf 'usage: %s [STEP...]\nsteps: %s\n' "$0" "${STEPS[*]}" >&2
+      exit 2
+    fi
+    [ "$name" != install ] || continue
+    if contains "$name" "${BACKGROUND[@]}"; then beside+=("$name"); else now+=("$name"); fi
   done
-  printf '\n=== summary (after %s s, seed %s)%s\n' "$SECONDS" "$SEED" "$summary"
-  [ -z "$failed" ] || { echo "to repeat the failed steps: $0$failed"; exit 1; }
+  ((${#now[@]} > 0)) || { now=("${beside[@]}"); beside=(); }
+
+  RESULTS=$(mktemp)
+  trap 'rm -f "$RESULTS" "$RESULTS.log"' EXIT
+  if contains install "$@"; then run_step install; else node tools/prepare.mjs; fi
+  if ! grep -q ^FAIL "$RESULTS"; then
+    (
+      renice -n 19 -p "$BASHPID" >/dev/null
+      for name in "${beside[@]}"; do run_step "$name"; done
+    ) >"$RESULTS.log" 2>&1 &
+    for name in "${now[@]}"; do run_step "$name"; done
+    wait $!
+    cat "$RESULTS.log"
+  fi
+
+  printf '\n=== summary (after %s s, seed %s)\n' "$SECONDS" "$SEED"
+  cat "$RESULTS"
+  grep -q ^FAIL "$RESULTS" || return 0
+  echo "to repeat the failed steps: $0$(awk '/^FAIL/ { printf " %s", $4 }' "$RESULTS")"
+  return 1
 }
