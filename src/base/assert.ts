@@ -1,6 +1,6 @@
 /**
- * An impossible state. Input from a client or a disk never raises it: those have errors of their
- * own. Whoever catches it stops the replica, because memory can no longer be trusted.
+ * An impossible state. Input from a client or a disk never causes it, and has its own errors. The
+ * handler stops the replica, because its memory can no longer be trusted.
  */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';

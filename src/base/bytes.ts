@@ -23,8 +23,8 @@ export function copyBytes(
 const WORD_COPY_MAX = 160;
 
 /**
- * As `copyBytes`, for whoever has views; `target` is that of `bytes`. Four bytes at a time, whatever
- * their places: a hundred bytes take 80 ns instead of 190 (measured on Node.js 20).
+ * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies four bytes
+ * at a time at any alignment: 100 bytes take 80 ns instead of 190 on Node.js 20.
  */
 export function copyWords(
   source: DataView,

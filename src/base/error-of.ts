@@ -1,4 +1,4 @@
-/** Anything can be thrown; whoever is told of it later wants an `Error`. */
+/** Converts any thrown value to an `Error`. */
 export function errorOf(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

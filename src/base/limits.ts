@@ -20,8 +20,8 @@ export const ZNODES_MAX = 2_147_483_647;
 export const OUTPUT_HIGH_WATER_BYTES = 1_048_576;
 
 /**
- * What is handed to the kernel at once. With each part a slow client shows that it goes on, and the
- * next may have to wait: a replica that is cut off tells nobody anything for long.
+ * The most bytes passed to the kernel at once. Each part shows that a slow client is still reading,
+ * and the next can be held back, so a partitioned replica soon stops sending.
  */
 export const OUTPUT_PART_BYTES = 262_144;
 
@@ -32,15 +32,15 @@ export const OUTPUT_PART_BYTES = 262_144;
 export const OUTPUT_MAX_BYTES = 134_217_728;
 
 /**
- * What all clients together may leave unread. Beyond it whoever has left more than
- * OUTPUT_HIGH_WATER_BYTES is disconnected at its next event: a few hundred that watch and never
- * read would take all memory otherwise, each within its own limit.
+ * The unread output of all clients together. Above it, a client with more than
+ * OUTPUT_HIGH_WATER_BYTES unread is disconnected at its next event. Otherwise a few hundred
+ * watchers that never read could exhaust memory, each within its own limit.
  */
 export const OUTPUT_ALL_MAX_BYTES = 268_435_456;
 
 /**
- * Results of one multiRead, beyond which it may ask for no further one: a few kilobytes can name
- * the longest znode a thousand times. Four times what a client takes, unless it is told otherwise.
+ * A multiRead fails if it has further reads after this many bytes of results, because a small
+ * request can name the largest znode a thousand times. Four times a client's default reply limit.
  */
 export const MULTI_READ_BYTES_MAX = 16_777_216;
 
@@ -57,8 +57,8 @@ export const OUTSTANDING_BYTES_MAX = 4_194_304;
 export const COMMANDS_PENDING_BYTES_MAX = 67_108_864;
 
 /**
- * Reads of one connection that wait behind its own writes. At the outcome of the write ahead they
- * are all executed at once, whatever they return, so that together they must fit OUTPUT_MAX_BYTES.
+ * Reads of one connection that are queued after its own writes. They all run as soon as the write
+ * completes, so their replies together must fit OUTPUT_MAX_BYTES.
  */
 export const REQUESTS_DEFERRED_MAX = 64;
 
@@ -107,15 +107,16 @@ export const IDENTITIES_BYTES_MAX = 65_536;
 export const LOG_BODY_BYTES_MAX = 67_108_864;
 
 /**
- * What `auth` stands for in the ACLs of one request, written out: a client with a long name could
- * make gigabytes of a small request. Eight times the identities that travel with it are enough, for
- * equal ACLs count once. Apply asks, so that another number is another behaviour level.
+ * The total size that `auth` may expand to in one request's ACLs. A client with a long identity
+ * could otherwise turn a small request into gigabytes. Equal ACLs count once, so eight times the
+ * identity limit is enough. Apply checks this limit, so changing it needs a new feature level.
  */
 export const AUTH_ENTRIES_BYTES_MAX = 524_288;
 
 /**
- * Distinct ACLs of all znodes, as `AclTable` counts them. They lie on V8's heap, which has an end
- * however much memory there is. Apply asks, so that another number is another behaviour level.
+ * The size of all distinct ACLs, as `AclTable` counts it. They are on the V8 heap, which is limited
+ * regardless of the machine's memory. Apply checks this limit, so changing it needs a new feature
+ * level.
  */
 export const ACLS_BYTES_MAX = 1_073_741_824;
 
@@ -138,24 +139,23 @@ export const QUOTA_NODES_TOLD_MAX = 10_000;
 export const PEER_FRAME_BYTES_MAX = 68_157_440;
 
 /**
- * Commands of one replica on their way to the leader, or one command that is longer, and as many of
- * all observers that hang on it; the rest follows as they are applied. All at once, after a change
- * of leaders, would be more than may wait for a peer, and would hold up the votes behind it for as
- * long as it takes.
+ * The commands in flight from one replica to the leader, unless a single one is longer. Its dynamic
+ * observers together get the same amount. The rest follows as these are applied. Resending
+ * everything after a leader change would overflow the peer's queue, and delay the replica's votes.
  */
 export const COMMANDS_UNDER_WAY_BYTES_MAX = 8_388_608;
 
 /**
- * What may wait for a connection to the leader before it gets the next of these commands, a
- * megabyte or a single long one. Votes leave by the same connection: behind eight megabytes they
- * take longer, on less than 100 Mbit/s, than a leader waits for them.
+ * More commands are sent to the leader (a megabyte, or one long command) only while less than this
+ * is queued. Votes share the connection, and below 100 Mbit/s, eight megabytes would delay them
+ * beyond the leader's timeout.
  */
 export const COMMANDS_AHEAD_BYTES = 262_144;
 
 /**
- * Sessions that one server's clients are about to open or take up: the others wait for their turn,
- * and are forgotten if they go. What is under way is carried out, long after everybody has gone if
- * a leader can decide nothing for hours: millions of sessions would be opened at once.
+ * Sessions that one server is opening or attaching at once. Further clients wait, and are dropped
+ * if they disconnect. A submitted opening is always applied, so after hours without a quorum,
+ * millions of abandoned sessions would otherwise open at once.
  */
 export const OPENINGS_UNDER_WAY_MAX = 1_024;
 
@@ -186,12 +186,12 @@ export const GOSSIP_TOMBSTONES_MAX = 5_000;
 /** Addresses remembered from `join`, asked again when a network was cut for long. */
 export const GOSSIP_SEEDS_MAX = 16;
 
-/** Pings on behalf of others that are under way; more requests are dropped, which costs a nack. */
+/** Indirect probes in flight. Further requests are dropped, which costs the requester a nack. */
 export const GOSSIP_RELAYS_MAX = 256;
 
 /**
- * State exchanges answered per probe period. A restart of all members at once makes all of them
- * ask; whoever gets no answer asks somebody else, and data is not held up meanwhile.
+ * State exchanges answered per probe period. When all members restart, they all ask at once. One
+ * that gets no answer asks another member, and log traffic is not delayed.
  */
 export const GOSSIP_EXCHANGE_REPLIES_MAX = 8;
 
@@ -204,7 +204,7 @@ export const GOSSIP_WINDOW_BYTES = 16_777_216;
 /** The same in entries: an empty body still takes an object and two hashes. */
 export const GOSSIP_WINDOW_SLOTS = 16_384;
 
-/** Entries that came before the ones in front of them, in bytes; the rest is asked for anew. */
+/** The bytes of out-of-order entries that are buffered. The rest is requested again. */
 export const GOSSIP_AHEAD_BYTES = 8_388_608;
 
 /** The same in entries. */
@@ -219,7 +219,7 @@ export const GOSSIP_FLOW_BYTES = 4_194_304;
  */
 export const GOSSIP_STREAM_BYTES_MAX = 16_777_216;
 
-/** Keys of gossip in one file: those that rotate, and each costs a stranger's packet an attempt. */
+/** Keys in one key file, for rotation. An outsider's packet costs one decryption per key. */
 export const GOSSIP_KEYS_MAX = 8;
 
 /** How many connections may open or take up sessions in a time; configuration and server agree. */
@@ -269,7 +269,7 @@ export const CLIENT_EVENTS_MAX = 10_000;
 /** Connections that one request may see end before its answer: it may be what ends them. */
 export const CLIENT_LOSSES_MAX = 5;
 
-/** Requests that a client's helpers for trees keep under way: enough to hide the round trip. */
+/** Requests that the client's tree helpers keep in flight: enough to hide the round trip. */
 export const CLIENT_TREE_REQUESTS_MAX = 256;
 
 /**

@@ -2,7 +2,7 @@ const TWO_32 = 4_294_967_296;
 
 /**
  * A seeded generator: xoshiro128** by Blackman and Vigna. The same seed gives the same numbers on
- * every machine. For simulation and jitter only: whoever sees a few numbers can tell the next.
+ * every machine. Its output is predictable, so use it only for simulation and jitter.
  */
 export class Prng {
   private a: number;

@@ -1,7 +1,7 @@
 /**
- * HalfSipHash-1-3 (32-bit words, 32-bit result): a keyed hash, so that nobody who lacks the key can
- * choose inputs that collide. The message is `prefix`, as one word, and then `bytes[from, to)`;
- * with the hash of a parent as prefix, hashes of paths chain component by component.
+ * HalfSipHash-1-3 (32-bit words, 32-bit result): a keyed hash, so colliding inputs cannot be chosen
+ * without the key. The message is `prefix`, as one word, and then `bytes[from, to)`. With the
+ * parent's hash as the prefix, path hashes chain component by component.
  */
 export function sipHash32(
   keyLow: number,

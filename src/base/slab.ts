@@ -2,9 +2,9 @@ const SLAB_BYTES = 16_384;
 const SMALL_BYTES_MAX = 1_024;
 
 /**
- * Small byte arrays by the dozen. One with an ArrayBuffer of its own takes 390 ns and some of the
- * collector's time later, a piece of a shared one 30 ns (Node.js 20 and 24). Whoever keeps a piece
- * keeps its slab, so this is for what goes soon.
+ * Allocates small byte arrays from shared buffers. That takes 30 ns, against 390 ns plus garbage
+ * collection for a separate ArrayBuffer (Node.js 20 and 24). A piece pins its whole slab, so use
+ * this only for short-lived data.
  */
 export class Slab {
   private buffer = new ArrayBuffer(0);

@@ -37,7 +37,7 @@ describe('a summary', () => {
 });
 
 describe('a histogram', () => {
-  it('tells quantiles at most 1/32 too high and never too low', () => {
+  it('reports quantiles at most 1/32 too high and never too low', () => {
     const values = fc.array(fc.integer({ min: 0, max: 2_147_483_647 }), { minLength: 1 });
     fc.assert(
       fc.property(values, fc.double({ min: 0, max: 1, noNaN: true }), (list, share) => {

@@ -15,7 +15,7 @@ export function utf8Length(text: string): number {
   return length;
 }
 
-/** Writes `text` at `at` and returns the offset behind it. The caller has made room. */
+/** Writes `text` at `at`, and returns the offset after it. The caller reserves the space. */
 export function utf8Write(text: string, target: Uint8Array, at: number): number {
   for (let i = 0; i < text.length; i++) {
     let point = text.charCodeAt(i);

@@ -24,7 +24,7 @@ export class Writer {
     this.at = 0;
   }
 
-  /** Takes back what was written behind `at`, and gives back the memory if that was much. */
+  /** Discards the bytes from `at` on, and frees their memory if they were many. */
   cut(at: number): void {
     const isMuch = (this.at - at) * 4 > this.bytes.length;
     this.at = at;

@@ -102,7 +102,7 @@ describe('a record', () => {
     expect(() => decodeRecord(new Reader(bytes), 'ReplyHeader')).toThrow(DecodeError);
   });
 
-  it('ignores bytes behind it', () => {
+  it('ignores trailing bytes', () => {
     const reader = new Reader(Uint8Array.of(0, 0, 0, 1, 0x2f, 1, 9, 9));
     expect(decodeRecord(reader, 'ExistsRequest')).toEqual({ path: '/', watch: true });
     expect(reader.remaining).toBe(2);

@@ -47,7 +47,7 @@ interface CompiledField {
 
 const compiled = new Map<RecordName, readonly CompiledField[]>();
 
-/** Bytes behind the record are left alone, as every server of this protocol ignores them. */
+/** Ignores bytes after the record, as ZooKeeper does. */
 export function decodeRecord<N extends RecordName>(reader: Reader, name: N): RecordOf<N> {
   const value: Record<string, unknown> = {};
   for (const field of fieldsOf(name)) value[field.name] = field.decode(reader);

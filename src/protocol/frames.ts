@@ -87,8 +87,8 @@ export function encodeReply(writer: Writer, type: number, reply: Reply): void {
 }
 
 /**
- * `type` is the opcode of the request that is answered, and is not looked at for a notification.
- * The body of a reply that tells of an error is ignored, as clients must.
+ * `type` is the opcode of the request, and is ignored for a notification. The body of an error
+ * reply is ignored, as clients must.
  */
 export function decodeReply(payload: Uint8Array, type: number): Reply {
   const reader = new Reader(payload);

@@ -1,4 +1,4 @@
-/** Where somebody is who may know of an ensemble. */
+/** The address of a server through which to find an ensemble. */
 export interface JoinAddress {
   readonly host: string;
   readonly port: number;

@@ -42,8 +42,8 @@ export function parseServerLine(text: string): ServerLine | string {
     const parsed = parseServerAddress(part.trim());
     if (typeof parsed === 'string') return parsed;
     addresses.push(parsed.address);
-    // An address without a role has that of the others: the text that ZooKeeper itself writes
-    // names the role once, behind the last address.
+    // An address without a role takes that of the others. ZooKeeper itself writes the role once,
+    // after the last address.
     if (parsed.role === null) continue;
     if (role !== null && role !== parsed.role) return 'all addresses must have the same role';
     role = parsed.role;

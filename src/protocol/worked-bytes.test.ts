@@ -116,7 +116,7 @@ describe('requests', () => {
     });
   });
 
-  it('setWatches2 carries five lists behind the zxid', () => {
+  it('setWatches2 carries five lists after the zxid', () => {
     expect(requestOf(26).body).toEqual({
       relativeZxid: 0x142,
       dataWatches: ['/v', '/v/n'],
@@ -168,7 +168,7 @@ describe('replies', () => {
     expect(answer?.body).toMatchObject({ stat: { version: 1, mzxid: 6 } });
   });
 
-  it('a failed multi tells of it only in its results', () => {
+  it('a failed multi reports its error only in its results', () => {
     const [reply] = repliesOf(24, Op.multi);
     expect(reply?.err).toBe(0);
     expect(reply?.body).toEqual([

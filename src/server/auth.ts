@@ -14,7 +14,7 @@ export interface AuthOptions {
   readonly superDigest: string | null;
   /** The certificate subject of the super user. */
   readonly x509SuperUser?: string | null;
-  /** Who names it is on this machine, and may read the data directory; null: nobody can. */
+  /** The token that proves local read access to the data directory. Null disables local access. */
   readonly localToken: string | null;
 }
 

@@ -46,7 +46,7 @@ function finishAll(server: TestServer): void {
 }
 
 describe('the limit of requests in flight', () => {
-  it('stops reading from whoever waits for an answer, and from nobody else', () => {
+  it('stops reading only from clients that have pending requests', () => {
     const { server, peers } = serverWith({ outstandingMax: 3 }, 3);
     const [first, second, third] = peers as [InstantPeer, InstantPeer, InstantPeer];
     server.exchange(first, set(2), set(3), set(4), set(5), get(6));
@@ -274,7 +274,7 @@ describe('the throttle of new connections', () => {
     expect(server.client().closed).toBe(false);
   });
 
-  it('tells new sessions from those that come back', () => {
+  it('distinguishes new sessions from resumed ones', () => {
     const options = { ...THROTTLE_OFF, tokens: 3, fillTimeMs: 1e9, weightEnabled: true };
     const server = new TestServer({}, { throttle: new ConnectionThrottle(options, 0, () => 1) });
     const back = server.network.dial();
@@ -294,7 +294,7 @@ describe('a connection that ends', () => {
     expect(first.closed).toBe(true);
   });
 
-  it('gets no answer behind its last one, though outcomes still come', () => {
+  it('gets no reply after its last one, although outcomes still arrive', () => {
     const { server, peers } = serverWith({}, 1);
     const [first] = peers as [InstantPeer];
     server.exchange(first, set(2), request(3, 999), set(4), set(5));
@@ -360,7 +360,7 @@ it('a client hears no outcome and no event that could make it trust a session th
   const [writer, watcher] = peers as [InstantPeer, InstantPeer];
   server.exchange(watcher, request(1, Op.getData, pathBody('/a', true)));
   server.exchange(writer, set(2));
-  // As on a follower that is cut off from the leader, and whose disk is slow.
+  // As on a follower that is partitioned from the leader, and whose disk is slow.
   const { replica, clock } = server;
   replica.freshness.notAlways(attachmentsAt(server), clock.monotonicMs());
   clock.advance(5_000);

@@ -73,8 +73,8 @@ export function waitsForBarrier(
 }
 
 /**
- * Whether a frame of this length ends its connection. Asked before the frame is kept and again when
- * it is whole, so that large requests never hold more than they may, whoever was faster.
+ * Whether a frame of this length closes its connection. Checked before the frame is buffered and
+ * again when it is complete, so that concurrent large requests cannot exceed their total limit.
  */
 export function exceedsLimits({ limits, inFlight }: Services, length: number): boolean {
   if (length < 0 || length > limits.frameBytesMax) return true;

@@ -23,7 +23,7 @@ function serverWithBarriers() {
   return { server, peer, barriers };
 }
 
-describe('requests behind a sync', () => {
+describe('requests after a sync', () => {
   it('are answered in order, each as of its place, though the leader takes its time', () => {
     const { server, peer, barriers } = serverWithBarriers();
     server.exchange(peer, request(1, Op.create, createBody('/a', 'old')));

@@ -124,7 +124,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onOutcome(outcome: Outcome): void {
-    // Whoever is leaving has got its last answer, and nothing is pending any more.
+    // A connection that is closing has had its last reply, and has nothing pending.
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     const { xid, extra: arrivedUs } = this.pending;
     this.pending.pop();
@@ -141,7 +141,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     this.pending.passBarrier();
     drainPending(this, this.frames.reader, this.context.replica.clock.monotonicMs());
-    // A write behind it may be read now, at the end of the turn.
+    // A write that follows it can be read now, at the end of the turn.
     this.markDirty();
   }
 

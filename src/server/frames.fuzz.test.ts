@@ -149,7 +149,7 @@ function mutate(dice: Dice, frame: Uint8Array): Uint8Array {
         break;
       }
       default:
-        // Half of all frames get their right length back, so that the fields behind are reached.
+        // Restore the length of half the frames, so that their fields are reached.
         if (bytes.length >= 4) new DataView(bytes.buffer).setInt32(0, bytes.length - 4);
     }
   }

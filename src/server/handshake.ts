@@ -127,7 +127,7 @@ export class Handshake {
     else replica.attachSession(caller, high, low, timeoutMs, hash);
   }
 
-  /** Tells the client its session, or that it has none any more. */
+  /** Sends the client its session, or reports that it has expired. */
   answer(attachment: Attachment | null): void {
     const { caller } = this;
     if (attachment?.generation === 1) {

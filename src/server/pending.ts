@@ -155,7 +155,7 @@ export class Pending {
     this.inFlight.requests--;
   }
 
-  /** Nobody waits for an answer any more: the connection is gone, or about to go. */
+  /** Drops all pending requests, because the connection is closed or closing. */
   clear(): void {
     while (this.large.length > 0) this.releaseLarge();
     this.inFlight.requests -= this.count;

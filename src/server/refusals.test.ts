@@ -57,7 +57,7 @@ it('requests that are too long, TLS and HTTP are told apart', () => {
   );
 });
 
-it('a client that does not read is named when it is cut off', () => {
+it('a client that does not read is named when it is disconnected', () => {
   const { server, said } = talkative({ frameBytesMax: 2_000_000 });
   Object.assign(server.context, { pool: new OutputPool(1) });
   const writer = server.client();
@@ -80,7 +80,7 @@ it('a client that does not read is named when it is cut off', () => {
   expect(said[0]?.unreadBytes).toBeGreaterThan(1_500_000);
 });
 
-it('a client that has seen what a server alone has lost is told from others', () => {
+it('a client that has seen data that a standalone server lost is reported separately', () => {
   const { server, said } = talkative();
   const peer = server.network.dial('10.0.0.1');
   peer.send(connectRequest({ lastZxidSeen: 100 }));

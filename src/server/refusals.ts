@@ -15,7 +15,7 @@ const TLS =
 const HTTP =
   'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol';
 
-/** The first two bytes of whoever wants to speak TLS. */
+/** The first two bytes of a TLS handshake. */
 const TLS_HANDSHAKE = 0x1603;
 /** The first four letters of an HTTP request. */
 const HTTP_METHODS = /^(GET |HEAD|POST|PUT |DELE|OPTI|PATC|CONN|TRAC|PRI )/;

@@ -104,7 +104,7 @@ export class Replies implements BodyWriter {
     this.closeReply(xid, zxid, error);
   }
 
-  /** Java reads the token even after an error. Without one it would reconnect for ever. */
+  /** Java reads the token even after an error. Without one it would reconnect forever. */
   saslToken(xid: number, token: Uint8Array | null, error: number = Err.ok): void {
     this.begin().buffer(token);
     this.untimed++;

@@ -23,7 +23,7 @@ export function rawFrames(peer: InstantPeer): Uint8Array[] {
   return frames;
 }
 
-/** Replies and notifications behind the ConnectResponse. */
+/** Replies and notifications after the ConnectResponse. */
 export function replies(peer: InstantPeer): Frame[] {
   return rawFrames(peer)
     .slice(1)

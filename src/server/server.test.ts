@@ -35,7 +35,7 @@ function greeting(peer: InstantPeer): Greeting {
 const xids = (peer: InstantPeer): number[] => replies(peer).map((reply) => reply.xid);
 
 describe('sessions', () => {
-  it('open with a negotiated time-out, an id of the server and a secret password', () => {
+  it('open with a negotiated timeout, an id of the server and a secret password', () => {
     const server = new TestServer();
     const [short, long] = [server.client(1), server.client(1_000_000)];
     expect(greeting(short)).toMatchObject({ timeoutMs: 2_000, readOnlyByte: true });
@@ -52,7 +52,7 @@ describe('sessions', () => {
     expect(rawFrames(peer)[0]?.length).toBe(36);
   });
 
-  it('survive their connection, and are refused to whoever does not know the password', () => {
+  it('survive their connection, and cannot be resumed without the password', () => {
     const server = new TestServer();
     const first = server.client();
     server.exchange(first, request(1, Op.create, createBody('/e', 'x', 1)));
@@ -114,7 +114,7 @@ describe('sessions', () => {
     expect(xids(peer)).toEqual(Array(20).fill(Xid.ping));
   });
 
-  it('close at the client’s wish: reply, then the end; what is behind gets no answer', () => {
+  it('close on request with a reply and then a disconnect; later requests get no answer', () => {
     const server = new TestServer();
     const peer = server.client();
     server.exchange(
@@ -252,7 +252,7 @@ describe('order', () => {
 });
 
 describe('bad input', () => {
-  it('closes at a length that is negative or above the limit, and harms nobody else', () => {
+  it('closes at a negative or oversized length, without affecting other clients', () => {
     for (const length of [-1, -2_147_483_648, 10_001]) {
       const server = new TestServer();
       const [bad, good] = [server.client(), server.client()];
@@ -381,7 +381,7 @@ describe('bad input', () => {
   });
 });
 
-it('setWatches leaves no watch of a client that one of its events has cut off', () => {
+it('setWatches leaves no watch for a client that one of its events has disconnected', () => {
   const server = new TestServer();
   const peer = server.client();
   for (const connection of server.context.connections) {

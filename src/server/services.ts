@@ -69,9 +69,9 @@ export interface Services {
   onRequest?: ((opcode: number, reader: Reader) => void) | null;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
-  /** False once not even the reserve can hold what sessions write: nobody new is let in. */
+  /** False once even the disk reserve is exhausted, so new connections get no session. */
   attachable(): boolean;
-  /** True while nobody leads and only clients that ask for it are served, with reads. */
+  /** True while there is no leader, and only clients that accept read-only mode are served. */
   readOnly(): boolean;
   /** True for a leader that leaves clients to the others. */
   refusesClients(): boolean;

@@ -72,8 +72,8 @@ export function removeWatches(caller: Caller, reader: Reader): number {
 }
 
 /**
- * Sets the watches of a client that has reconnected; what it missed since `relativeZxid` is told
- * at once, ahead of the reply, as in ZooKeeper. All lists are decoded before any takes effect.
+ * Sets the watches of a client that has reconnected. As in ZooKeeper, events that it missed since
+ * `relativeZxid` are sent before the reply. All lists are decoded before any takes effect.
  */
 export function setWatches(caller: Caller, reader: Reader, opcode: number): number {
   const withPersistent = opcode === Op.setWatches2;

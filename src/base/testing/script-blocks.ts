@@ -1,6 +1,6 @@
 /**
- * Runs a script: blocks of commands, each with what they bring about behind a line `----`. What
- * stands there is written anew; blocks without that line are remarks.
+ * Runs a script. Each block has commands, a line `----`, and their output, which is replaced with
+ * the current one. Blocks without that line are commentary.
  */
 export function runBlocks(text: string, run: (commands: readonly string[]) => string[]): string {
   const blocks = text.trimEnd().split(/\n\n+/);
