@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('an atomic value', () => {
-  it('is the initial one until it is set, and set only by who knows it', async () => {
+  it('starts as the initial value, and compareAndSet needs the current version', async () => {
     const value = new AtomicValue(zk, '/deep/value', json<{ limit: number }>(), { limit: 0 });
     expect(await value.get()).toEqual({ value: { limit: 0 }, version: -1 });
     expect(await value.compareAndSet(-1, { limit: 1 })).toMatchObject({ version: 0 });
@@ -26,7 +26,7 @@ describe('an atomic value', () => {
     expect((await value.get()).value).toEqual({ limit: 4 });
   });
 
-  it('does not say that nothing was changed when time is over during a write', async () => {
+  it('reports an unknown outcome for a timeout during a write', async () => {
     const counter = new Counter(zk, '/late');
     await counter.increment();
     const setData = zk.setData.bind(zk);
@@ -47,7 +47,7 @@ describe('an atomic value', () => {
     timers.mockRestore();
   });
 
-  it('loses no change of many', async () => {
+  it('loses no concurrent update', async () => {
     const clients = [zk, await scene.client(), await scene.client()];
     const counters = clients.map((client) => new Counter(client, '/count'));
     const adding = Array.from({ length: 60 }, (_, i) => (counters[i % 3] as Counter).increment());
@@ -56,7 +56,7 @@ describe('an atomic value', () => {
     expect(Math.max(...results)).toBe(60);
   });
 
-  it('says so when nobody knows whether it was changed, and is right otherwise', async () => {
+  it('after a connection loss, either succeeds once or reports an unknown outcome', async () => {
     const { zk: far, proxy } = await scene.cuttable();
     const counter = new Counter(far, '/cut');
     let least = 0;
@@ -97,7 +97,7 @@ describe('a counter', () => {
     expect(await counter.add(-300)).toBe(-43);
   });
 
-  it('refuses what it can not hold, and another format', async () => {
+  it('rejects overflow, and data in another format', async () => {
     const int = new Counter(zk, '/small', { format: 'int' });
     await int.set(2 ** 31 - 1);
     await expect(int.increment()).rejects.toThrow('four bytes');

@@ -21,23 +21,20 @@ import { awaitStep, queueUpdate } from './update-queue.ts';
 import { acrossSessions } from './waiting.ts';
 
 export interface ValueOptions {
-  /** Of the znode. Default: the client's ACL. */
+  /** The znode's ACL. Default: the client's. */
   readonly acl?: readonly AclEntry[];
 }
 
 export interface Versioned<T> {
   readonly value: T;
-  /** Of the znode's data, for `compareAndSet`. -1: there is no znode yet. */
+  /** The znode's data version, for `compareAndSet`; -1 if the znode does not exist. */
   readonly version: number;
 }
 
 const NO_ZNODE = -1;
 const CHANGED = [BadVersionError, NodeExistsError, NoNodeError];
 
-/**
- * A value that many change, each on top of what was there before. Curator calls it
- * DistributedAtomicValue.
- */
+/** A value with atomic updates from any number of clients: Curator's DistributedAtomicValue. */
 export class AtomicValue<T> {
   readonly path: string;
   protected readonly zk: Client;
@@ -45,7 +42,7 @@ export class AtomicValue<T> {
   private readonly makeInitial: () => T;
   private readonly options: ValueOptions;
 
-  /** It is `initial` as long as nobody has set it. */
+  /** The value is `initial` while the znode does not exist. */
   constructor(zk: Client, path: string, codec: Codec<T>, initial: T, options: ValueOptions = {}) {
     this.zk = zk;
     this.path = path;
@@ -64,7 +61,7 @@ export class AtomicValue<T> {
     return { value: this.decode(data), version };
   }
 
-  /** Sets it, whatever it was. */
+  /** Writes the value unconditionally. */
   async set(value: T, options: CallOptions = {}): Promise<void> {
     const { zk, path } = this;
     const limits = withOneDeadline(zk, options);
@@ -81,9 +78,9 @@ export class AtomicValue<T> {
   }
 
   /**
-   * Sets it if it has that version still, which `get` has told; null: it was changed in between.
-   * Where the connection breaks and it can't be found out who has made the last change this throws
-   * the error of the loss, `isOutcomeUnknown`.
+   * Writes the value if the znode still has the version that `get` returned, and returns null
+   * otherwise. If the reply is lost and a read cannot determine the outcome, this throws the
+   * connection or session error with `isOutcomeUnknown`.
    */
   async compareAndSet(
     version: number,
@@ -98,9 +95,9 @@ export class AtomicValue<T> {
   }
 
   /**
-   * Replaces it by what `change` makes of it, as often as others are faster; resolves with the new
-   * value. Throws as {@link compareAndSet} does, and when time is over says whether a write was on
-   * its way, by `isOutcomeUnknown`.
+   * Replaces the value with the result of `change`, and retries if another client wrote first.
+   * Returns the new value. Throws like {@link compareAndSet}. A timeout has `isOutcomeUnknown` if a
+   * write was in flight.
    */
   update(
     change: (value: T) => T | PromiseLike<T>,
@@ -164,15 +161,16 @@ export class AtomicValue<T> {
       await zk.createRecursive(path, data, { parents: 'container', ...this.options, ...options });
       return 0;
     } catch (error) {
-      // Whichever it is, it is not the version that it had to be.
+      // Each of these errors means that the znode did not have the expected version.
       if (CHANGED.some((one) => error instanceof one)) return null;
       throw error;
     }
   }
 
   /**
-   * A write is in doubt. It was not carried out if the version is the old one, and not by us if the
-   * next version has other data; anything else can't be told from somebody's who wrote the same.
+   * Returns if a write whose reply was lost has not been applied: the version is unchanged, or the
+   * next version has other data. Otherwise throws `doubt`, because our write cannot be told apart
+   * from another client's write of the same data.
    */
   private async findOut(
     data: Data,

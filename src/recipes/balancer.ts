@@ -8,16 +8,16 @@ import { roundRobin, type Strategy } from './strategies.ts';
 export interface BalancerOptions<P> {
   /** Default: `roundRobin()`. */
   readonly strategy?: Strategy<P>;
-  /** How long an instance is left alone after a request to it has failed. Default: 5,000. */
+  /** How long an instance is avoided after a request to it has failed. Default: 5,000. */
   readonly restMs?: number;
   /** Limits the choice, for example to one zone or one Dubbo version. */
   readonly filter?: (instance: ServiceInstance<P>) => boolean;
 }
 
 export interface PickOptions {
-  /** What `sticky` goes by: a user's id, for example. */
+  /** The key that `sticky` hashes, such as a user id. */
   readonly key?: string;
-  /** Instances that are out of the question, by id. */
+  /** The ids of instances to exclude. */
   readonly except?: ReadonlySet<string>;
 }
 
@@ -28,7 +28,7 @@ export interface RunOptions extends PickOptions {
   readonly isFailure?: (error: unknown) => boolean;
 }
 
-/** There is nobody who offers the service, or nobody who wants requests. */
+/** The service has no enabled instance. */
 export class NoInstanceError extends Error {
   constructor(path: string) {
     super(
@@ -39,8 +39,8 @@ export class NoInstanceError extends Error {
 }
 
 /**
- * Spreads requests over the instances of a service. It needs no closing: it looks at the service's
- * map, and has nothing of its own that runs.
+ * Spreads requests over the instances of a service. It only reads the service's map and runs
+ * nothing in the background, so it needs no `close`.
  */
 export class Balancer<P = unknown> {
   readonly service: Service<P>;
@@ -50,7 +50,7 @@ export class Balancer<P = unknown> {
   private readonly zk: Client;
   private readonly prng: Prng;
   private readonly loads = new Map<string, number>();
-  /** Until when those rest that have failed. */
+  /** The time until which each failed instance is avoided, by id. */
   private readonly resting = new Map<string, number>();
 
   constructor(zk: Client, service: Service<P>, options: BalancerOptions<P> = {}) {
@@ -64,8 +64,8 @@ export class Balancer<P = unknown> {
   }
 
   /**
-   * Chooses among those that are enabled and have not failed lately; if all have, among them all.
-   * Throws NoInstanceError.
+   * Picks an enabled instance that has not failed recently, or any enabled one if all have. Throws
+   * NoInstanceError.
    */
   pick(options: PickOptions = {}): ServiceInstance<P> {
     if (typeof options !== 'object')
@@ -85,7 +85,9 @@ export class Balancer<P = unknown> {
     return chosen;
   }
 
-  /** Runs a request, which counts as load until it ends. If it fails, the instance gets a rest. */
+  /**
+   * Runs a request, which counts as load until it ends. A failure starts the instance's `restMs`.
+   */
   async run<T>(
     request: (instance: ServiceInstance<P>) => Promise<T>,
     options: RunOptions = {},

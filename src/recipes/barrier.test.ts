@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('a barrier', () => {
-  it('keeps all waiting until it is removed, and nobody when it is not set', async () => {
+  it('blocks waiters until it is removed, and none while it is not set', async () => {
     const barrier = new Barrier(zk, '/b/one');
     await barrier.wait();
     await barrier.set();
@@ -26,7 +26,7 @@ describe('a barrier', () => {
         passed += 1;
       }),
     );
-    // A change of the znode is none of the barrier.
+    // Writing the znode's data does not open the barrier.
     await zk.setData('/b/one', 'x');
     await expect(barrier.wait({ timeoutMs: 50 })).rejects.toThrow('wait /b/one');
     expect(passed).toBe(0);
@@ -35,7 +35,7 @@ describe('a barrier', () => {
     await barrier.remove();
   });
 
-  it('is waited for beyond the end of a session', async () => {
+  it('keeps waiting across session expiry', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const barrier = new Barrier(zk, '/b/two');
     await barrier.set();
@@ -48,7 +48,7 @@ describe('a barrier', () => {
     await waiting;
   });
 
-  it('keeps those waiting whose server has not heard of it yet', async () => {
+  it('blocks a waiter whose server has not applied the set yet', async () => {
     await using ensemble = await startEnsemble(3);
     const leader = await ensemble.leader();
     const [behind = 0, third = 0] = ensemble.ids.filter((id) => id !== leader);

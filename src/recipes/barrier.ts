@@ -8,8 +8,8 @@ import { NODE_KEYS, recipeOptions } from './options.ts';
 import { acrossSessions, isSo, UNLIMITED } from './waiting.ts';
 
 /**
- * Keeps everybody waiting from `set` until `remove`. It is a znode that is there, and outlives
- * whoever has set it. Curator calls it DistributedBarrier; kazoo's Barrier is the same.
+ * Blocks all waiters from `set` until `remove`. The barrier is a persistent znode, so it outlives
+ * the client that set it. Curator's DistributedBarrier and kazoo's Barrier have the same layout.
  */
 export class Barrier {
   readonly path: string;
@@ -22,7 +22,7 @@ export class Barrier {
     this.options = recipeOptions('Barrier', options, NODE_KEYS);
   }
 
-  /** Nothing happens if it is set already. */
+  /** Does nothing if the barrier is already set. */
   async set(options: CallOptions = {}): Promise<void> {
     const { data = '', ...acl } = this.options;
     const limits = withOneDeadline(this.zk, options);
@@ -34,7 +34,7 @@ export class Barrier {
     }
   }
 
-  /** All that wait go on. Nothing happens if it is not set. */
+  /** Releases all waiters. Does nothing if the barrier is not set. */
   async remove(options?: CallOptions): Promise<void> {
     const limits = withOneDeadline(this.zk, options);
     try {
@@ -44,7 +44,7 @@ export class Barrier {
     }
   }
 
-  /** Resolves when it is not set, by default however long that takes. */
+  /** Resolves when the barrier is not set. There is no default timeout. */
   wait(options: CallOptions = {}): Promise<void> {
     const { zk, path } = this;
     const question = { path, ask: (how: CallOptions) => zk.exists(path, how) };
@@ -54,7 +54,7 @@ export class Barrier {
       () => tooLate(zk, 'wait', path, 'the barrier is still set'),
       async (signal) => {
         do {
-          // Our server may not have heard yet of whoever has set it.
+          // Our server may not have applied the write that set the barrier yet.
           await acrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
         } while (!(await isSo(zk, question, (stat) => stat === null, signal)));
       },

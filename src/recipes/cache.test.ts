@@ -13,7 +13,7 @@ let zk: Client;
 let other: Client;
 let number = 0;
 
-/** A path that no other test has. */
+/** A path that no other test uses. */
 function fresh(): string {
   number += 1;
   return `/t${number}`;
@@ -27,7 +27,7 @@ function told({ type, key, value, before }: Change<NodeData<string>>): string {
   return `${type} ${key} ${before?.data} → ${value?.data}`;
 }
 
-/** Until the cache shows, and has told, what was written before this call. */
+/** Waits until the cache has applied and reported all earlier writes. */
 async function caughtUp(cache: Cache<'string'>): Promise<void> {
   const path = `${cache.path}/caught-up`;
   await new Promise<void>((resolve) => {
@@ -51,7 +51,7 @@ afterAll(async () => {
 });
 
 describe('a cache', () => {
-  it('has the whole tree at first, and tells of every change with what was before', async () => {
+  it('loads the whole tree, then reports each change with the previous value', async () => {
     const path = fresh();
     await zk.createRecursive(`${path}/a/b`, 'one');
     const cache = await new Cache(zk, path, { as: 'string' }).start();
@@ -74,7 +74,7 @@ describe('a cache', () => {
     await cache.close();
   });
 
-  it('is there before the znode is, and follows it through deletions', async () => {
+  it('starts before its znode exists, and follows creations and deletions', async () => {
     const path = fresh();
     await using cache = await new Cache(zk, path, { as: 'string', reach: 'node' }).start();
     expect(cache.size).toBe(0);
@@ -87,7 +87,7 @@ describe('a cache', () => {
     }
   });
 
-  it('shows children alone if that is wanted', async () => {
+  it('has only the children with reach: children', async () => {
     const path = fresh();
     await zk.createRecursive(`${path}/a/deep`, 'x');
     await using cache = await new Cache(zk, path, { as: 'string', reach: 'children' }).start();
@@ -95,7 +95,7 @@ describe('a cache', () => {
     expect(shown(cache)).toEqual({ [`${path}/a`]: '' });
   });
 
-  it('gives a slow reader the changes of a znode as one', async () => {
+  it('merges the changes of a znode for a slow reader', async () => {
     const path = fresh();
     await zk.createRecursive(`${path}/a`, '0');
     await using cache = await new Cache(zk, path, { as: 'string' }).start();
@@ -114,7 +114,7 @@ describe('a cache', () => {
     expect(heard).toEqual([`changed ${path}/a 0 → 20`, `added ${path}/b undefined → `]);
   });
 
-  it('withstands a storm of changes with a bounded number of requests', async () => {
+  it('follows a burst of changes with a bounded number of requests', async () => {
     const path = fresh();
     const paths = Array.from({ length: 1_000 }, (_, i) => `${path}/${i}`);
     await zk.create(path);
@@ -135,7 +135,7 @@ describe('a cache', () => {
     expect(pendingMax).toBeLessThanOrEqual(256);
   });
 
-  it('leaves out what it can not read or decode, and says so', async () => {
+  it('leaves out and reports znodes that it cannot read or decode', async () => {
     const path = fresh();
     const acl = [{ scheme: 'digest', id: digestOf('bob', 'x'), perms: Perm.all }];
     await zk.create(path);
@@ -153,7 +153,7 @@ describe('a cache', () => {
     expect(errors.sort()).toEqual([`${path}/bad SyntaxError`, `${path}/secret NoAuthError`]);
   });
 
-  it('ends with its client, and its readers with it', async () => {
+  it('closes with its client, and ends its iterators', async () => {
     const client = await connect(`127.0.0.1:${run.server.port}`);
     const path = fresh();
     await client.create(path, 'x');
@@ -170,7 +170,7 @@ describe('a cache', () => {
     await Promise.all([next.close(), expect(starting).rejects.toBeInstanceOf(ClosedError)]);
   });
 
-  it('gives up its start in time, and when the signal fires', async () => {
+  it('abandons its start on a timeout or an abort', async () => {
     const client = open('127.0.0.1:1');
     const late = new Cache(client, '/').start({ timeoutMs: 20 });
     await expect(late).rejects.toBeInstanceOf(OperationTimeoutError);

@@ -7,22 +7,23 @@ import { type AclOptions, recipeOptions } from './options.ts';
 
 /** A cache creates no znodes, so `acl` has no effect on it. */
 export interface CacheOptions<A extends As> extends AclOptions {
-  /** What the data is, as for `getData`. A znode whose data is something else is left out. */
+  /** The format, as for `getData`. A znode that cannot be decoded is left out. */
   readonly as?: A;
   /**
-   * - `tree`, the default: the znode and all below it
-   * - `children`: its children, without itself
-   * - `node`: nothing but itself
+   * - `tree`, the default: the znode and its descendants
+   * - `children`: only its children
+   * - `node`: only the znode
    */
   readonly reach?: Reach;
-  /** Told of a znode that is there and can't be read or decoded. */
+  /** Called for a znode that cannot be read or decoded. */
   readonly onError?: OnNodeError;
 }
 
 /**
- * Data and stat of znodes by path, kept up with what is on the server, whether there are any yet or
- * not: of one znode, of its children, or of a tree. The stat is of the moment when the data was
- * written. `await using cache = await new Cache(zk, '/app', { as: 'json' }).start()`
+ * A live map of data and stat by path, for one znode, its children or a tree. The znodes need not
+ * exist yet. A stat dates from the last write of the data.
+ *
+ * `await using cache = await new Cache(zk, '/app', { as: 'json' }).start()`
  */
 export class Cache<const A extends As = 'bytes'> extends FollowedMap<NodeData<Decoded<A>>> {
   constructor(zk: Client, path: string, options: CacheOptions<A> = {}) {

@@ -5,9 +5,10 @@ import { awaitTurn, type Contest } from './contender.ts';
 import { HeldNode } from './grant.ts';
 
 /**
- * Stands for election, leads, and stands again, until it is closed. `lead` returns to give the
- * leadership up, and has to when the leadership's signal fires. It is up when it has
- * a place in the line. With `onFailure` the start does not fail: every error is reported and retried.
+ * Joins an election, runs `lead` when elected, and joins again, until closed. `lead` steps down by
+ * returning, and must return when the leadership's signal fires. The start resolves when the
+ * candidate's znode exists. With `onFailure` the start does not fail: every error is reported and
+ * retried.
  */
 export function candidacy(
   zk: Client,
@@ -18,7 +19,7 @@ export function candidacy(
   let last: HeldNode | null = null;
   const term = async (): Promise<void> => {
     const { closing } = background;
-    // Where its release was refused, for lack of rights say, we would stand behind ourselves.
+    // If the last release failed, as on NoAuth, we would queue after our own znode.
     await last?.release();
     const leadership = new HeldNode(zk, await awaitTurn(zk, placed, closing));
     last = leadership;

@@ -1,6 +1,6 @@
 import type { Guarded } from './copies.ts';
 
-/** What has happened to one key of a live map. */
+/** A change to one key of a live map. */
 export type Change<V> =
   | { readonly type: 'added'; readonly key: string; readonly value: V; readonly before: undefined }
   | { readonly type: 'changed'; readonly key: string; readonly value: V; readonly before: V }
@@ -25,14 +25,13 @@ export function changeOf<V>(
 }
 
 /**
- * Changes of a map, to be taken one by one. Those of one key that wait are one change: a slow
- * reader costs an entry for each key, however long it sleeps, and is told the way from what it
- * knew to what the map has.
+ * An iterator over a map's changes. Pending changes of one key are merged into one, from the value
+ * that the reader last saw to the current one, so a slow reader costs one entry per key.
  */
 export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefined> {
   private readonly map: ReadonlyMap<string, Guarded<V>>;
   private readonly onClose: (queue: ChangeQueue<V>) => void;
-  /** What was there before the first change that has not been taken, by key. */
+  /** The value of each key before its first pending change. */
   private readonly pending = new Map<string, Guarded<V> | undefined>();
   private readonly waiting: ((result: Result<V>) => void)[] = [];
   private isEnded = false;
@@ -42,7 +41,7 @@ export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefine
     this.onClose = onClose;
   }
 
-  /** The map has changed already. */
+  /** Called after the map has changed. */
   note(key: string, before: Guarded<V> | undefined): void {
     if (!this.pending.has(key)) this.pending.set(key, before);
     if (this.waiting.length === 0) return;
@@ -50,7 +49,7 @@ export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefine
     if (change !== null) this.waiting.shift()?.({ value: change, done: false });
   }
 
-  /** Nothing comes any more; what has come can still be taken. */
+  /** Ends the iteration once the pending changes have been read. */
   end(): void {
     this.isEnded = true;
     for (const waiter of this.waiting.splice(0)) waiter({ value: undefined, done: true });

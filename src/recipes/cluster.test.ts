@@ -10,7 +10,7 @@ beforeEach(async () => {
 afterEach(() => scene.end());
 
 describe('a cluster', () => {
-  it('has members and one leader, whom everybody knows, and another when that one goes', async () => {
+  it('shows the same members and leader to all, and fails over', async () => {
     const observer = await new Cluster(await scene.client(), '/cluster').start();
     const leaders: (string | null)[] = [];
     observer.onLeader((id) => leaders.push(id));
@@ -23,7 +23,7 @@ describe('a cluster', () => {
     const b = await second.join('b', 'here');
     await soon(() => [...observer.keys()].sort()).toEqual(['a', 'b', 'idle']);
     expect([observer.leader, second.leader, b.election.isLeader]).toEqual(['a', 'a', false]);
-    // It is cut off, and comes back to the end of the line.
+    // Member a is partitioned, and rejoins at the end of the queue.
     proxy.refuse();
     await b.election.leading();
     expect(a.election.isLeader).toBe(false);

@@ -14,16 +14,16 @@ import type { Subscription } from './subscription.ts';
 import { acrossSessions } from './waiting.ts';
 
 export interface JoinOptions extends CallOptions {
-  /** False: it never leads. Default: true. */
+  /** Whether the member is a candidate for leader. Default: true. */
   readonly stands?: boolean;
 }
 
 /**
- * A group that has a leader: a live map of the members' data by their ids, and the id of the one
- * that leads. Members are below `path/members`, the election is at `path/leader`.
+ * A group with a leader: a live map of the members' data by id, and the leader's id. Members are
+ * under `path/members`, and the election is at `path/leader`.
  */
 export class Cluster<const A extends As = 'string'> extends Group<A> {
-  /** Those that stand for election, in line. */
+  /** The candidates in the election. */
   private readonly line: Candidates;
   private readonly leaderListeners: Listeners<string | null> = new Listeners();
 
@@ -40,8 +40,8 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
   }
 
   /**
-   * The id of who leads, as far as this process has heard; null: nobody. Who leads itself has to
-   * know for certain: see {@link ClusterMember.election}.
+   * The id of the last known leader, or null. It may be out of date, so the leader itself must rely
+   * on {@link ClusterMember.election}.
    */
   get leader(): string | null {
     // Listeners run during the initial load.
@@ -49,7 +49,7 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
     return this.line.leader;
   }
 
-  /** Calls back when another leads, or nobody; returns the way to stop. */
+  /** Reports each change of `leader`. Returns a function that unsubscribes. */
   onLeader(listener: (id: string | null) => void): () => void {
     return this.leaderListeners.add(listener);
   }
@@ -63,7 +63,7 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
     await Promise.all([super.close(options), this.line.close(options)]);
   }
 
-  /** As for a group; the member also stands for election, unless it is told not to. */
+  /** Joins the group and, unless `stands` is false, the election. */
   override async join(
     id: string,
     value: Encodable<A>,
@@ -125,8 +125,9 @@ class Candidates extends FollowedMap<NodeData<string>> {
 /** This process, as a member of a cluster. */
 export class ClusterMember<A extends As> extends Member<A> {
   /**
-   * Tells for certain whether this member leads (`isLeader`), with a fencing token and a signal that
-   * fires before another can (`leadership`), and waits for it (`leading`).
+   * The authority on whether this member leads (`isLeader`). It has the fencing token and a signal
+   * that fires before another member can lead (`leadership`), and waits for the election
+   * (`leading`).
    */
   readonly election: LeaderLatch;
   private readonly line: Candidates;
@@ -143,7 +144,7 @@ export class ClusterMember<A extends As> extends Member<A> {
     this.election = election;
   }
 
-  /** Gives up the leadership first, so that the next one leads at once. */
+  /** Steps down first, so that the next leader takes over at once. */
   override leave(options?: CallOptions): Promise<void> {
     const left = this.election
       .close()

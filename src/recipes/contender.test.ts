@@ -15,13 +15,13 @@ beforeAll(async () => {
 });
 afterAll(() => scene.end());
 
-/** After which bytes of the client the connection breaks: in each request of a lock, and behind. */
+/** The byte counts after which the connection is cut: in each request of a lock, and later. */
 const STEPS = Array.from({ length: 12 }, (_, i) => 1 + i * 40);
 
-describe.each([true, false])('a contender whose last request arrives: %s', (arrives) => {
-  it.each(STEPS)(
-    'takes one place and leaves none, when it is cut after %i bytes',
-    async (bytes) => {
+describe.each([true, false])(
+  'a contender whose last request before the cut arrives: %s',
+  (arrives) => {
+    it.each(STEPS)('creates one znode and removes it, when cut after %i bytes', async (bytes) => {
       const cut = proxy.cutAfter(bytes, arrives);
       const lock = await new Mutex(far, '/alone').acquire();
       expect(await zk.getChildren('/alone')).toEqual([lock.path.slice('/alone/'.length)]);
@@ -30,27 +30,27 @@ describe.each([true, false])('a contender whose last request arrives: %s', (arri
       expect(await zk.getChildren('/alone')).toEqual([]);
       await far.exists('/');
       await Promise.race([cut, far.getData('/', { timeoutMs: 1_000 })]);
-    },
-  );
+    });
 
-  it.each(STEPS)('is woken all the same, when it is cut after %i bytes', async (bytes) => {
-    const lock = await new Mutex(zk, '/behind').acquire();
-    const cut = proxy.cutAfter(bytes, arrives);
-    const waiting = new Mutex(far, '/behind').acquire();
-    await untilChildren(zk, '/behind', 2);
-    await lock.release();
-    await (await waiting).release();
-    expect(await zk.getChildren('/behind')).toEqual([]);
-    await Promise.race([cut, far.getData('/', { timeoutMs: 1_000 })]);
-  });
+    it.each(STEPS)('still gets the lock, when cut after %i bytes', async (bytes) => {
+      const lock = await new Mutex(zk, '/behind').acquire();
+      const cut = proxy.cutAfter(bytes, arrives);
+      const waiting = new Mutex(far, '/behind').acquire();
+      await untilChildren(zk, '/behind', 2);
+      await lock.release();
+      await (await waiting).release();
+      expect(await zk.getChildren('/behind')).toEqual([]);
+      await Promise.race([cut, far.getData('/', { timeoutMs: 1_000 })]);
+    });
 
-  it.each(STEPS)('gives up without a trace, when it is cut after %i bytes', async (bytes) => {
-    const lock = await new Mutex(zk, '/late').acquire();
-    const cut = proxy.cutAfter(bytes, arrives);
-    await expect(new Mutex(far, '/late').acquire({ timeoutMs: 5 })).rejects.toThrow('acquire');
-    await lock.release();
-    await far.exists('/');
-    await untilChildren(zk, '/late', 0);
-    await Promise.race([cut, far.getData('/', { timeoutMs: 1_000 })]);
-  });
-});
+    it.each(STEPS)('leaves no znode after a timeout, when cut after %i bytes', async (bytes) => {
+      const lock = await new Mutex(zk, '/late').acquire();
+      const cut = proxy.cutAfter(bytes, arrives);
+      await expect(new Mutex(far, '/late').acquire({ timeoutMs: 5 })).rejects.toThrow('acquire');
+      await lock.release();
+      await far.exists('/');
+      await untilChildren(zk, '/late', 0);
+      await Promise.race([cut, far.getData('/', { timeoutMs: 1_000 })]);
+    });
+  },
+);

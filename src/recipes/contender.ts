@@ -9,8 +9,8 @@ import { childPath, nameOf } from './paths.ts';
 import { changeOf, childrenOf, persistently, UNLIMITED } from './waiting.ts';
 
 /**
- * Looks at the numbered names that are in the directory, our own among them. Null: it is our turn.
- * Otherwise the way to wait until it may be.
+ * Decides from the directory's children whether the contender with this sequence number is granted.
+ * Returns null if so, and otherwise a function that waits until that may have changed.
  */
 export type Gate = (
   number: number,
@@ -18,16 +18,16 @@ export type Gate = (
 ) => ((signal: AbortSignal) => Promise<unknown>) | null;
 
 export interface Contest extends EphemeralOptions {
-  /** The parent of all znodes of the line. It is made if it is missing. */
+  /** The parent of the contenders' znodes. It is created if it is missing. */
   readonly directory: string;
-  /** Our own znode's name up to the number, around an id that nobody else has. */
+  /** Our znode's name without the sequence number, given a unique id. */
   readonly own: (id: string) => string;
   readonly gate: Gate;
-  /** Told of each place that it takes, with the znode that stands for it. */
+  /** Called with each znode that the contender creates. */
   readonly onPlace?: (created: CreatedNode) => void;
 }
 
-/** The contest for what one has at a time: each waits for the one in front of it only. */
+/** A contest in which each contender watches only the nearest rival ahead of it. */
 export function lineAt(
   zk: Client,
   directory: string,
@@ -43,10 +43,9 @@ export function lineAt(
 }
 
 /**
- * Stands in the line of a directory until the gate is open, and resolves with its znode, whose
- * deletion ends the turn. Who loses its session loses its place and takes another. When the signal
- * fires this rejects at once with the signal's reason, and leaves the line as soon as a server
- * listens.
+ * Queues in the directory until the gate opens, and returns the znode, whose deletion ends the
+ * turn. After session loss it queues again at the end. When the signal fires it rejects at once
+ * with the signal's reason, and deletes the znode as soon as a server is reachable.
  */
 export async function awaitTurn(
   zk: Client,
@@ -58,7 +57,7 @@ export async function awaitTurn(
   return turn;
 }
 
-/** As {@link awaitTurn}, but null if somebody is in front; then it has left the line again. */
+/** Like {@link awaitTurn}, but deletes its znode and returns null instead of waiting. */
 export function tryTurn(
   zk: Client,
   contest: Contest,
@@ -67,7 +66,7 @@ export function tryTurn(
   return takePlaces(zk, contest, signal, false);
 }
 
-/** One place after the other, as often as it is lost. */
+/** Queues again whenever the znode is lost. */
 async function takePlaces(
   zk: Client,
   contest: Contest,
@@ -75,7 +74,7 @@ async function takePlaces(
   waits: boolean,
 ): Promise<CreatedNode | null> {
   for (;;) {
-    // Who gives up while no server answers would leave a request behind that comes true later.
+    // A create that is queued while disconnected would still be sent after the caller gives up.
     if (zk.state !== 'connected') await zk.connected({ signal });
     const turn = await new Contender(zk, contest, signal).contend(waits);
     if (turn === 'taken') return null;
@@ -83,12 +82,12 @@ async function takePlaces(
   }
 }
 
-/** One place in a line. */
+/** One znode in the wait queue. */
 class Contender {
   private readonly zk: Client;
   private readonly contest: Contest;
   private readonly signal: AbortSignal;
-  /** What our name has in front of its number. */
+  /** Our name without the sequence number. */
   private readonly prefix: string;
   private readonly creation: Promise<CreatedNode>;
   private firstList: Promise<readonly string[]> | null;
@@ -100,13 +99,13 @@ class Contender {
     this.signal = signal;
     this.prefix = own(zk.newId());
     this.creation = createOnce(zk, directory, this.prefix, contest, signal);
-    // Sent with the create and carried out behind it: who is alone waits for one round trip only.
+    // Pipelined after the create, so that an uncontended lock takes one round trip.
     this.firstList = this.list();
-    // Where the create fails nobody asks for it.
+    // It is never awaited if the create fails.
     this.firstList.catch(() => {});
   }
 
-  /** `taken`: somebody is in front, and it does not wait. `lost`: its place has gone. */
+  /** `taken`: a rival is ahead, and `waits` is false. `lost`: our znode or session is gone. */
   async contend(waits: boolean): Promise<CreatedNode | 'taken' | 'lost'> {
     try {
       const created = await unlessAborted(this.creation, this.signal);
@@ -132,7 +131,7 @@ class Contender {
     const number = Number(name.slice(this.prefix.length));
     for (;;) {
       const list = await this.listWith(name);
-      // Of a session that is lost the znode may still be there, for a while.
+      // The znode of a lost session can remain for a while.
       if (stat.ephemeralOwner !== this.zk.sessionId || !list.includes(name)) return 'lost';
       const wait = this.contest.gate(number, list);
       if (wait === null) return 'first';
@@ -141,7 +140,7 @@ class Contender {
     }
   }
 
-  /** The first list is of no use if the create was carried out behind it, at the second attempt. */
+  /** The first list lacks our name if the create only succeeded on a retry. */
   private async listWith(name: string): Promise<readonly string[]> {
     const first = await unlessAborted(Promise.resolve(this.firstList), this.signal);
     this.firstList = null;

@@ -17,7 +17,7 @@ export interface CounterOptions extends ValueOptions {
   readonly format?: CounterFormat;
 }
 
-/** A whole number that many count up and down. Curator calls it DistributedAtomicLong. */
+/** A shared integer with atomic additions: Curator's DistributedAtomicLong. */
 export class Counter extends AtomicValue<number> {
   constructor(zk: Client, path: string, options: CounterOptions = {}) {
     const { format = 'long', ...acl } = recipeOptions('Counter', options, ['format', 'acl']);
@@ -41,7 +41,7 @@ export class Counter extends AtomicValue<number> {
 
 const text = new TextDecoder();
 
-/** Of a znode without data all of them make 0. */
+/** Every format decodes empty data as 0. */
 export const NUMBERS: Readonly<Record<CounterFormat, Codec<number>>> = {
   long: binary(
     8,

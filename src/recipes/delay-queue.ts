@@ -2,11 +2,11 @@ import type { CallOptions } from '../client/engine.ts';
 import { numberArgument } from './options.ts';
 import { WorkQueue } from './work-queue.ts';
 
-/** Items that nobody gets before their time. Curator calls it DistributedDelayQueue. */
+/** A queue whose items become available after a delay: Curator's DistributedDelayQueue. */
 export class DelayQueue<T> extends WorkQueue<T> {
   /**
-   * Hidden for so long, by the clocks of who puts and who takes: they have to agree as well as you
-   * need it. As {@link Queue.put} else.
+   * Like {@link Queue.put}, but hides the item for `delayMs`. The delay is only as accurate as the
+   * wall clocks of producer and consumer agree.
    */
   async put(data: T, delayMs: number, options?: CallOptions): Promise<void> {
     const waitMs = numberArgument('DelayQueue.put', 'delayMs', delayMs);

@@ -12,16 +12,16 @@ import { removeEphemeral } from './ephemeral.ts';
 import { childPath, nameOf } from './paths.ts';
 import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from './waiting.ts';
 
-/** The znode by which those that wait before a double barrier are let in. */
+/** The znode that admits the members waiting to enter a double barrier. */
 export const READY = 'ready';
 
 /**
- * The way out of a double barrier. Whoever has the first name stays until the others have gone, and
- * takes `ready` away in one step with its own znode; the others go at once and wait for the first.
- * So Curator does it, too.
+ * Leaves a double barrier, with Curator's protocol. The member with the lowest name waits for the
+ * others, then deletes its znode and `ready` in one transaction. The others delete their znodes at
+ * once and wait for that member.
  *
- * Only those are waited for that were inside when it began. Who comes again to the next round, or
- * stands before the door, may wait for us.
+ * It waits only for members that were inside when it began. A member that is waiting to enter,
+ * perhaps for the next round, may itself be waiting for us.
  */
 export class Departure {
   private readonly zk: Client;
@@ -38,15 +38,15 @@ export class Departure {
     this.signal = signal;
   }
 
-  /** Resolves when all have left. */
+  /** Resolves when all members have left. */
   async run(): Promise<void> {
     while (!(await this.attempt()));
   }
 
-  /** False: somebody has come in when we were the last to go. */
+  /** Returns false if a member entered just as we were leaving last. */
   private async attempt(): Promise<boolean> {
     const { zk, path, ready, place, signal } = this;
-    // Somebody may have come in of whom our server has not heard yet.
+    // Our server may not have applied the latest entry yet.
     await acrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
     const sign = await acrossSessions(() => zk.exists(ready, { signal, ...UNLIMITED }));
     if (sign === null) {
@@ -76,8 +76,8 @@ export class Departure {
   }
 
   /**
-   * False: it was inside, and something has happened to its znode. We go as soon as we know whom to
-   * wait for: then the last one can take `ready` away.
+   * Returns false if the member was inside, once its znode has changed. With `goes`, our znode is
+   * deleted as soon as we know which member to wait for, so that the last one can delete `ready`.
    */
   private isOutside(name: string, sign: Stat, goes: boolean): Promise<boolean> {
     const path = childPath(this.path, name);
@@ -99,16 +99,17 @@ export class Departure {
       if (error instanceof BadVersionError) return false;
       const isGone = error instanceof NoNodeError || error instanceof SessionExpiredError;
       if (!isGone) throw error;
-      // One of them had gone: by a first attempt, or by Curator's hand, which takes the sign first.
+      // One znode was already deleted, by our earlier attempt or by Curator, which deletes `ready`
+      // first.
       await removeEphemeral(zk, place);
     }
     return true;
   }
 
   /**
-   * Who was to take `ready` away has died. Its version alone does not tell whether it is still the
-   * one that nobody needs: somebody else may have cleaned up, and a new round have begun. So who
-   * creates it writes the parent as well.
+   * Deletes `ready` after the last member crashed. Another member may have done so already, and a
+   * new round may have created it again with the same version. Creating it therefore increments the
+   * parent's version, which this checks.
    */
   private async cleanUp(): Promise<void> {
     const { zk, path, ready } = this;
@@ -124,7 +125,7 @@ export class Departure {
   }
 }
 
-/** It is not as it was when we looked: look again. */
+/** Ignores the errors of a concurrent change, after which the caller reads again. */
 export async function unlessOvertaken(commit: Promise<unknown>): Promise<void> {
   try {
     await commit;

@@ -12,7 +12,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('a double barrier', () => {
-  it('lets all begin together and end together, again and again', async () => {
+  it('makes all members enter and leave together, in repeated rounds', async () => {
     const counts = { entered: 0, leaving: 0 };
     const work = async (zk: Client): Promise<void> => {
       const barrier = new DoubleBarrier(zk, '/together', 4);
@@ -29,7 +29,7 @@ describe('a double barrier', () => {
     expect(await (clients[0] as Client).getChildren('/together')).toEqual([]);
   });
 
-  it('does not count who gave up', async () => {
+  it('does not count a member that gave up', async () => {
     const [a, b] = clients as [Client, Client];
     await expect(new DoubleBarrier(a, '/two', 2).enter({ timeoutMs: 50 })).rejects.toThrow('enter');
     await untilChildren(a, '/two', 0);
@@ -40,7 +40,7 @@ describe('a double barrier', () => {
     await untilChildren(a, '/two', 0);
   });
 
-  it('ends for the others when one of them dies inside', async () => {
+  it('lets the others leave when a member crashes inside', async () => {
     const { zk: dying, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const alive = clients.slice(0, 2).map((zk) => new DoubleBarrier(zk, '/dying', 3));
     const all = [...alive, new DoubleBarrier(dying, '/dying', 3)];
@@ -50,10 +50,10 @@ describe('a double barrier', () => {
     await untilChildren(clients[0] as Client, '/dying', 0);
   });
 
-  it('lets nobody in by a sign that the dead have left behind', async () => {
+  it('admits no member by a stale ready znode', async () => {
     const [a, b, c] = clients as [Client, Client, Client];
     await a.createRecursive('/left/ready');
-    // Somebody who comes at the same moment, and is slow.
+    // A slow member that arrives at the same time.
     await a.create('/left/slow', '', { mode: 'ephemeral' });
     const enter = new DoubleBarrier(b, '/left', 3).enter({ timeoutMs: 100 });
     await expect(enter).rejects.toThrow('not all members have entered');
@@ -61,7 +61,7 @@ describe('a double barrier', () => {
     await Promise.all([b, c].map((zk) => new DoubleBarrier(zk, '/left', 3).enter()));
   });
 
-  it('does not wait for who stands before the door of the next round', async () => {
+  it('does not wait for members that are entering the next round', async () => {
     const [a, b, c] = clients as [Client, Client, Client];
     const barriers = [a, b].map((zk) => new DoubleBarrier(zk, '/next', 2));
     await Promise.all(barriers.map((barrier) => barrier.enter()));
@@ -72,7 +72,7 @@ describe('a double barrier', () => {
     expect((await c.getChildren('/next')).sort()).toEqual(['0', 'z']);
   });
 
-  it('lets in who comes later, and waits for it', async () => {
+  it('admits a latecomer, and waits for it to leave', async () => {
     const barriers = clients.slice(0, 3).map((zk) => new DoubleBarrier(zk, '/later', 2));
     const [a, b, late] = barriers as [DoubleBarrier, DoubleBarrier, DoubleBarrier];
     await Promise.all([a.enter(), b.enter()]);

@@ -14,12 +14,12 @@ import { addVersionBump } from './version-bump.ts';
 import { isSo, UNLIMITED } from './waiting.ts';
 
 /**
- * Lets a number of processes begin together and end together: `enter` waits until so many have
- * entered, `leave` until all have left. More may enter. The path can be used again when all have
- * left. Curator calls it DistributedDoubleBarrier.
+ * Lets processes start and finish together: `enter` waits until `members` have entered, and `leave`
+ * until all have left. More members may enter. The path can be reused once all have left. Curator
+ * calls it DistributedDoubleBarrier.
  *
- * Each has a znode, and who finds enough of them writes `ready`. Inside are those whose znode is
- * older than that. So a `ready` that the dead have left behind lets nobody in.
+ * Each member has a znode, and the one that finds enough of them writes `ready`. A member is inside
+ * if its znode is older than that write, so a `ready` left by crashed members admits no new one.
  */
 export class DoubleBarrier {
   readonly path: string;
@@ -27,9 +27,9 @@ export class DoubleBarrier {
   private readonly members: number;
   private readonly contest: Contest;
   private readonly ready: string;
-  /** Of whoever has entered. */
+  /** Our znode, between `enter` and `leave`. */
   private place: CreatedNode | null = null;
-  /** The transaction that made our znode. */
+  /** The zxid that created our znode. */
   private czxid = 0;
   private isInside = false;
 
@@ -50,7 +50,7 @@ export class DoubleBarrier {
     };
   }
 
-  /** Who gives up, by `timeoutMs` or `signal`, is not counted any more. */
+  /** A member that gives up, by `timeoutMs` or `signal`, no longer counts. */
   enter(options: CallOptions = {}): Promise<void> {
     return within(
       this.zk,
@@ -62,7 +62,7 @@ export class DoubleBarrier {
     );
   }
 
-  /** Who gives up has left; then the others may take longer. */
+  /** A member that gives up has still left, but the others may take longer. */
   leave(options: CallOptions = {}): Promise<void> {
     const { zk, path, place } = this;
     if (place === null) return Promise.reject(new Error(`${path}: call enter() before leave()`));
@@ -75,7 +75,7 @@ export class DoubleBarrier {
     });
   }
 
-  /** Goes in, or waits until somebody writes `ready`. */
+  /** Enters, or waits until `ready` is written. */
   private async approach(signal: AbortSignal): Promise<void> {
     const limits = { signal, ...UNLIMITED };
     const ask = (how: ReadOptions): Promise<boolean> => this.tryToEnter(how, limits);
@@ -94,7 +94,7 @@ export class DoubleBarrier {
     }
   }
 
-  /** One that is inside will do: who comes later joins it. */
+  /** Returns one member that is inside, if any. That is enough to admit a latecomer. */
   private async insideBy(
     sign: Stat | null,
     names: readonly string[],
@@ -108,8 +108,8 @@ export class DoubleBarrier {
   }
 
   /**
-   * Lets in all that are there, in one step with a check that those who were seen still are.
-   * Otherwise one of three could leave the line, and a late `ready` let in the other two.
+   * Admits all present members, in a transaction that checks that those we counted still exist.
+   * Otherwise one of three could give up, and a late `ready` would admit the other two.
    */
   private async write(
     sign: Stat | null,
@@ -122,7 +122,7 @@ export class DoubleBarrier {
     if (sign !== null) multi.setData(ready, '', { version: sign.version });
     else {
       multi.create(ready, '', contest.acl === undefined ? {} : { acl: contest.acl });
-      // Its versions begin at 0 again: see Departure.cleanUp.
+      // A new `ready` restarts at version 0; see Departure.cleanUp.
       await unlessOvertaken(addVersionBump(zk, multi, path, limits));
     }
     await unlessOvertaken(multi.commit(limits));

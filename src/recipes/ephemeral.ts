@@ -12,21 +12,20 @@ import { childPath } from './paths.ts';
 import { insistently, persistently, UNLIMITED } from './waiting.ts';
 
 export interface EphemeralOptions {
-  /** What the znode says of its owner to people and to other clients. */
+  /** The znode's data, which identifies its owner to operators and other clients. */
   readonly data?: Encodable<'bytes'>;
-  /** Of the znode, and of parents that have to be made. Default: the client's ACL. */
+  /** The ACL of the znode and of any parents that are created. Default: the client's. */
   readonly acl?: readonly AclEntry[];
 }
 
 /**
- * Creates a sequential ephemeral znode `directory/nameN`, exactly once, though connections break:
- * a create whose answer is lost may have been carried out, and a second one would take a second
- * place in the line, in front of which its owner waits for ever. So the name has to hold an id that
- * nobody else has (`zk.newId()`; Curator calls it protection), and after a loss the znode is looked
- * for. The look is conclusive: a server that still has the request can't pass it on any more, since
- * the session has moved, and `sync` brings ours up to the leader.
+ * Creates the sequential ephemeral znode `directory/nameN` exactly once. A create whose reply is
+ * lost may have been applied, and a second one would wait forever for the first. So the name must
+ * contain a unique id (`zk.newId()`; Curator calls this protection), by which the znode is looked
+ * up after a connection loss. The lookup is conclusive: the old server can no longer forward the
+ * request once the session has moved, and `sync` brings the new one up to date.
  *
- * Nothing new is sent once the signal has fired; what has been sent is still waited for.
+ * After the signal fires no new create is sent, but one in flight is still awaited.
  */
 export async function createOnce(
   zk: Client,
@@ -54,7 +53,7 @@ export async function createOnce(
   }
 }
 
-/** The znode of this session whose name begins so. */
+/** This session's znode whose name starts with `name`. */
 async function find(zk: Client, directory: string, name: string): Promise<CreatedNode | null> {
   try {
     await zk.sync(directory, UNLIMITED);
@@ -70,7 +69,7 @@ async function find(zk: Client, directory: string, name: string): Promise<Create
   }
 }
 
-/** Behind the scenes: deletes what `createOnce` makes, for somebody who does not want it any more. */
+/** Deletes the result of an abandoned `createOnce` in the background. */
 export function discard(zk: Client, creation: Promise<CreatedNode>): void {
   creation.then((created) => removeEphemeral(zk, created)).catch(() => {});
 }
@@ -91,15 +90,15 @@ export async function makeDirectory(
 }
 
 /**
- * Deletes an ephemeral znode that this client has made, however many connections that takes, and
- * however long the server has no room for it: others may wait for that. Resolves when it is gone,
- * or goes by itself because its session is over.
+ * Deletes one of this client's ephemeral znodes. Other clients may be waiting for that, so it
+ * retries after connection loss and while the server's disk is full. Resolves when the znode is
+ * deleted or its session has ended.
  */
 export function removeEphemeral(zk: Client, { path, stat }: CreatedNode): Promise<void> {
   return untilGone(zk, stat.ephemeralOwner, () => zk.delete(path, UNLIMITED));
 }
 
-/** As {@link removeEphemeral}, with another way to delete it, which may be taken several times. */
+/** Like {@link removeEphemeral}, with a `remove` that must be safe to retry. */
 export async function untilGone(
   zk: Client,
   owner: bigint,
@@ -108,7 +107,7 @@ export async function untilGone(
   try {
     await insistently(zk, remove, owner);
   } catch (error) {
-    // Once its session is over it goes whatever we are told, as by who may not delete it any more.
+    // The znode of an ended session disappears regardless of the error, even NoAuth.
     const isGone = error instanceof NoNodeError || zk.sessionId !== owner;
     if (!isGone && !(error instanceof ClosedError)) throw error;
   }

@@ -7,18 +7,18 @@ import { LiveMap } from './live-map.ts';
 import type { Reach } from './mirror.ts';
 import { Subscription } from './subscription.ts';
 
-/** Which znodes are entries of a map, and what they mean. */
+/** Which znodes are entries of a map, and how they are decoded. */
 export interface View<V> {
   readonly reach: Reach;
-  /** Null: it is none of them. */
+  /** Null if the znode is not an entry. */
   keyOf(path: string): string | null;
   /** Whether only ephemeral znodes are entries. */
   readonly isEphemeralOnly?: boolean;
-  /** Throws where the data is not as it should be: then there is no such entry. */
+  /** Throws for invalid data. The entry is then left out. */
   valueOf(node: NodeData<Uint8Array>, path: string): V;
 }
 
-/** Told of a znode that is there and can't be read or understood. */
+/** Called for a znode that cannot be read or decoded. */
 export type OnNodeError = (error: unknown, path: string) => void;
 
 /** An entry that this process maintains. */
@@ -30,7 +30,7 @@ interface OwnEntry {
 
 /** A live map of znodes. */
 export class FollowedMap<V> extends LiveMap<V> {
-  /** The znode that all of it is below. */
+  /** The root of the znodes that the map follows. */
   readonly path: string;
   protected readonly zk: Client;
   protected readonly subscription: Subscription;
@@ -58,7 +58,7 @@ export class FollowedMap<V> extends LiveMap<V> {
         try {
           value = view.valueOf(node, seen);
         } catch (error) {
-          // Parents have no data as a rule: nobody has to be told that it isn't JSON.
+          // Parents usually have no data, which is not worth an error.
           if (node.data.length === 0) leave(seen);
           else refuse(seen, error);
           return;
@@ -108,7 +108,7 @@ export class FollowedMap<V> extends LiveMap<V> {
     this.loadErrors.clear();
   }
 
-  /** Starts a znode that is an entry of this map, which shows it then. */
+  /** Starts a znode that is an entry of this map, and waits until the map shows it. */
   protected async showing(node: OwnEntry, options: CallOptions): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', node.path);
     await withinLimits(this.zk, options, late, async (signal) => {
@@ -123,7 +123,7 @@ export class FollowedMap<V> extends LiveMap<V> {
     });
   }
 
-  /** Ends the watch. What the map has can still be read, and is not kept up any more. */
+  /** Removes the watch. The last content stays readable, with a warning. */
   close(options?: CallOptions): Promise<void> {
     return this.subscription.close(options);
   }

@@ -7,35 +7,33 @@ import { removeEphemeral } from './ephemeral.ts';
 import { SessionGuard } from './session-guard.ts';
 import { persistently, UNLIMITED } from './waiting.ts';
 
-/** What is yours for a time, and can be lost. */
+/** A lock, lease or leadership that is held and can be lost. */
 export interface Holding {
-  /** The znode that stands for it. */
+  /** The znode that represents it. */
   readonly path: string;
   /**
-   * Greater than that of everybody who has held it before. Send it with each write to what it
-   * protects, and let that refuse a token smaller than the greatest it has seen: then a holder that
-   * slept, and woke up when it was another's, does no harm.
+   * Greater than the token of every earlier holder. Send it with each write, and have the protected
+   * resource reject a token lower than the highest it has seen. A holder that was paused and lost
+   * the lock then does no harm.
    */
   readonly fencingToken: number;
   /**
-   * Fires when it may be another's from now on: before any server can have expired the session, and
-   * when somebody deletes the znode. The reason is a {@link LockLostError}. Releasing a lock does
-   * not fire it; a leader's signal fires whenever it stops leading.
-   * With Apache ZooKeeper it may come late: its followers vouch for sessions by themselves.
+   * Fires when another client may become the holder: before any server can expire the session, and
+   * when the znode is deleted. The reason is a {@link LockLostError}. Releasing a lock does not
+   * fire it; a leader's signal fires whenever it stops leading. With Apache ZooKeeper it may fire
+   * late, because followers answer heartbeats without the leader.
    */
   readonly signal: AbortSignal;
-  /** Whether it is yours for certain, by the clock, at this moment: look before what can't wait. */
+  /** Whether it is certainly held now. Checks the clock, so it can turn false before `signal`. */
   readonly isHeld: boolean;
 }
 
-/**
- * What a lock or a semaphore has given you until you release it:
- * `await using lock = await mutex.acquire()`.
- */
+/** A lock or lease that is held until released: `await using lock = await mutex.acquire()`. */
 export interface Grant extends Holding, AsyncDisposable {
   /**
-   * Gives it back. Resolves when others can have it: where the connection is gone, or the server's
-   * disk is full, when that is over or the session is. Twice does no harm, and helps if it failed.
+   * Resolves when other clients can acquire it. While disconnected, or while the server's disk is
+   * full, that takes until the fault or the session ends. Safe to call again, which retries a
+   * failed release.
    */
   release(options?: CallOptions): Promise<void>;
 }
@@ -44,8 +42,8 @@ export interface Grant extends Holding, AsyncDisposable {
 export class HeldNode implements Grant {
   readonly path: string;
   /**
-   * The transaction that created the znode. The number in its name would not do: it starts at 0
-   * again when the parent is removed and made anew, as containers are.
+   * The znode's czxid. Its sequence number would not do, because that restarts at 0 when the parent
+   * is recreated, as containers are.
    */
   readonly fencingToken: number;
   protected readonly zk: Client;
@@ -71,12 +69,12 @@ export class HeldNode implements Grant {
     return this.guard.isSafe;
   }
 
-  /** The session with which it ends. */
+  /** The session that owns the znode. */
   get owner(): bigint {
     return this.created.stat.ephemeralOwner;
   }
 
-  /** Fires the signal, though it is held still: whoever has it has to stop. */
+  /** Fires the signal while the znode still exists, to make the holder stop. */
   revoke(why: string): void {
     this.guard.fire(why);
   }
@@ -86,7 +84,7 @@ export class HeldNode implements Grant {
     return awaitCleanup(this.zk, 'release', this.path, released, options);
   }
 
-  /** As {@link release}, with something else that deletes the znode. */
+  /** Like {@link release}, with another way to delete the znode. */
   releaseBy(remove: () => Promise<void>): Promise<void> {
     this.releasing ??= this.giveBack(remove);
     return this.releasing;
@@ -107,12 +105,12 @@ export class HeldNode implements Grant {
     this.zk.unwatch(this.path, this.noticed);
   }
 
-  /** Ends with the znode, so that a release needs no word about it. */
+  /** Deleting the znode consumes this watch, so a release needs no request to remove it. */
   private async watch(): Promise<void> {
     try {
       await persistently(() => this.zk.getData(this.path, { watch: this.noticed, ...UNLIMITED }));
     } catch (error) {
-      // Of anything else that goes wrong the guard hears by itself.
+      // The guard detects session and client failures by itself.
       if (error instanceof NoNodeError) this.noticed({ type: 'deleted' });
     }
   }
@@ -123,7 +121,7 @@ export class HeldNode implements Grant {
   };
 }
 
-/** Runs `task` with a grant that is given back afterwards, whatever comes of it. */
+/** Runs `task`, then releases the grant, also if the task throws. */
 export async function runWith<G extends Grant, T>(
   grant: G,
   task: (grant: G) => Promise<T> | T,

@@ -13,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => scene.end());
 
 describe('a group', () => {
-  it('shows who is there, with what they say of themselves', async () => {
+  it('shows its members and their data', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const group = await new Group(zk, '/group', { as: 'json' }).start();
     const theirs = await new Group(far, '/group', { as: 'json' }).start();
@@ -25,7 +25,7 @@ describe('a group', () => {
     expect((await changes.next()).value).toMatchObject({ key: 'b', value: { load: 2 } });
     await a.set({ load: 3 });
     expect((await changes.next()).value).toMatchObject({ before: { load: 1 }, value: { load: 3 } });
-    // It is cut off for longer than its session lasts, and comes back.
+    // Member b is partitioned for longer than its session timeout, then rejoins.
     proxy.refuse();
     expect((await changes.next()).value).toMatchObject({ type: 'removed', key: 'b' });
     proxy.accept();
@@ -35,7 +35,7 @@ describe('a group', () => {
     await Promise.all([group.close(), theirs.close()]);
   });
 
-  it('refuses an id that would make a member of a member', async () => {
+  it('rejects an id with a slash', async () => {
     const group = await new Group(zk, '/group').start();
     await expect(group.join('http://a:1', 'here')).rejects.toThrow('must not contain a slash');
     expect([...group]).toEqual([]);

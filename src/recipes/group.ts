@@ -11,16 +11,15 @@ import { PersistentNode } from './persistent-node.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {
-  /** What members say of themselves, as for `getData`. Default: `string`. */
+  /** The format of the members' data, as for `getData`. Default: `string`. */
   readonly as?: A;
-  /** Told of a member whose data is something else; it is left out. */
+  /** Called for a member whose data cannot be read or decoded; it is left out. */
   readonly onError?: OnNodeError;
 }
 
 /**
- * Who is there: a live map of members' data by their ids. Whoever ends, or is cut off for longer
- * than its session lasts, drops out. A member is an ephemeral child of the path, named after its
- * id, as Curator's GroupMember has it.
+ * A live map of members' data by id. A member drops out when its session ends. It is an ephemeral
+ * child of the path, named after its id, as in Curator's GroupMember.
  */
 export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>> {
   protected readonly acl: AclOptions;
@@ -41,8 +40,8 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
   }
 
   /**
-   * Makes this process a member until it leaves. Resolves when it is one, and this map shows it; if
-   * another has the id, when that one has gone.
+   * Makes this process a member until it leaves. Resolves when this map shows the member. Waits
+   * while another member has the id.
    */
   async join(id: string, value: Encodable<A>, options: CallOptions = {}): Promise<Member<A>> {
     const path = entryPath(this.path, id);
@@ -56,12 +55,12 @@ export class Group<const A extends As = 'string'> extends FollowedMap<Decoded<A>
 /** This process, as a member: `await using me = await group.join('worker-1', 'idle')`. */
 export class Member<A extends As> implements AsyncDisposable {
   readonly id: string;
-  /** The znode that stands for it. */
+  /** The member's znode. */
   readonly node: PersistentNode;
-  /** How its data is written. */
+  /** The format of its data. */
   readonly as: A;
   protected readonly zk: Client;
-  /** That of the group which it joined. */
+  /** The subscription of the group that it joined. */
   private readonly group: Subscription;
 
   constructor(zk: Client, id: string, node: PersistentNode, as: A, group: Subscription) {

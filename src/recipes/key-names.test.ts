@@ -7,8 +7,8 @@ const character = fc
   .oneof(fc.integer({ min: 0, max: 0xd7ff }), fc.integer({ min: 0xe000, max: 0x10ffff }))
   .map((point) => String.fromCodePoint(point));
 
-describe('names of keys', () => {
-  it('are the keys where that is possible', () => {
+describe('znode names of keys', () => {
+  it('equal the key, except for percent-encoded characters', () => {
     expect(['a-1', 'größe', '東京', 'a b'].map(nameOfKey)).toEqual(['a-1', 'größe', '東京', 'a b']);
     expect(['a/b', '..', '100%', '🦘'].map(nameOfKey)).toEqual([
       'a%2Fb',
@@ -18,7 +18,7 @@ describe('names of keys', () => {
     ]);
   });
 
-  it('are names that servers take, and lead back to the key', () => {
+  it('are valid names, and decode to the key', () => {
     fc.assert(
       fc.property(fc.string({ unit: character, minLength: 1 }), (key) => {
         const name = nameOfKey(key);
@@ -28,7 +28,7 @@ describe('names of keys', () => {
     );
   });
 
-  it('do not belong to znodes of others', () => {
+  it('exclude names that no key encodes to', () => {
     expect(['%61', '%', '%2e', '100%'].map(keyOfName)).toEqual([null, null, null, null]);
     expect(() => nameOfKey('')).toThrow(TypeError);
   });

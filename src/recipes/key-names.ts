@@ -1,9 +1,9 @@
-/** Control characters, surrogates and what stands behind them; `%` marks what stands for one. */
+/** Characters that a znode name cannot contain, and `%`, which starts an escape. */
 const REFUSED = /[%/\p{Cc}\p{Cs}\p{Co}\ufff0-\uffff]|[\u{10000}-\u{10ffff}]/gu;
 
 /**
- * The name of the znode that has the value of a key: the key itself, but for what can't be in a
- * name, which is written as in an address of the web. Throws for the empty key and broken text.
+ * The znode name for a key: the key, with the characters that a name cannot contain
+ * percent-encoded. Throws for an empty key or an unpaired surrogate.
  */
 export function nameOfKey(key: string): string {
   if (typeof key !== 'string' || key === '')
@@ -12,7 +12,7 @@ export function nameOfKey(key: string): string {
   return key.replaceAll(REFUSED, encodeURIComponent);
 }
 
-/** Null: no key has this name, so somebody else has put the znode there. */
+/** Null if no key encodes to this name, so another program created the znode. */
 export function keyOfName(name: string): string | null {
   try {
     const key = decodeURIComponent(name);

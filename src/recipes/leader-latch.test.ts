@@ -14,7 +14,7 @@ beforeEach(async () => {
 afterEach(() => scene.end());
 
 describe('a leader latch', () => {
-  it('keeps the first the leader until it closes, and then the next', async () => {
+  it('keeps the first candidate as leader until it closes, then elects the next', async () => {
     const first = await new LeaderLatch(zk, '/leader', { data: 'a' }).start();
     await first.leading();
     const second = await new LeaderLatch(await scene.client(), '/leader', { data: 'b' }).start();
@@ -32,7 +32,7 @@ describe('a leader latch', () => {
     expect(await zk.getChildren('/leader')).toEqual([]);
   });
 
-  it('has stopped leading before another leads, and stands again', async () => {
+  it('when partitioned, stops leading before the next leads, and rejoins', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 400 });
     const cut = await new LeaderLatch(far, '/leader').start();
     const { signal } = await cut.leading();
@@ -51,7 +51,7 @@ describe('a leader latch', () => {
     await cut.close();
   });
 
-  it('stands again when somebody deletes its znode', async () => {
+  it('rejoins the election when its znode is deleted', async () => {
     const latch = await new LeaderLatch(zk, '/leader').start();
     const { path, signal } = await latch.leading();
     await (await scene.client()).delete(path);
@@ -60,7 +60,7 @@ describe('a leader latch', () => {
     await latch.close();
   });
 
-  it('does not let anybody wait for it when the client is closed', async () => {
+  it('rejects leading() when the client closes', async () => {
     const first = await new LeaderLatch(zk, '/leader').start();
     await first.leading();
     const client = await scene.client();
@@ -69,7 +69,7 @@ describe('a leader latch', () => {
     await first.close();
   });
 
-  it('says that it does not stand again once it has been closed', async () => {
+  it('cannot be started after it or its client has closed', async () => {
     const latch = await new LeaderLatch(zk, '/leader').start();
     await latch.close();
     await expect(latch.start()).rejects.toThrow('create a new one');
@@ -79,7 +79,7 @@ describe('a leader latch', () => {
     await expect(other.start()).rejects.toThrow('create a new one');
   });
 
-  it('says at once that it can not stand', async () => {
+  it('fails to start without permission to create its znode', async () => {
     await zk.create('/closed', '', { acl: [{ scheme: 'world', id: 'anyone', perms: Perm.read }] });
     await expect(new LeaderLatch(zk, '/closed').start()).rejects.toBeInstanceOf(NoAuthError);
   });

@@ -17,16 +17,16 @@ export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;
 const OWN = { curator: curatorName('latch-'), kazoo: kazooName('__lock__') };
 
 /**
- * Keeps one of several processes the leader, from `start` to `close`. Who leads does so until it
- * closes, or loses its session; then the next in line leads, and the old one stands again. `data`
- * is what others see of it: its id, for Curator's LeaderLatch.
+ * Elects one leader among the processes that have started a latch. The leader stays until it closes
+ * or loses its session. The next candidate then leads, and after session loss the old leader queues
+ * again. `data` identifies the candidate; Curator's LeaderLatch reads it as the id.
  */
 export class LeaderLatch {
   readonly path: string;
   private readonly zk: Client;
   private readonly candidacy: Background;
   private readonly listeners = new Listeners<boolean>();
-  /** Those that wait for a change of any kind. */
+  /** Wakes `leading` when the leadership changes or the latch stops. */
   private readonly waiters = new Listeners<void>();
   private held: Holding | null = null;
 
@@ -43,28 +43,25 @@ export class LeaderLatch {
     this.candidacy.stops.add(() => this.waiters.tell());
   }
 
-  /** Resolves when it stands for election, and rejects if it can't. */
+  /** Resolves when the latch has joined the election, and rejects if it cannot. */
   async start(options?: CallOptions): Promise<this> {
     await this.candidacy.start(options);
     return this;
   }
 
-  /** Whether it leads for certain, by the clock, at this moment. */
+  /** Whether this latch certainly leads now. Checks the clock. */
   get isLeader(): boolean {
     return this.held?.isHeld === true;
   }
 
   /**
-   * With the fencing token, and the signal that fires before another can lead; null: it does not.
+   * The fencing token, and a signal that fires before another latch can lead. Null if not leader.
    */
   get leadership(): Holding | null {
     return this.isLeader ? this.held : null;
   }
 
-  /**
-   * Waits until it leads, by default for as long as that takes. Rejects when it is closed, or the
-   * client is.
-   */
+  /** Waits until this latch leads, with no default timeout. Rejects if it or its client closes. */
   leading(options: CallOptions = {}): Promise<Holding> {
     const late = (): Error =>
       tooLate(this.zk, 'leading', this.path, 'another candidate is the leader');
@@ -81,19 +78,17 @@ export class LeaderLatch {
     });
   }
 
-  /** Calls back with true when it begins to lead, and with false when it ends. */
+  /** Reports true when this latch becomes the leader, and false when it stops leading. */
   onChange(listener: (isLeader: boolean) => void): () => void {
     return this.listeners.add(listener);
   }
 
-  /** The leader first, then those that stand in line. */
+  /** The leader, then the waiting candidates in order. */
   participants(options?: CallOptions): Promise<Participant[]> {
     return participantsOf(this.zk, this.path, LATCH_NAMES, options);
   }
 
-  /**
-   * Gives up the leadership, or the place in the line. The leadership's signal fires first.
-   */
+  /** Leaves the election. If this latch leads, its signal fires first. */
   close(options?: CallOptions): Promise<void> {
     return awaitCleanup(this.zk, 'close', this.path, this.candidacy.close(), options);
   }

@@ -16,7 +16,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('a leader selector', () => {
-  it('lets one after the other lead, for as long as each wants', async () => {
+  it('runs one task at a time, and rotates when a task returns', async () => {
     const led: string[] = [];
     let inside = 0;
     let finish = (): void => {};
@@ -41,7 +41,7 @@ describe('a leader selector', () => {
     expect(await zk.getChildren('/leader')).toEqual([]);
   });
 
-  it('does not wait for itself where it may not give the leadership up for a while', async () => {
+  it('does not queue after its own znode when the release is refused for a while', async () => {
     const ids = { scheme: 'world', id: 'anyone' };
     let turns = 0;
     const selector = new LeaderSelector(zk, '/strict', async ({ signal }) => {
@@ -58,7 +58,7 @@ describe('a leader selector', () => {
     deletions.mockRestore();
   });
 
-  it('leads again after a lost session where nobody may delete', async () => {
+  it('leads again after session loss, even without delete permission', async () => {
     const quick = await Scene.start(QUICK);
     const other = await quick.client();
     const perms = Perm.all & ~Perm.delete;
@@ -80,7 +80,7 @@ describe('a leader selector', () => {
     proxy.refuse();
     await lost;
     proxy.accept();
-    // The task takes so long to stop that there is another session by then.
+    // The task stops only after the client has a new session.
     await leader.sync();
     stop();
     await soon(() => turns).toBe(2);
@@ -89,7 +89,7 @@ describe('a leader selector', () => {
     await quick.end();
   });
 
-  it('tells the task to stop when it is closed, and waits for it', async () => {
+  it('on close, fires the signal and waits for the task', async () => {
     let hasStopped = false;
     let begin = (_: Holding): void => {};
     const begun = new Promise<Holding>((resolve) => {
@@ -108,7 +108,7 @@ describe('a leader selector', () => {
     expect(await zk.getChildren('/other')).toEqual([]);
   });
 
-  it('throws what the task throws, but not what its signal has made of a call', async () => {
+  it("rethrows the task's errors, except aborts caused by its signal", async () => {
     const uncaught: unknown[] = [];
     const others = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');

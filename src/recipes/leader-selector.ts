@@ -10,9 +10,9 @@ import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 
 /**
- * Runs a task on one of several processes at a time. Who is elected runs it, gives the leadership
- * up when it returns, and stands again at the end of the line. `data` is what others see of it.
- * Programs with Curator's LeaderSelector or kazoo's Election can stand on the same path.
+ * Runs a task in one process at a time. The leader runs it, steps down when it returns, and queues
+ * again. `data` identifies the candidate. Curator's LeaderSelector and kazoo's Election can share
+ * the path.
  */
 export class LeaderSelector {
   readonly path: string;
@@ -20,9 +20,8 @@ export class LeaderSelector {
   private readonly candidacy: Background;
 
   /**
-   * `task` has to return when the signal of the leadership fires: another may lead then, or `close`
-   * waits for it. An error that it throws ends up where uncaught errors do, unless it is what the
-   * signal has made of a call.
+   * `task` must return when the leadership's signal fires, because another process may lead or
+   * `close` is waiting. An error that it throws is uncaught, unless the signal caused it.
    */
   constructor(
     zk: Client,
@@ -48,18 +47,18 @@ export class LeaderSelector {
     });
   }
 
-  /** Resolves when it stands for election, and rejects if it can't. */
+  /** Resolves when the selector has joined the election, and rejects if it cannot. */
   async start(options?: CallOptions): Promise<this> {
     await this.candidacy.start(options);
     return this;
   }
 
-  /** The leader first, then those that stand in line. */
+  /** The leader, then the waiting candidates in order. */
   participants(options?: CallOptions): Promise<Participant[]> {
     return participantsOf(this.zk, this.path, MUTEX_NAMES.curator.rivals, options);
   }
 
-  /** Gives up its place. If it leads, the signal fires and this waits until the task returns. */
+  /** Leaves the election. If it leads, the signal fires and this waits for the task to return. */
   close(options?: CallOptions): Promise<void> {
     return awaitCleanup(this.zk, 'close', this.path, this.candidacy.close(), options);
   }

@@ -73,7 +73,7 @@ const deeds: Readonly<Record<string, () => Promise<unknown>>> = {
   'a counter': () => new Counter(zk, '/count').increment(),
 };
 
-describe(`after ${CYCLES} times nothing is left of`, () => {
+describe(`after ${CYCLES} cycles nothing is left of`, () => {
   it.each(Object.keys(deeds))('%s', { timeout: 60_000 + CYCLES * 100 }, async (name) => {
     const deed = deeds[name] as () => Promise<unknown>;
     await deed();
@@ -88,7 +88,7 @@ describe(`after ${CYCLES} times nothing is left of`, () => {
     expect(await scene.run.figure('watch_count')).toBe(0);
   });
 
-  it('who gave up waiting for a mutex that is held all the time', async () => {
+  it('waiters that gave up on a mutex that stays held', async () => {
     const lock = await mutex().acquire();
     await zk.sync();
     const before = { ...traces(zk), timers: clock.timers };

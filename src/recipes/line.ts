@@ -1,11 +1,11 @@
 /**
- * How the znodes of a line are called. Clients of several libraries stand in one line if each takes
- * the others' names for rivals.
+ * The znode names of a wait queue. Clients of different libraries can share a queue if each
+ * recognises the others' names.
  */
 export interface LineNames {
-  /** Our own znode's name up to the number, around an id that nobody else has. */
+  /** Our znode's name without the sequence number, given a unique id. */
   readonly own: (id: string) => string;
-  /** Matches the names of those that have to be waited for; the first group is their number. */
+  /** Matches the contenders to wait for. The first group is the sequence number. */
   readonly rivals: RegExp;
 }
 
@@ -21,14 +21,13 @@ export function kazooName(mark: string): LineNames['own'] {
 
 export interface Front {
   readonly count: number;
-  /** The last one in front; null: nobody is. */
+  /** The closest rival ahead; null if there is none. */
   readonly nearest: string | null;
 }
 
 /**
- * Those that have to be waited for in front of a number. Numbers come from the parent's 32-bit
- * counter, which a busy lock overflows within weeks: behind 2147483647 comes -2147483648. So it is
- * their distance that counts, not which is greater.
+ * The rivals ahead of a sequence number. The parent's 32-bit counter can wrap from 2147483647 to
+ * -2147483648, which a busy lock reaches within weeks, so numbers are compared by distance.
  */
 export function inFrontOf(number: number, names: readonly string[], rivals: RegExp): Front {
   let count = 0;

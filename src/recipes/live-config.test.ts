@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => scene.end());
 
-/** A configuration of its own for each test, and what it complains about. */
+/** Starts a configuration at a new path, and collects its error messages. */
 async function open(data: string | null): Promise<readonly [Config, readonly string[]]> {
   number += 1;
   path = `/config-${number}`;
@@ -56,7 +56,7 @@ describe('a live configuration', () => {
     await config.close();
   });
 
-  it('keeps the last good one when a bad one comes or none is left, and says why', async () => {
+  it('keeps the last valid document after an invalid one or a deletion, and reports why', async () => {
     const [config, errors] = await open(good);
     const changes = config.changes();
     await other.setData(path, '{"limits": {"retries": -1}}');
@@ -75,7 +75,7 @@ describe('a live configuration', () => {
     await config.close();
   });
 
-  it('uses the fallback for an unreadable znode only if onError is told', async () => {
+  it('uses the fallback for an unreadable znode only if onError is set', async () => {
     await zk.create('/secret', good, { acl: [{ scheme: 'digest', id: 'a:b', perms: 31 }] });
     const fallback = { limits: { retries: 0 }, mode: 'safe' } as const;
     const onError = vi.fn();
@@ -88,7 +88,7 @@ describe('a live configuration', () => {
     expect([config.value, config.error]).toEqual([fallback, null]);
   });
 
-  it('can not begin with a bad one or none, unless there is a fallback', async () => {
+  it('fails to start without a valid document, unless there is a fallback', async () => {
     await expect(open('{}')).rejects.toBeInstanceOf(InvalidConfigError);
     await expect(open(null)).rejects.toBeInstanceOf(NoNodeError);
     const fallback = { limits: { retries: 0 }, mode: 'safe' } as const;
@@ -99,7 +99,7 @@ describe('a live configuration', () => {
     await config.close();
   });
 
-  it('writes what is valid only, and repairs what is not', async () => {
+  it('writes only valid documents, and set replaces an invalid one', async () => {
     const [config] = await open(good);
     await expect(config.set({ limits: { retries: 1.5 } })).rejects.toThrow('limits.retries');
     expect((await zk.getData(path, { as: 'string' })).data).toBe(good);
@@ -110,7 +110,7 @@ describe('a live configuration', () => {
     await config.close();
   });
 
-  it('waits no longer than it may for a document that it can not show', async () => {
+  it('honours the signal while waiting for the local copy to show a write', async () => {
     const [config] = await open(good);
     const controller = new AbortController();
     const [getData, setData] = [zk.getData.bind(zk), zk.setData.bind(zk)];
@@ -119,7 +119,7 @@ describe('a live configuration', () => {
       setImmediate(() => controller.abort('enough'));
       return stat;
     });
-    // As when the connection breaks behind the answer, and no server can be reached.
+    // Simulates an outage that begins right after the write's reply.
     const reads = vi.spyOn(zk, 'getData').mockImplementation(() => new Promise(() => {}));
     reads.mockImplementationOnce(getData as never);
     const writing = config.set({ limits: { retries: 4 } }, { signal: controller.signal });
@@ -141,7 +141,7 @@ describe('a live configuration', () => {
     await Promise.all([config.close(), theirs.close()]);
   });
 
-  it('takes the newest, however long each validation takes', async () => {
+  it('applies the newest document when validations finish out of order', async () => {
     const releases: (() => void)[] = [];
     const slow: StandardSchema<number> = {
       '~standard': {

@@ -16,19 +16,19 @@ import { issueText, type SchemaIssue, type StandardSchema } from './standard-sch
 import { Subscription } from './subscription.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
 
-/** What a write is told where another has written, created or deleted meanwhile. */
+/** The errors of a write after another client has written, created or deleted the znode. */
 const RACES = [BadVersionError, NodeExistsError, NoNodeError] as const;
 
 export interface LiveConfigOptions<Output> extends AclOptions {
-  /** In force until there is a valid one. Without it, `start` throws if there is none. */
+  /** The value until a valid document exists. Without it, `start` throws if there is none. */
   readonly fallback?: Output;
-  /** How the document is written. Default: JSON. */
+  /** The document's format. Default: JSON. */
   readonly as?: Codec<unknown> | 'json' | 'string' | 'bytes';
-  /** Told why a document is not taken: an {@link InvalidConfigError}, or the client's error. */
+  /** Called when a document is rejected, with an {@link InvalidConfigError} or a client error. */
   readonly onError?: (error: Error) => void;
 }
 
-/** The document is not what the schema asks for. */
+/** The document does not match the schema. */
 export class InvalidConfigError extends Error {
   readonly path: string;
   readonly issues: readonly SchemaIssue[];
@@ -42,9 +42,10 @@ export class InvalidConfigError extends Error {
 }
 
 /**
- * A configuration that one znode holds, typed and checked by a schema of any validator, and in
- * force everywhere a moment after it was written. One that is not valid is not taken: the last good
- * one stays, and `onError` is told. `await using config = await new LiveConfig(zk, path, schema).start()`
+ * A configuration document in one znode, validated by a Standard Schema and followed by every
+ * process. An invalid document is reported to `onError`, and the last valid one stays in effect.
+ *
+ * `await using config = await new LiveConfig(zk, path, schema).start()`
  */
 export class LiveConfig<Input, Output = Input> {
   readonly path: string;
@@ -56,7 +57,7 @@ export class LiveConfig<Input, Output = Input> {
   private readonly subscription: Subscription;
   private readonly inForce: Slot<Output>;
   private failure: Error | null = null;
-  /** Validators may take their time: only the newest document counts. */
+  /** The validation of the newest document. Validators may be async and finish out of order. */
   private judging: Promise<void> = Promise.resolve();
   private documents = 0;
 
@@ -108,7 +109,7 @@ export class LiveConfig<Input, Output = Input> {
     });
   }
 
-  /** What is in force. Throws before `start` has resolved, unless there is a fallback. */
+  /** The current configuration. Throws before `start` has resolved, unless there is a fallback. */
   get value(): Output {
     const value = this.inForce.get(this.path);
     if (value === undefined)
@@ -122,40 +123,40 @@ export class LiveConfig<Input, Output = Input> {
     return this.subscription.state;
   }
 
-  /** Why the newest document is not in force; null: it is, or there never was one. */
+  /** Why the newest document is not in effect; null if it is, or if there never was one. */
   get error(): Error | null {
     return this.failure;
   }
 
   /**
-   * Begins to follow, and resolves with itself when a configuration is in force. Throws
-   * InvalidConfigError or NoNodeError where there is none, and no fallback. An unreadable znode
-   * fails the start unless there are both a fallback and `onError`.
+   * Starts following the znode, and resolves when `value` is available. Throws InvalidConfigError
+   * or NoNodeError if there is no valid document and no fallback. An unreadable znode fails the
+   * start unless there are both a fallback and `onError`.
    */
   async start(options: CallOptions = {}): Promise<this> {
     await this.subscription.start(options);
     return this;
   }
 
-  /** Calls back when another configuration is in force; returns the way to stop. */
+  /** Reports each new configuration. Returns a function that unsubscribes. */
   onChange(listener: (change: Change<Output>) => void): () => void {
     return this.inForce.onChange(listener);
   }
 
-  /** The changes from now on; a loop that is slow gets several as one. */
+  /** The changes from now on. A slow loop gets them merged. */
   changes(): AsyncIterableIterator<Change<Output>, undefined> {
     return this.inForce.changes();
   }
 
-  /** Checks a configuration and writes it, whatever was there. It is in force here on return. */
+  /** Validates a document and writes it unconditionally. `value` shows it afterwards. */
   set(value: Input, options?: CallOptions): Promise<void> {
     const document = copyOf(value);
     return this.write(() => this.encode(document, this.codec), options);
   }
 
   /**
-   * Makes a new document of the present one, checks it and writes it, unless somebody was faster:
-   * then it begins again with theirs. Undefined: there is none. Throws InvalidConfigError.
+   * Validates and writes the result of `change`, and retries if another client wrote first.
+   * `change` gets undefined if there is no document. Throws InvalidConfigError.
    */
   update(
     change: (document: Input | undefined) => Input | PromiseLike<Input>,
@@ -168,7 +169,7 @@ export class LiveConfig<Input, Output = Input> {
     return this.write(make, options);
   }
 
-  /** Follows no longer. What was in force can still be read. */
+  /** Stops following. The last `value` stays readable, with a warning. */
   close(options?: CallOptions): Promise<void> {
     return this.subscription.close(options);
   }
@@ -204,7 +205,7 @@ export class LiveConfig<Input, Output = Input> {
     } while (awaited !== this.judging);
   }
 
-  /** Null: somebody was faster. */
+  /** Returns null if another client wrote first. */
   private async tryWrite(
     make: (data: Uint8Array | null) => Promise<Data>,
     options: CallOptions,

@@ -3,8 +3,8 @@ import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
 import { Guarded } from './copies.ts';
 
 /**
- * A map that follows what others do, can be read at any time, and tells of its changes. Whoever
- * applies them to a copy of the map has what the map has.
+ * A read-only map that updates itself and reports its changes. Applying those changes to a copy
+ * keeps the copy equal to the map.
  */
 export class LiveMap<V> implements ReadonlyMap<string, V> {
   protected readonly content: Map<string, Guarded<V>> = new Map();
@@ -45,14 +45,14 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     for (const [key, value] of this) visit(value, key, this);
   }
 
-  /** Calls back at each change, when the map shows it; returns the way to stop. */
+  /** Reports each change after the map shows it. Returns a function that unsubscribes. */
   onChange(listener: (change: Change<V>) => void): () => void {
     return this.listeners.add(listener);
   }
 
   /**
-   * The changes from this call on, until the map is closed. A loop that is slower than the changes
-   * gets those of one key as one, so it never has more to do than to look at each key.
+   * The changes from this call until the map is closed. A slow loop gets one merged change per key,
+   * so its backlog never exceeds the number of keys.
    */
   changes(): AsyncIterableIterator<Change<V>, undefined> {
     const queue = new ChangeQueue<V>(this.content, (left) => this.queues.delete(left));
@@ -79,7 +79,7 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     if (this.content.delete(key)) this.tell(key, before, undefined);
   }
 
-  /** No change comes any more; what the map has can still be read. */
+  /** Ends all listeners and iterators. The content stays readable. */
   protected end(): void {
     this.isEnded = true;
     this.listeners.clear();

@@ -6,7 +6,7 @@ import { awaitTurn, type Contest, tryTurn } from './contender.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 import { type Grant, runWith } from './grant.ts';
 
-/** Something that some hold while others wait in a line. Made by the recipes that have one. */
+/** A lock with a wait queue: a Mutex, or one side of a ReadWriteLock. */
 export class Lock<G extends Grant = Grant> {
   readonly path: string;
   protected readonly zk: Client;
@@ -21,8 +21,8 @@ export class Lock<G extends Grant = Grant> {
   }
 
   /**
-   * Waits until it is yours, by default for as long as that takes. Throws OperationTimeoutError
-   * after `timeoutMs`, and the reason of `signal`: then it has given up its place in the line.
+   * Waits for the lock, with no default timeout. Throws OperationTimeoutError after `timeoutMs`, or
+   * the reason of `signal`, and then leaves the queue.
    */
   acquire(options: CallOptions = {}): Promise<G> {
     return withinLimits(this.zk, options, this.late, async (signal) => {
@@ -30,7 +30,7 @@ export class Lock<G extends Grant = Grant> {
     });
   }
 
-  /** As {@link acquire}, but null at once if others have it. */
+  /** Like {@link acquire}, but returns null instead of waiting. */
   tryAcquire(options: CallOptions = {}): Promise<G | null> {
     return withinLimits(this.zk, options, this.late, async (signal) => {
       const turn = await tryTurn(this.zk, this.contest, signal);
@@ -38,7 +38,7 @@ export class Lock<G extends Grant = Grant> {
     });
   }
 
-  /** Acquires it, runs `task`, and releases it whatever comes of that. */
+  /** Acquires the lock, runs `task`, and releases the lock, also if the task throws. */
   async run<T>(task: (grant: G) => Promise<T> | T, options?: CallOptions): Promise<T> {
     return runWith(await this.acquire(options), task);
   }

@@ -14,14 +14,14 @@ import { Mirror } from './mirror.ts';
 type Reply = readonly [mzxid: number, data: string, numChildren?: number, mtime?: number];
 type Answer = Reply | (new (details: never) => ZooKeeperError);
 
-/** A client whose server answers when the test wants it to. */
+/** A fake client whose replies the test controls. */
 class SlowClient {
   onEvent: (event: WatchEvent) => void = () => {};
   tell: (change: { state: string }) => void = () => {};
   readonly asked: string[] = [];
-  /** How often it has no room for a watch. */
+  /** How many more watch requests are throttled. */
   refusals = 0;
-  /** What is to be done after a pause. */
+  /** The callbacks of pending timers. */
   readonly later: (() => void)[] = [];
   readonly clock = { after: (_: number, task: () => void): number => this.later.push(task) };
   private readonly answers: ((answer: Answer) => void)[] = [];
@@ -64,7 +64,7 @@ class SlowClient {
     return this.ask(`getChildren ${path}`, ([, names]) => names.split(' ').filter(Boolean));
   }
 
-  /** The oldest question is answered; what follows from it has happened when this resolves. */
+  /** Answers the oldest request, and resolves when the mirror has reacted. */
   async answer(answer: Answer): Promise<void> {
     this.answers.shift()?.(answer);
     await new Promise(setImmediate);
@@ -102,7 +102,7 @@ async function follow(
 }
 
 describe('a mirror', () => {
-  it('reads once more when a change is heard of during a read, however many there are', async () => {
+  it('reads once more after any number of events during a read', async () => {
     const { zk, told } = await follow('node');
     for (let i = 0; i < 1_000; i++) zk.event('dataChanged', '/a');
     await zk.answer([1, 'one']);
@@ -112,7 +112,7 @@ describe('a mirror', () => {
     expect(zk.asked.length).toBe(3);
   });
 
-  it('tells of a child only when its parent is there', async () => {
+  it('reports a child only after its parent', async () => {
     const { zk, told } = await follow('tree');
     await zk.answer(NoNodeError);
     zk.event('created', '/a/b');
@@ -123,7 +123,7 @@ describe('a mirror', () => {
     expect(told).toEqual(['complete', '/a is a', '/a/b is b']);
   });
 
-  it('asks for children only where there are some, or have been', async () => {
+  it('lists children only of znodes that have or had some', async () => {
     const { zk, told } = await follow('tree');
     for (const answer of [
       [1, 'a'],
@@ -143,7 +143,7 @@ describe('a mirror', () => {
     expect(told.slice(3)).toEqual(['/a/b has gone']);
   });
 
-  it('takes all that was below away with a znode that has gone', async () => {
+  it('removes the descendants of a deleted znode, deepest first', async () => {
     const { zk, told } = await follow('tree');
     for (const answer of [
       [1, 'a'],
@@ -160,7 +160,7 @@ describe('a mirror', () => {
     expect(told.slice(3)).toEqual(['complete', '/a/b/c has gone', '/a/b has gone', '/a has gone']);
   });
 
-  it('reads nothing in a new session before that has caught up', async () => {
+  it('syncs before it reads in a new session', async () => {
     const { zk, told } = await follow('node');
     zk.tell({ state: 'lost' });
     await zk.answer(SessionExpiredError);
@@ -183,7 +183,7 @@ describe('a mirror', () => {
     expect(told).toEqual(['/a is old', 'complete', '/a is new']);
   });
 
-  it('leaves a server alone for a while that has no room for its watch', async () => {
+  it('pauses before it retries a throttled watch', async () => {
     const busy = new SlowClient();
     busy.refusals = 2;
     const { zk, told } = await follow('node', busy);
@@ -197,7 +197,7 @@ describe('a mirror', () => {
     expect(told).toEqual(['/a is a', 'complete']);
   });
 
-  it('says what it may not read, and shows it again when it may', async () => {
+  it('reports an unreadable znode, and shows it once it is readable', async () => {
     const { zk, told } = await follow('node');
     await zk.answer(NoAuthError);
     zk.event('dataChanged', '/a');

@@ -18,18 +18,18 @@ import { notShownError } from './lifecycle.ts';
 import { childPath, nameOf, parentPath } from './paths.ts';
 import { UNLIMITED } from './waiting.ts';
 
-/** How much of a tree: the znode itself, its children too, or all below it. */
+/** What to follow: the znode, its children too, or its whole subtree. */
 export type Reach = 'node' | 'children' | 'tree';
 
-/** Who is told what a mirror sees. */
+/** Receives what a mirror reads. */
 export interface MirrorOwner {
-  /** The znode is new, or has been written since it was told. */
+  /** The znode is new, or was written since it was last reported. */
   seen(path: string, node: NodeData<Uint8Array>): void;
-  /** It is not there any more. What was below it has been told before. */
+  /** The znode was deleted. Its descendants have been reported first. */
   gone(path: string): void;
-  /** It is there and can't be read. */
+  /** The znode exists but cannot be read. */
   unreadable(path: string, error: unknown): void;
-  /** Nothing more will be told. Null: it was closed, or the client was. */
+  /** The last call. `error` is null if the mirror or its client was closed. */
   ended(error: unknown): void;
 }
 
@@ -41,30 +41,30 @@ const UNREADABLE: Revision = { mzxid: -1, mtime: 0 };
 interface Entry {
   mzxid: number;
   mtime: number;
-  /** Names; null: none. */
+  /** The children's names; null if there are none. */
   children: Set<string> | null;
 }
 
-/** A znode that has to be read again. */
+/** A pending read of a znode. */
 interface Look {
   readonly path: string;
-  /** What is below it too, whatever events have said. */
+  /** Whether to read its descendants too, even without an event for them. */
   isDeep: boolean;
   readonly onEnd: (() => void)[];
 }
 
 const PASSING = [ConnectionLossError, SessionExpiredError, ThrottledError] as const;
-/** How long a server is left alone that has said that it is too busy. */
+/** The wait before retrying a throttled request. */
 const PAUSE_MS = 100;
 
 /**
- * Follows a znode, its children or a whole tree. A lasting watch says where to look, and each look
- * is a read, so that whatever is told has been there. One znode is looked at once at a time; any
- * number of events meanwhile cause one more look. So a storm of changes costs as many reads as the
- * server answers, and never more memory than a note for each path.
+ * Follows a znode, its children or a whole tree. Events of a persistent watch trigger reads, so
+ * every reported state has existed on the server. A znode has at most one read in flight, and any
+ * number of events during it cause one more. A burst of changes therefore costs only as many reads
+ * as the server can answer, and one pending entry per path.
  *
- * After a reconnection, and after the loss of a session, all of it is looked at again, by stats:
- * data travels only where it has been written since.
+ * After a reconnection or session loss, the mirror compares every stat and fetches only the data
+ * that has changed.
  */
 export class Mirror {
   readonly path: string;
@@ -72,10 +72,10 @@ export class Mirror {
   private readonly reach: Reach;
   private readonly owner: MirrorOwner;
   private readonly entries = new Map<string, Entry>();
-  /** Looks that have not begun, in their order. */
+  /** The reads that have not started, in order. */
   private readonly wanted = new Map<string, Look>();
   private readonly underWay = new Map<string, Look>();
-  /** Deep looks that have not ended; at 0 everything that was there has been told. */
+  /** Unfinished deep reads. At 0 the load or resync is complete. */
   private deepLooks = 0;
   private onComplete: (() => void)[] = [];
   private watch: Watch | null = null;
@@ -92,7 +92,7 @@ export class Mirror {
     this.owner = owner;
   }
 
-  /** Begins. Resolves when all that is there has been told once, or the mirror has ended. */
+  /** Resolves when every existing znode has been reported, or the mirror has ended. */
   async start(): Promise<void> {
     try {
       this.watch = await this.setWatch();
@@ -104,7 +104,7 @@ export class Mirror {
       await this.watch.close();
       return;
     }
-    // Its events go to the listener; to whoever waits for one it tells only that it has ended.
+    // Events go to `onEvent`, so `next` resolves only when the watch ends.
     void this.watch.next().then(() => this.end(this.zk.closeReason));
     this.stopListening = this.zk.onState(({ state }) => {
       this.isSuspended ||= state === 'lost';
@@ -114,9 +114,8 @@ export class Mirror {
   }
 
   /**
-   * Resolves when the owner has been told of the write that this client made with transaction
-   * `mzxid`, or of something later; null: of a deletion. If the connection has broken meanwhile
-   * that takes until there is another, or until the caller's time is over.
+   * Resolves when this client's write at `mzxid`, or a later state, has been reported. Null stands
+   * for a deletion. After a connection loss it waits for the next connection, within the limits.
    */
   caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
     const late = (): Error => notShownError(path);
@@ -126,7 +125,7 @@ export class Mirror {
   }
 
   private async catchUp(path: string, mzxid: number | null): Promise<void> {
-    // Who does not follow shows nothing, rather than what was there once.
+    // Without a watch, an entry read now would go stale.
     if (this.watch === null) return;
     const isShown = (): boolean => {
       // During a resync an entry may still carry a higher zxid from before a restore.
@@ -134,10 +133,10 @@ export class Mirror {
       const entry = this.entries.get(path);
       return mzxid === null ? entry === undefined : entry !== undefined && entry.mzxid >= mzxid;
     };
-    // The event came before the write's answer, so the look that it has caused is under way.
+    // The event arrived before the write's reply, so its read is already in flight.
     const current = this.underWay.get(path);
     if (current !== undefined) await ended(current);
-    // Where it was not enough, another has written since, or the connection was away.
+    // That read is not enough if another client has written since, or the connection was lost.
     if (!isShown() && !this.isClosed) await ended(this.want(path, false));
   }
 
@@ -147,7 +146,7 @@ export class Mirror {
     // Repeated starts during an outage must not pile up requests. A sent one is undone in `start`.
     if (this.zk.state !== 'connected') this.closing.abort();
     const removed = this.watch?.close().catch(() => {});
-    // A server that is not there has no watch any more, and the next one gets none.
+    // Watches end with their connection, and a closed one is not restored.
     if (this.zk.state === 'connected') await removed;
   }
 
@@ -172,12 +171,12 @@ export class Mirror {
   }
 
   /**
-   * A new session may be on a server that lags behind the one before, and would show what was long
-   * ago. So nothing is read in it until `sync` has gone ahead.
+   * A new session may be on a server that lags behind the previous one, so `sync` precedes its
+   * reads.
    */
   private lookAtAll(): void {
     this.isSuspended = false;
-    // Where it fails, a read-only server for example, what there is has to do.
+    // If it fails, as on a read-only server, the server's current state has to do.
     this.zk.sync(this.path, UNLIMITED).catch(() => {});
     this.want(this.path, true);
   }
@@ -226,7 +225,7 @@ export class Mirror {
       const { stat, data } = await this.read(path, isDeep);
       if (this.isClosed) return;
       if (data !== null) this.found(look, { data, stat });
-      // Children that come from now on are heard of, so a leaf needs no second request.
+      // The watch reports children created from now on, so a leaf needs no `getChildren`.
       const hasAny = stat.numChildren > 0 || (this.entries.get(path)?.children?.size ?? 0) > 0;
       if (isDeep && hasAny && this.showsChildrenOf(path)) await this.lookBelow(path);
     } catch (error) {
@@ -238,7 +237,7 @@ export class Mirror {
     }
   }
 
-  /** Without data where that is what it was. */
+  /** A deep read skips data that has not changed, and returns null for it. */
   private async read(path: string, isDeep: boolean): Promise<NodeData<Uint8Array | null>> {
     const known = this.entries.get(path);
     if (isDeep && known !== undefined) {
@@ -253,7 +252,7 @@ export class Mirror {
     if (this.enter(look, node.stat)) this.owner.seen(look.path, node);
   }
 
-  /** False: its parent is not known. */
+  /** Returns false if the znode's parent is not known. */
   private enter(look: Look, { mzxid, mtime }: Revision): boolean {
     const { path } = look;
     const entry = this.entries.get(path);
@@ -265,7 +264,7 @@ export class Mirror {
     if (path !== this.path) {
       const parent = this.entries.get(parentPath(path));
       if (parent === undefined) {
-        // It was deleted and created again, and is seen next: no child is told of before it.
+        // The parent was deleted and recreated, and must be reported before its children.
         this.want(parentPath(path), false);
         this.repeat(look);
         return false;
@@ -299,7 +298,7 @@ export class Mirror {
     }
   }
 
-  /** Where there is no parent there are no children, whether we have heard of them or not. */
+  /** Removes descendants too, whether or not their events have arrived. */
   private leave(path: string): void {
     const entry = this.entries.get(path);
     if (entry === undefined) return;
@@ -340,7 +339,7 @@ function ended(look: Look): Promise<void> {
   return new Promise((resolve) => look.onEnd.push(resolve));
 }
 
-/** It has to do with connection, session or load, not with the znode: asking again will do. */
+/** Whether the error concerns the connection, session or load, so that a retry can succeed. */
 function isPassing(error: unknown): boolean {
   return PASSING.some((one) => error instanceof one);
 }

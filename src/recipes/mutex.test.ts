@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => scene.end());
 
 describe('a mutex', () => {
-  it('is held by one at a time, in the order in which they asked', async () => {
+  it('has one holder at a time, in arrival order', async () => {
     const clients = [zk, await scene.client()];
     const first = await new Mutex(zk, '/lock').acquire();
     const order: number[] = [];
@@ -39,7 +39,7 @@ describe('a mutex', () => {
     expect(await zk.getChildren('/lock')).toEqual([]);
   });
 
-  it('hands out tokens that grow, even when its directory is made anew', async () => {
+  it('gives increasing tokens, even when its directory is recreated', async () => {
     const mutex = new Mutex(zk, '/lock');
     const tokens: number[] = [];
     for (let i = 0; i < 3; i++) {
@@ -49,7 +49,7 @@ describe('a mutex', () => {
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
   });
 
-  it('returns what the task returns, and is free when the task throws', async () => {
+  it("returns the task's result, and is released when the task throws", async () => {
     const mutex = new Mutex(zk, '/lock');
     expect(await mutex.run(() => 7)).toBe(7);
     const failure = new Error('of the task');
@@ -61,7 +61,7 @@ describe('a mutex', () => {
     expect(lock?.signal.aborted).toBe(false);
   });
 
-  it('is not waited for by who only tries, and nothing of that is left', async () => {
+  it('returns null from tryAcquire while held, and leaves no znode', async () => {
     const mutex = new Mutex(zk, '/lock', { data: 'holder' });
     const lock = await mutex.acquire();
     expect(await new Mutex(await scene.client(), '/lock').tryAcquire()).toBeNull();
@@ -70,7 +70,7 @@ describe('a mutex', () => {
     ]);
   });
 
-  it('is given up when time is over, and when the signal fires', async () => {
+  it('leaves the queue on a timeout or an abort', async () => {
     const mutex = new Mutex(zk, '/lock');
     const lock = await mutex.acquire();
     const late = await mutex.acquire({ timeoutMs: 30 }).catch((error: unknown) => error);
@@ -88,7 +88,7 @@ describe('a mutex', () => {
     expect(await zk.getChildren('/lock')).toEqual([]);
   });
 
-  it('is given up in time when no server answers, and nothing of that comes later', async () => {
+  it('times out during an outage, and sends nothing after it', async () => {
     const { zk: far, proxy } = await scene.cuttable();
     const suspended = entering(far, 'suspended');
     proxy.refuse();
@@ -102,7 +102,7 @@ describe('a mutex', () => {
   });
 
   it.each(['getChildren', 'delete'] as const)(
-    'is given up at once though a %s is not answered',
+    'aborts at once while a %s is unanswered',
     async (request) => {
       const lock = await new Mutex(zk, '/lock').acquire();
       const far = await scene.client();
@@ -110,7 +110,7 @@ describe('a mutex', () => {
       const controller = new AbortController();
       const trying = new Mutex(far, '/lock').tryAcquire({ signal: controller.signal });
       await soon(() => asked.mock.calls.length).toBe(1);
-      // By the second answer it has gone on from all that came before the first.
+      // After two round trips, the contender has handled every earlier reply.
       await far.sync();
       await far.sync();
       controller.abort('enough');
@@ -127,7 +127,7 @@ describe('a mutex', () => {
 });
 
 describe('the signal of a lock', () => {
-  it('fires when somebody deletes the znode', async () => {
+  it('fires when the znode is deleted', async () => {
     const lock = await new Mutex(zk, '/lock').acquire();
     const reason = firing(lock.signal);
     await (await scene.client()).delete(lock.path);
@@ -136,7 +136,7 @@ describe('the signal of a lock', () => {
     await lock.release();
   });
 
-  it('fires before the session can have expired, and not for a short interruption', async () => {
+  it('fires before the session can expire, but not for a short interruption', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 600 });
     const lock = await new Mutex(far, '/lock').acquire();
     const suspended = entering(far, 'suspended');
@@ -146,7 +146,7 @@ describe('the signal of a lock', () => {
     expect(lock.isHeld).toBe(true);
     proxy.refuse();
     await firing(lock.signal);
-    // The server has the znode still, and so nobody else has the lock.
+    // The znode still exists, so no other client can have the lock yet.
     expect(await zk.exists(lock.path)).not.toBeNull();
     await new Mutex(zk, '/lock').run(() => {});
     proxy.accept();
@@ -164,7 +164,7 @@ describe('the signal of a lock', () => {
   });
 });
 
-it('a mutex whose session is over is released, though the server refuses all writes', async () => {
+it('releasing a mutex of an expired session succeeds while the server refuses all writes', async () => {
   const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
   const lock = await new Mutex(far, '/lock').acquire();
   const lost = entering(far, 'lost');
@@ -177,8 +177,8 @@ it('a mutex whose session is over is released, though the server refuses all wri
   await lock.release();
 });
 
-describe('who waits for a mutex', () => {
-  it('takes another place when its session is lost', async () => {
+describe('a waiter for a mutex', () => {
+  it('queues again after session loss', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const lock = await new Mutex(zk, '/lock').acquire();
     const waiting = new Mutex(far, '/lock').acquire();
@@ -194,7 +194,7 @@ describe('who waits for a mutex', () => {
     await untilChildren(zk, '/lock', 0);
   });
 
-  it('wakes alone', async () => {
+  it('watches only its predecessor', async () => {
     const lock = await new Mutex(zk, '/lock').acquire();
     const clients = await Promise.all([1, 2, 3, 4].map(() => scene.client()));
     const waiting: Promise<unknown>[] = [];
@@ -203,7 +203,7 @@ describe('who waits for a mutex', () => {
       await untilChildren(zk, '/lock', i + 2);
     }
     const watches = await scene.run.figure('watch_count');
-    // Each watches one znode: the holder its own, the others the one in front of them.
+    // The holder watches its own znode, and each waiter the one ahead of it.
     expect(watches).toBe(5);
     await lock.release();
     await Promise.all(waiting);

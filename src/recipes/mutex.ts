@@ -10,8 +10,8 @@ import { type Participant, participantsOf } from './participants.ts';
 
 export interface LockOptions extends EphemeralOptions {
   /**
-   * The library whose znode names it takes, for programs of others that lock the same path.
-   * Default: `curator`.
+   * The library whose znode names to use, so that its programs can share the path. Default:
+   * `curator`.
    */
   readonly names?: 'curator' | 'kazoo';
 }
@@ -24,8 +24,8 @@ export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', LineNames>> = {
 };
 
 /**
- * A lock that one client holds at a time, in the order in which they asked. It is not reentrant:
- * who holds it and acquires it again waits for itself. Curator calls it InterProcessMutex.
+ * A fair lock with one holder at a time: Curator's InterProcessMutex. It is not reentrant, so
+ * acquiring it again while holding it deadlocks.
  */
 export class Mutex extends Lock {
   constructor(zk: Client, path: string, options: LockOptions = {}) {
@@ -33,7 +33,7 @@ export class Mutex extends Lock {
     super(zk, lineAt(zk, path, MUTEX_NAMES[names], node), (turn) => new HeldNode(zk, turn));
   }
 
-  /** Who holds it, and behind it those that wait. */
+  /** The holder, then the waiters in order. */
   participants(options?: CallOptions): Promise<Participant[]> {
     return participantsOf(this.zk, this.path, RIVALS, options);
   }

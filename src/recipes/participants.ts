@@ -5,12 +5,12 @@ import { withOneDeadline } from '../client/within.ts';
 import { childPath } from './paths.ts';
 import { childrenOf } from './waiting.ts';
 
-/** One of those that stand in a line: the first holds what the others wait for. */
+/** A holder of a lock, lease or leadership, or a client that waits for it. */
 export interface Participant {
   readonly path: string;
-  /** What it says of itself. */
+  /** Its `data` option. */
   readonly data: string;
-  /** What its grant has, or will have. */
+  /** The token that its grant has or will have. */
   readonly fencingToken: number;
 }
 

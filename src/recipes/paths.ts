@@ -1,7 +1,9 @@
 import { errorOf } from '../client/errors.ts';
 import { Err } from '../protocol/constants.ts';
 
-/** The path of a child whose name others chose: with a slash in it, it would be another's child. */
+/**
+ * The path of a child with a caller's id as its name. A slash would place it under another child.
+ */
 export function entryPath(parent: string, id: string): string {
   if (typeof id !== 'string') throw new TypeError(`\`id\` must be a string, got ${typeof id}`);
   if (!id.includes('/')) return childPath(parent, id);
@@ -14,12 +16,12 @@ export function childPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }
 
-/** That of `/a` is `/`, and so is its own. */
+/** The parent of `/a` and of `/` is `/`. */
 export function parentPath(path: string): string {
   return path.slice(0, Math.max(path.lastIndexOf('/'), 1));
 }
 
-/** The last part. */
+/** The last segment of a path. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }

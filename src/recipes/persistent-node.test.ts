@@ -35,7 +35,7 @@ function lost(operation: string): ZooKeeperError {
 const TOO_LONG = 'x'.repeat(2_000_000);
 
 describe('a persistent node', () => {
-  it('is there from start to close, and comes back when somebody deletes it', async () => {
+  it('exists from start to close, and is recreated after a deletion', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/up/node', { data: 'one' }).start();
     expect((await other.exists('/up/node'))?.ephemeralOwner).toBe(zk.sessionId);
@@ -51,7 +51,7 @@ describe('a persistent node', () => {
     expect(await textOf('/up/node')).toBeNull();
   });
 
-  it('comes back after a lost session, with the data that it should have by now', async () => {
+  it('is recreated with the latest data after session loss', async () => {
     const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const node = await new PersistentNode(zk, '/node', { data: 'one' }).start();
     for (const data of ['two', 'three']) {
@@ -68,7 +68,7 @@ describe('a persistent node', () => {
     expect(await other.exists('/node')).toBeNull();
   });
 
-  it('survives connections that break at any moment, and is there once', async () => {
+  it('starts and closes correctly wherever the connection is cut', async () => {
     const { zk, proxy } = await scene.cuttable({ backOff: { minMs: 1, maxMs: 5 } });
     for (let i = 0; i < 30; i++) {
       const cut = proxy.cutAfter(1 + i * 12);
@@ -80,7 +80,7 @@ describe('a persistent node', () => {
     }
   });
 
-  it('is not left behind by who closes it while it is made', async () => {
+  it('leaves no znode if it is closed during its creation', async () => {
     for (let turns = 0; turns < 20; turns++) {
       const node = new PersistentNode(other, '/node');
       const started = node.start().catch(() => {});
@@ -91,7 +91,7 @@ describe('a persistent node', () => {
     }
   });
 
-  it('ends without a server, too', async () => {
+  it('closes during an outage', async () => {
     const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const node = await new PersistentNode(zk, '/node').start();
     const lost = entering(zk, 'lost');
@@ -100,7 +100,7 @@ describe('a persistent node', () => {
     await node.close();
   });
 
-  it('waits for the one of a process that has gone before', async () => {
+  it('waits until the znode of an earlier process is gone', async () => {
     const zk = await scene.client();
     const first = await new PersistentNode(other, '/node', { data: 'first' }).start();
     const second = new PersistentNode(zk, '/node', { data: 'second' });
@@ -112,7 +112,7 @@ describe('a persistent node', () => {
     await (await third).close();
   });
 
-  it('does not touch what another has in its place, and says so when the client ends', async () => {
+  it("leaves another client's znode alone, and rejects set when the client closes", async () => {
     const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const node = await new PersistentNode(zk, '/node', { data: 'ours' }).start();
     const lost = entering(zk, 'lost');
@@ -129,7 +129,7 @@ describe('a persistent node', () => {
     expect(await textOf('/node')).toBe('theirs');
   });
 
-  it('keeps what it had when a server refuses other data, and comes back with that', async () => {
+  it('keeps its old data after a rejected set, also when recreated', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/node', { data: 'one' }).start();
     await expect(node.set(TOO_LONG)).rejects.toBeInstanceOf(BadArgumentsError);
@@ -139,7 +139,7 @@ describe('a persistent node', () => {
     expect(await textOf('/node')).toBe('two');
   });
 
-  it('has what was set before data that a server refuses', async () => {
+  it('falls back to the last acceptable data when later sets are rejected', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/node', { data: 'one' }).start();
     const sets = [node.set('two'), node.set(TOO_LONG), node.set(TOO_LONG)];
@@ -148,11 +148,11 @@ describe('a persistent node', () => {
     expect(await textOf('/node')).toBe('two');
   });
 
-  it('says that a server refuses its data also when it comes back only then', async () => {
+  it('rejects a set whose data is refused only when the znode is recreated', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/node', { data: 'one' }).start();
     await other.multi().delete('/node').create('/node', 'theirs').commit();
-    // The event has come before this answer.
+    // The watch event arrives before this reply.
     await zk.exists('/node');
     const outcome = expect(node.set(TOO_LONG)).rejects.toBeInstanceOf(BadArgumentsError);
     await other.delete('/node');
@@ -160,7 +160,7 @@ describe('a persistent node', () => {
     await soon(() => textOf('/node')).toBe('one');
   });
 
-  it('has what was set last, though the answers to two writes are lost', async () => {
+  it('ends with the latest data although the replies to two writes are lost', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/node', { data: 'up' }).start();
     const setData = zk.setData.bind(zk);
@@ -177,7 +177,7 @@ describe('a persistent node', () => {
     await soon(() => textOf('/node')).toBe('up');
   });
 
-  it('starts though the answer to its creation is lost, and nobody may write it', async () => {
+  it('starts although the reply to its create is lost and its ACL is read-only', async () => {
     const zk = await scene.client();
     const create = zk.create.bind(zk);
     vi.spyOn(zk, 'create').mockImplementationOnce(async (...call) => {
@@ -190,7 +190,7 @@ describe('a persistent node', () => {
     await expect(node.set('two')).rejects.toBeInstanceOf(NoAuthError);
   });
 
-  it('is not left behind by who closes it on a server that lags', async () => {
+  it('is deleted on close even if its server lags', async () => {
     const zk = await scene.client();
     const node = await new PersistentNode(zk, '/node').start();
     const exists = zk.exists.bind(zk);
@@ -210,7 +210,7 @@ describe('a persistent node', () => {
     await node.close();
   });
 
-  it('says why it can not be', async () => {
+  it('fails to start without permission to create the znode', async () => {
     const acl = [{ scheme: 'world', id: 'anyone', perms: Perm.read }];
     await other.create('/closed', '', { acl });
     const start = new PersistentNode(other, '/closed/node').start();

@@ -24,31 +24,30 @@ export interface PersistentNodeOptions extends EphemeralOptions {
   readonly parents?: 'container' | 'persistent';
 }
 
-/** What the znode is to have, since a call of `set`. */
+/** The data of one call of `set`, or the initial data. */
 interface Content {
   readonly data: Encodable<'bytes'>;
-  /** Of the call; 0: what it began with. */
+  /** The call's position; 0 for the initial data. */
   readonly number: number;
-  /** By the caller of `set`. */
+  /** Whether the caller of `set` is still waiting. */
   isAwaited: boolean;
-  /** Why a server has refused it for good. */
+  /** The error with which a server rejected it permanently. */
   refusal: Error | null;
 }
 
-/** After these the next look shows what has to be done: somebody was faster, or it was done. */
+/** After these errors the next read shows whether our write or another client's was applied. */
 const SHOWN_BY_A_LOOK = [ConnectionLossError, NodeExistsError, NoNodeError] as const;
 
 /**
- * An ephemeral znode that is there from `start` to `close`: when its session is lost, or somebody
- * deletes it, it comes back. If there is one already, of a process that has just died for example,
- * it waits until that goes.
+ * An ephemeral znode that exists from `start` to `close`, and is recreated after session loss or
+ * deletion. If the path is taken, for example by a process that has just crashed, it waits.
  *
- * All writes are made in the background, one at a time, so that one whose answer is lost can't be
- * taken for another.
+ * All writes run in the background, one at a time, so that a write with a lost reply cannot be
+ * mistaken for another.
  */
 export class PersistentNode {
   readonly path: string;
-  /** Resolves when nobody keeps it up any more: it was closed, or the client was. */
+  /** Resolves when this node or its client has closed. */
   readonly ended: Promise<void>;
   private readonly zk: Client;
   private readonly options: PersistentNodeOptions;
@@ -56,17 +55,17 @@ export class PersistentNode {
   private stopListening: (() => void) | null = null;
   private calls = 0;
   private wanted: Content;
-  /** The newest that a server has taken. What comes after it may be refused: then this stays. */
+  /** The newest content that a server has accepted. It stays if later content is rejected. */
   private taken: Content;
-  /** Between those two, the oldest first: the next to be wanted if the newest is refused. */
+  /** The contents between `taken` and `wanted`, oldest first: fallbacks if `wanted` is rejected. */
   private superseded: Content[] = [];
-  /** Nobody knows what the znode has: a write may have been carried out, or none has been made. */
+  /** The znode's data is unknown: a write's reply was lost, or nothing has been written yet. */
   private isInDoubt = true;
   private hasSent = false;
-  /** The session of the znode that was seen last; 0: there was none, or it has changed since. */
+  /** The znode's session at the last read; 0 if it did not exist or has changed since. */
   private owner = 0n;
   private wake: () => void = () => {};
-  /** Told when a write has been taken or refused, and at the end. */
+  /** Notified when a write is accepted or rejected, and when the node stops. */
   private readonly outcomes: Listeners<void> = new Listeners();
 
   constructor(zk: Client, path: string, options: PersistentNodeOptions = {}) {
@@ -88,17 +87,17 @@ export class PersistentNode {
     });
   }
 
-  /** Resolves with itself when the znode is there, and this client's. Rejects if it can't be. */
+  /** Resolves when this client owns the znode. Rejects if it cannot be created. */
   async start(options: CallOptions = {}): Promise<this> {
     await this.background.start(options);
     return this;
   }
 
   /**
-   * Writes other data, which the znode also has whenever it comes back. Resolves when it is there
-   * with this data, or with what was set after it. Where a server refuses this data for good,
-   * because it is too long for example, this throws why, and the znode keeps what it had. Throws
-   * ClosedError if it is closed before, or the client is.
+   * Replaces the data, also for when the znode is recreated. Resolves when the znode has this data
+   * or that of a later call. If a server rejects the data permanently, for example as too large,
+   * this throws and the znode keeps its old data. Throws ClosedError if the node or its client
+   * closes first.
    */
   set(data: Encodable<'bytes'>, options: CallOptions = {}): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'set', this.path);
@@ -114,7 +113,7 @@ export class PersistentNode {
     });
   }
 
-  /** Deletes it, for good. */
+  /** Deletes the znode and stops recreating it. */
   close(options?: CallOptions): Promise<void> {
     const closed = this.background.close().then(() => this.cleanUp());
     return awaitCleanup(this.zk, 'close', this.path, closed, options);
@@ -129,16 +128,16 @@ export class PersistentNode {
     this.stopListening = null;
     this.owner = 0n;
     this.zk.unwatch(this.path, this.noticed);
-    // Without a session there is none of ours, whatever was sent.
+    // Without a session this client has no ephemeral znodes, whatever it has sent.
     if (!this.hasSent || this.zk.sessionId === 0n) return;
     await untilGone(this.zk, this.zk.sessionId, () => this.remove());
     this.hasSent = false;
   }
 
   /**
-   * Looks each time: another's may have taken the place of ours. A server that lags behind the one
-   * that made it would not show it. A read-only one of Apache ZooKeeper refuses to sync, and its
-   * sessions have no ephemerals.
+   * Checks the owner on each attempt, because another client's znode may have replaced ours. It
+   * syncs first, because a lagging server would not show our znode. A read-only Apache ZooKeeper
+   * server refuses to sync, but its sessions have no ephemerals.
    */
   private async remove(): Promise<void> {
     try {
@@ -177,7 +176,7 @@ export class PersistentNode {
     this.wake();
   };
 
-  /** Not any more as soon as the session is lost: the next may find another's in its place. */
+  /** False as soon as the session is lost, because another client may then take the path. */
   private get isOurs(): boolean {
     return this.owner !== 0n && this.owner === this.zk.sessionId;
   }
@@ -186,7 +185,7 @@ export class PersistentNode {
     return this.isInDoubt || this.taken !== this.wanted;
   }
 
-  /** Does what has to be done about the znode, or waits until it changes, or what it is to have. */
+  /** Creates or writes the znode if needed. Otherwise waits until it or the wanted data changes. */
   private async tend(): Promise<void> {
     this.stopListening ??= this.zk.onState(() => this.wake());
     if (this.isOurs && this.isBehind) await this.write();
@@ -252,7 +251,7 @@ export class PersistentNode {
     this.outcomes.tell();
   }
 
-  /** Throws what may be over after a while: then the background tries again. */
+  /** Rethrows errors that may be temporary, so that the background loop retries. */
   private failed(content: Content, error: unknown): void {
     const isShown = SHOWN_BY_A_LOOK.some((one) => error instanceof one);
     const isOver = error instanceof SessionExpiredError || this.background.closing.aborted;
@@ -264,7 +263,7 @@ export class PersistentNode {
       this.superseded = this.superseded.filter((one) => one !== content);
       if (this.wanted === content) this.wanted = this.superseded.pop() ?? this.taken;
     } else if (this.isOurs) {
-      // It is there, and may not be written, by its ACL for example: what it has has to do.
+      // The znode exists but cannot be written, for example under its ACL. Keep its data.
       this.isInDoubt = false;
     } else throw error;
   }

@@ -1,9 +1,9 @@
 import type { CallOptions } from '../client/engine.ts';
 import { WorkQueue } from './work-queue.ts';
 
-/** What is most urgent comes first. Curator calls it DistributedPriorityQueue. */
+/** A queue that delivers the lowest priority number first: Curator's DistributedPriorityQueue. */
 export class PriorityQueue<T> extends WorkQueue<T> {
-  /** The smaller the priority, a whole number from 0, the sooner; as {@link Queue.put} else. */
+  /** Like {@link Queue.put}. `priority` is an integer from 0, the most urgent. */
   put(data: T, priority: number, options?: CallOptions): Promise<void> {
     if (!Number.isSafeInteger(priority) || priority < 0) {
       return Promise.reject(

@@ -40,7 +40,7 @@ describe('a queue', () => {
     expect(await queue.size()).toBe(0);
   });
 
-  it('wakes who waits, and takes back what is not done', async () => {
+  it('wakes a waiting consumer, and delivers a released item again', async () => {
     const queue = new Queue(zk, '/waiting', json<string>());
     const taking = queue.take();
     await untilChildren(zk, '/waiting/locks', 1);
@@ -52,7 +52,7 @@ describe('a queue', () => {
     await untilChildren(zk, '/waiting/items', 0);
   });
 
-  it('passes over an item that can not be decoded, and says which it is', async () => {
+  it('skips an item that cannot be decoded, and reports its path', async () => {
     const texts = new Queue(zk, '/mixed', { encode: String, decode: String });
     for (const text of ['{', '1', '{', '2']) await texts.put(text);
     const bad = (await zk.getChildren('/mixed/items')).sort().filter((_, i) => i % 2 === 0);
@@ -68,7 +68,7 @@ describe('a queue', () => {
     expect(await drain(strict, 1)).toEqual([3]);
   });
 
-  it('is waited for beyond the end of a session', async () => {
+  it('keeps waiting for an item across session expiry', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const taking = new Queue(far, '/patient', json<string>()).take();
     await untilChildren(zk, '/patient/locks', 1);
@@ -95,32 +95,35 @@ describe('a queue', () => {
   it.each([
     ['session', loseSession],
     ['place in the line', losePlace],
-  ])('gives an item to one, though another loses its %s as it takes it', async (_, lose) => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
-    const taking = new Queue(far, '/slow', json<string>()).take();
-    await untilChildren(zk, '/slow/locks', 1);
-    const create = far.createWithStat.bind(far);
-    let proceed = (): void => {};
-    const claims = vi.spyOn(far, 'createWithStat').mockImplementationOnce(async (...call) => {
-      await new Promise<void>((resolve) => {
-        proceed = resolve;
+  ])(
+    'delivers an item once, although another consumer loses its %s during the claim',
+    async (_, lose) => {
+      const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+      const taking = new Queue(far, '/slow', json<string>()).take();
+      await untilChildren(zk, '/slow/locks', 1);
+      const create = far.createWithStat.bind(far);
+      let proceed = (): void => {};
+      const claims = vi.spyOn(far, 'createWithStat').mockImplementationOnce(async (...call) => {
+        await new Promise<void>((resolve) => {
+          proceed = resolve;
+        });
+        return create(...call);
       });
-      return create(...call);
-    });
-    const queue = new Queue(zk, '/slow', json<string>());
-    await queue.put('x');
-    await soon(() => claims.mock.calls.length).toBe(1);
-    await lose(far, proxy);
-    const job = await queue.take();
-    proceed();
-    await queue.put('y');
-    const other = await taking;
-    expect([job.data, other.data]).toEqual(['x', 'y']);
-    await job.done();
-    await other.done();
-  });
+      const queue = new Queue(zk, '/slow', json<string>());
+      await queue.put('x');
+      await soon(() => claims.mock.calls.length).toBe(1);
+      await lose(far, proxy);
+      const job = await queue.take();
+      proceed();
+      await queue.put('y');
+      const other = await taking;
+      expect([job.data, other.data]).toEqual(['x', 'y']);
+      await job.done();
+      await other.done();
+    },
+  );
 
-  it('gives the item to another when the session of its consumer is lost', async () => {
+  it('delivers an item again when its consumer loses its session', async () => {
     const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
     const queue = new Queue(zk, '/dying', json<string>());
     await queue.put('x');
@@ -129,7 +132,7 @@ describe('a queue', () => {
     const job = await queue.take();
     expect(await firing(lost.signal)).toBeInstanceOf(LockLostError);
     proxy.accept();
-    // A call would fail if it is this connection that tells of the lost session.
+    // Waits for the new session, because a call sent in the old one would fail.
     await far.connected();
     await expect(lost.done()).rejects.toBeInstanceOf(LockLostError);
     await lost.release();
@@ -140,7 +143,7 @@ describe('a queue', () => {
 });
 
 describe('a priority queue', () => {
-  it('gives the most urgent first, and of those the oldest', async () => {
+  it('delivers by priority, then by age', async () => {
     const queue = new PriorityQueue(zk, '/priority', json<string>());
     await queue.put('c', 10);
     await queue.put('a', 2);
@@ -151,7 +154,7 @@ describe('a priority queue', () => {
 });
 
 describe('a delay queue', () => {
-  it('gives nothing before its time', async () => {
+  it('delivers no item before it is due', async () => {
     const queue = new DelayQueue(zk, '/delay', json<string>());
     const startedMs = Date.now();
     await queue.put('late', 300);

@@ -15,13 +15,13 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s', (names) => {
-  it('lets many read, or one write, and keeps who comes later behind a writer', async () => {
+  it('admits many readers or one writer, and queues new readers after a waiting writer', async () => {
     const lock = new ReadWriteLock(zk, `/${names}`, { names });
     const readers = [await lock.read.acquire(), await lock.read.acquire()];
     expect(await lock.write.tryAcquire()).toBeNull();
     const writing = lock.write.acquire();
     await untilChildren(zk, `/${names}`, 3);
-    // Else readers that follow each other would keep the writer out for ever.
+    // Otherwise overlapping readers could starve the writer.
     expect(await lock.read.tryAcquire()).toBeNull();
     const reading = lock.read.acquire();
     await untilChildren(zk, `/${names}`, 4);
@@ -97,7 +97,7 @@ describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s
     await untilChildren(zk, `/${names}`, 0);
   });
 
-  it('goes on when the writer that readers wait for gives up', async () => {
+  it('admits waiting readers when the writer ahead of them gives up', async () => {
     const lock = new ReadWriteLock(zk, `/${names}`, { names });
     const reader = await lock.read.acquire();
     const controller = new AbortController();

@@ -24,9 +24,9 @@ const OWN: Readonly<Record<'curator' | 'kazoo', { read: LineNames; write: LineNa
 };
 
 /**
- * Many may read at a time, or one write. Whoever comes waits for those before it only, so that
- * neither side starves: readers behind a writer that waits wait for that writer. Not reentrant.
- * Curator calls it InterProcessReadWriteLock.
+ * Any number of readers or one writer: Curator's InterProcessReadWriteLock. A contender waits only
+ * for earlier ones, so neither side starves, and a reader waits for an earlier waiting writer. It
+ * is not reentrant, but a writer can `downgrade`.
  */
 export class ReadWriteLock {
   readonly path: string;
@@ -44,7 +44,7 @@ export class ReadWriteLock {
     this.write = new Lock<WriteGrant>(zk, writers, (turn) => new HeldWriteNode(zk, turn, readers));
   }
 
-  /** Who reads, writes or waits, in the order in which they came. */
+  /** All holders and waiters, in arrival order. */
   participants(options?: CallOptions): Promise<Participant[]> {
     return participantsOf(this.zk, this.path, ALL, options);
   }

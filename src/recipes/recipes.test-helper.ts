@@ -6,14 +6,14 @@ import type { ClientOptions } from '../client/open.ts';
 import { connect } from '../entry/client.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
 
-/** Sessions that expire soon, for tests that wait for that. */
+/** Server settings that allow short session timeouts. */
 export const QUICK: readonly string[] = [
   'tickTime=100',
   'minSessionTimeout=300',
   '4lw.commands.whitelist=*',
 ];
 
-/** A server, clients and proxies of one test, and their end. */
+/** The server, clients and proxies of one test. `end` closes them all. */
 export class Scene {
   readonly run: TestRun;
   private readonly endings: (() => Promise<unknown>)[] = [];
@@ -30,7 +30,7 @@ export class Scene {
     return this.keep(await connect(`127.0.0.1:${this.run.server.port}`, options));
   }
 
-  /** A client whose connections can be cut, and that comes back at once. */
+  /** A client whose connections can be cut, and that reconnects at once. */
   async cuttable(options?: ClientOptions): Promise<{ zk: Client; proxy: CuttingProxy }> {
     const proxy = await CuttingProxy.start(() => this.run.server.port);
     this.endings.push(() => proxy.close());
@@ -49,7 +49,7 @@ export class Scene {
   }
 }
 
-/** Until the client enters a state. */
+/** Resolves when the client enters a state. */
 export function entering(zk: Client, state: SessionState): Promise<void> {
   return new Promise((resolve) => {
     const stop = zk.onState((change) => {
@@ -60,7 +60,7 @@ export function entering(zk: Client, state: SessionState): Promise<void> {
   });
 }
 
-/** Until a signal fires; with what reason. */
+/** Resolves with the signal's reason when it fires. */
 export function firing(signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve(signal.reason);
@@ -68,7 +68,7 @@ export function firing(signal: AbortSignal): Promise<unknown> {
   });
 }
 
-/** Until a directory has so many children. */
+/** Resolves when a directory has exactly `count` children. */
 export async function untilChildren(zk: Client, directory: string, count: number): Promise<void> {
   await expect
     .poll(async () => (await zk.getChildren(directory).catch(() => [])).length, {
@@ -78,7 +78,7 @@ export async function untilChildren(zk: Client, directory: string, count: number
     .toBe(count);
 }
 
-/** How often a recipe is begun and ended to see whether something is left; 10,000 for the proof. */
+/** How many cycles the leak tests run. The long suite uses 10,000. */
 export const CYCLES: number = Number(process.env.QUOLL_CYCLES ?? 100);
 
 /** How many watches, listeners and calls a client has. */
@@ -100,7 +100,7 @@ export function traces(zk: Client): Record<string, number> {
   };
 }
 
-/** Expects of what `read` returns that it will be so, though the machine may be busy. */
+/** Polls an expectation, with a timeout that suits a busy machine. */
 export function soon<T>(read: () => T): ReturnType<typeof expect.poll<T>> {
   return expect.poll(read, { timeout: 20_000, interval: 5 });
 }

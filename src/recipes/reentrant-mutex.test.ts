@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('a reentrant mutex', () => {
-  it('is acquired again by who has it, and free after the last release', async () => {
+  it('can be acquired again by its holder, and is free after the last release', async () => {
     const mutex = new ReentrantMutex(zk, '/lock');
     const other = new Mutex(zk, '/lock');
     await mutex.run(async (outer) => {
@@ -28,7 +28,7 @@ describe('a reentrant mutex', () => {
     expect(await zk.getChildren('/lock')).toEqual([]);
   });
 
-  it('stands in the line once for all that ask at the same time', async () => {
+  it('creates one znode for concurrent callers', async () => {
     const mutex = new ReentrantMutex(zk, '/lock');
     const held = await new Mutex(zk, '/lock').acquire();
     const controller = new AbortController();
@@ -46,7 +46,7 @@ describe('a reentrant mutex', () => {
     expect(await zk.getChildren('/lock')).toEqual([]);
   });
 
-  it('is not given to who asks at the moment at which the last share is released', async () => {
+  it('stays held when an acquire coincides with the last release', async () => {
     const mutex = new ReentrantMutex(zk, '/lock');
     const last = await mutex.acquire();
     const acquiring = mutex.acquire();
@@ -58,7 +58,7 @@ describe('a reentrant mutex', () => {
     expect(await zk.getChildren('/lock')).toEqual([]);
   });
 
-  it('is not given again while work under a lost lock goes on', async () => {
+  it('rejects acquire while shares of a lost lock remain', async () => {
     const mutex = new ReentrantMutex(zk, '/lock');
     const share = await mutex.acquire();
     await zk.delete(share.path);
@@ -68,9 +68,9 @@ describe('a reentrant mutex', () => {
     await mutex.run(() => {});
   });
 
-  it('is acquired anew when the lock came too late to be trusted', async () => {
+  it('acquires again if the grant is already lost when it arrives', async () => {
     const mutex = new ReentrantMutex(zk, '/lock');
-    // As when the loop has stood still between the request and its answer.
+    // Simulates an event loop stall between the request and its reply.
     const safeMs = vi.spyOn(zk, 'sessionSafeMs', 'get').mockReturnValueOnce(0);
     const share = await mutex.acquire();
     safeMs.mockRestore();

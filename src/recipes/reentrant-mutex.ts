@@ -6,9 +6,9 @@ import { type Grant, runWith } from './grant.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
 
 /**
- * A mutex whose holder may acquire it again. JavaScript has no threads by which to tell holders
- * apart, so the holder is this object: whoever has it shares the lock, and all others are kept out
- * until the last share is released. Make one for each piece of work that calls itself.
+ * A mutex whose holder may acquire it again. JavaScript has no threads to identify a holder, so the
+ * holder is this object: all its callers share the lock until the last one releases it. Create one
+ * per recursive task.
  */
 export class ReentrantMutex {
   readonly path: string;
@@ -24,8 +24,8 @@ export class ReentrantMutex {
   }
 
   /**
-   * At once if this object holds it, and as {@link Mutex} does if not. Throws LockLostError as long
-   * as shares of a lock are held that has been lost: their work has to stop first.
+   * Resolves at once if this object holds the lock, and otherwise waits like {@link Mutex}. Throws
+   * LockLostError while shares of a lost lock remain, because their work must stop first.
    */
   acquire(options: CallOptions = {}): Promise<Grant> {
     const late = (): Error => tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
@@ -39,7 +39,9 @@ export class ReentrantMutex {
     return runWith(await this.acquire(options), task);
   }
 
-  /** Counts it at once: the last of the others may be released before the caller goes on. */
+  /**
+   * Counts the share synchronously: the last other one may be released before the caller resumes.
+   */
   private async share(signal: AbortSignal): Promise<Shared> {
     for (;;) {
       const { holding } = this;
@@ -48,10 +50,10 @@ export class ReentrantMutex {
         return holding;
       }
       if (holding !== null && holding.count > 0) throw holding.grant.signal.reason;
-      // It came so late that it could not be trusted any more, and nobody has a share to release.
+      // The grant was already lost when it arrived, and has no share that would release it.
       if (holding !== null) await unlessAborted(this.giveBack(holding), signal);
       else if (this.acquiring === null) await this.hold(signal);
-      // Somebody else here stands in the line for both, unless it gives up.
+      // Another caller is acquiring the lock for both of us. If it gives up, we take over.
       else await unlessAborted(this.acquiring, signal);
     }
   }
@@ -75,11 +77,11 @@ export class ReentrantMutex {
 
 interface Shared {
   readonly grant: Grant;
-  /** How many shares of it are out. */
+  /** The number of unreleased shares. */
   count: number;
 }
 
-/** One of several grants that are the same lock. */
+/** One of several grants for the same lock. */
 class Share implements Grant {
   private readonly grant: Grant;
   private readonly shared: Shared;

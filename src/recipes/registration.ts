@@ -14,7 +14,7 @@ import type { Subscription } from './subscription.ts';
 export class Registration<P> implements AsyncDisposable {
   private readonly zk: Client;
   private readonly publication: Publication;
-  /** That of the service where it is registered. */
+  /** The subscription of the service that it is registered with. */
   private readonly service: Subscription;
   private wanted: InstanceRecord<P>;
   /** The newest record that a server has accepted. */

@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => scene.end());
 
 describe('a semaphore', () => {
-  it('is held by so many, and who waits gets the first lease that comes back', async () => {
+  it('limits its holders, and gives a released lease to the first waiter', async () => {
     const semaphore = new Semaphore(zk, '/pool', 2, { data: 'me' });
     const first = await semaphore.acquire();
     const second = await semaphore.acquire();
@@ -32,7 +32,7 @@ describe('a semaphore', () => {
     await untilChildren(zk, '/pool/locks', 0);
   });
 
-  it('never lets more in, and lets all in at last', async () => {
+  it('never exceeds its size, and eventually admits every waiter', async () => {
     const clients = [zk, await scene.client(), await scene.client()];
     let inside = 0;
     let most = 0;
@@ -84,7 +84,7 @@ describe('a semaphore', () => {
     await count.close();
   });
 
-  it('gives up in time, and leaves nothing in anybody’s way', async () => {
+  it('leaves no znode after a timeout', async () => {
     const semaphore = new Semaphore(zk, '/late', 1);
     const lease = await semaphore.acquire();
     await expect(semaphore.acquire({ timeoutMs: 30 })).rejects.toThrow('acquire /late');

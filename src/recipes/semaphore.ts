@@ -16,18 +16,18 @@ import { acrossSessions, childrenOf, isSo, UNLIMITED } from './waiting.ts';
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
 const LEASES = /lease-(-?\d{10})$/;
 
-/** A number that may change. A started SharedValue of a number is one. */
+/** A number of leases that may change, such as a started SharedCount. */
 export interface LeaseCount {
   readonly value: number;
   onChange(listener: () => void): () => void;
 }
 
 /**
- * So many may hold a lease at a time, in the order in which they asked. Whoever uses the path has
- * to name the same number; a SharedValue can hold it. Curator calls it InterProcessSemaphoreV2.
+ * Grants a limited number of leases, in arrival order: Curator's InterProcessSemaphoreV2. All users
+ * of a path must pass the same number, which a SharedValue can hold.
  *
- * There is a door in front of the leases, a lock, and who has it is the only one that watches them:
- * a lease that comes back wakes one client, not all that wait.
+ * Waiters queue for an internal lock, `door`, and only its holder watches the leases. A released
+ * lease therefore wakes one client instead of all.
  */
 export class Semaphore {
   readonly path: string;
@@ -59,9 +59,7 @@ export class Semaphore {
     };
   }
 
-  /**
-   * Waits for a lease, by default for as long as that takes; throws as `acquire` of a lock does.
-   */
+  /** Waits for a lease, with no default timeout. Throws like a lock's `acquire`. */
   acquire(options: CallOptions = {}): Promise<Grant> {
     return withinLimits(this.zk, options, this.late, async (signal) => {
       const door = await awaitTurn(this.zk, this.door, signal);
@@ -88,7 +86,7 @@ export class Semaphore {
     });
   }
 
-  /** Acquires a lease, runs `task`, and gives the lease back whatever comes of that. */
+  /** Acquires a lease, runs `task`, and releases the lease, also if the task throws. */
   async run<T>(task: (grant: Grant) => Promise<T> | T, options?: CallOptions): Promise<T> {
     return runWith(await this.acquire(options), task);
   }
@@ -110,7 +108,7 @@ export class Semaphore {
     return all.filter((_, rank) => rank < count.value || rank !== waiter);
   }
 
-  /** Behind the scenes: the lease does not have to wait for it. */
+  /** Releases the internal lock in the background, so that the caller gets its lease sooner. */
   private leave(door: CreatedNode): void {
     removeEphemeral(this.zk, door).catch(() => {});
   }
@@ -124,7 +122,7 @@ function leaseCountOf(leases: number | LeaseCount): LeaseCount {
   return { value: numberArgument('Semaphore', 'leases', leases), onChange: () => () => {} };
 }
 
-/** Any lease may be the next that comes back, and there may be more of them: so all are watched. */
+/** Watches all leases and the count, because any lease may be released, or the count raised. */
 function leaseGate(zk: Client, path: string, leases: LeaseCount): Gate {
   const listen = (wake: () => void): (() => void) => leases.onChange(wake);
   const ask = (options: ReadOptions): Promise<string[]> => zk.getChildren(path, options);

@@ -5,21 +5,21 @@ import type { ServiceInstance } from './service-instance.ts';
 export interface ServiceFetchOptions {
   /** How many instances are tried. Default: 3. */
   readonly attempts?: number;
-  /** Whose `fetch` sends the request. Default: the global one. */
+  /** The `fetch` that sends each attempt. Default: the global one. */
   readonly fetch?: typeof globalThis.fetch;
 }
 
 export interface ServiceRequest extends RequestInit {
-  /** What `sticky` goes by. */
+  /** The key that `sticky` hashes. */
   readonly key?: string;
 }
 
-/** As the global `fetch`, but host and port are an instance's of the service. */
+/** Like the global `fetch`, with the host and port of one of the service's instances. */
 export type ServiceFetch = (path: string | URL, request?: ServiceRequest) => Promise<Response>;
 
-/** To carry them out twice does what it does once (RFC 9110, 9.2.2). */
+/** The methods that are safe to repeat (RFC 9110, 9.2.2). */
 const IDEMPOTENT = /^(GET|HEAD|OPTIONS|TRACE|PUT|DELETE)$/i;
-/** Nobody has seen the request. */
+/** No connection was established, so the request was not sent. */
 const UNREACHED = /^(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT)$/;
 /** The connection or the response failed. */
 const BROKEN =
@@ -29,7 +29,7 @@ const MALFORMED = /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMAT
 const REPLAYABLE = /^\[object (ArrayBuffer|Blob|File|FormData|URLSearchParams)]$/;
 const UNAVAILABLE = 503;
 
-/** An instance says that it can't serve now. */
+/** An instance answered 503. */
 class Unavailable extends Error {
   readonly response: Response;
 
@@ -41,8 +41,8 @@ class Unavailable extends Error {
 
 /**
  * A `fetch` for a service: `await fetchUsers('/users/7')`. Each request goes to the instance that
- * the balancer picks. Where that can't be reached, fails or answers 503, another one is tried, if
- * the request may be carried out twice or has not arrived.
+ * the balancer picks. If that is unreachable, fails or answers 503, another is tried, provided the
+ * request is idempotent or was never sent.
  */
 export function serviceFetch<P>(
   balancer: Balancer<P>,
@@ -79,7 +79,7 @@ export function serviceFetch<P>(
         discard(failure);
         return response;
       } catch (error) {
-        // Whoever was refused by all there are wants to know why, not that there are no more.
+        // Once every instance has failed, the last failure is more useful than NoInstanceError.
         if (error instanceof NoInstanceError && failure !== null) break;
         discard(failure);
         failure = error;
@@ -99,7 +99,7 @@ function targetOf(path: string | URL): string {
   return pathname + search;
 }
 
-/** An answer that nobody reads would keep its connection busy. */
+/** An unread response keeps its connection busy. */
 function discard(failure: unknown): void {
   if (failure instanceof Unavailable) failure.response.body?.cancel().catch(() => {});
 }

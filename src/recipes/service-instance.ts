@@ -2,27 +2,27 @@ import { encodeJson } from './codecs.ts';
 
 /** One process that offers a service. */
 export interface ServiceInstance<P = unknown> {
-  /** Of the service. */
+  /** The service's name. */
   readonly name: string;
   readonly id: string;
   readonly address: string;
   /** Only in Dubbo's layout: `dubbo`, `tri` or another RPC protocol. */
   readonly protocol?: string;
-  /** Null: it has none without TLS. */
+  /** The plaintext port, if any. */
   readonly port: number | null;
-  /** With TLS. */
+  /** The TLS port, if any. */
   readonly sslPort: number | null;
-  /** Whatever it says of itself. */
+  /** Metadata of the instance's choice. */
   readonly payload: P;
-  /** False: it is there and wants no requests, or must not have any. */
+  /** False if the instance is registered but must not get requests. */
   readonly isEnabled: boolean;
-  /** Since 1970, by its own clock. */
+  /** Milliseconds since 1970, by the instance's clock. */
   readonly registeredMs: number;
   /** Where to send requests: `http://10.0.0.7:8080`. */
   readonly url: string;
 }
 
-/** What an instance says when it registers; the rest follows. */
+/** The fields that an instance provides when it registers. */
 export interface InstanceOptions<P> {
   readonly address: string;
   readonly port?: number;
@@ -74,7 +74,7 @@ export function encodeInstance<P>(instance: Omit<ServiceInstance<P>, 'url'>): st
   return encodeJson(record);
 }
 
-/** Throws where it is none. */
+/** Throws if the data does not describe an instance. */
 export function decodeInstance<P>(data: Uint8Array): ServiceInstance<P> {
   const record = JSON.parse(new TextDecoder().decode(data)) as Partial<CuratorInstance> | null;
   const { name, id, address, port = null, sslPort = null, payload = null } = record ?? {};
@@ -91,7 +91,7 @@ export function decodeInstance<P>(data: Uint8Array): ServiceInstance<P> {
   };
 }
 
-/** Curator's `UriSpec`: text and variables in turn. */
+/** Expands Curator's `UriSpec`, a list of literals and variables. */
 function urlOf(
   instance: Pick<ServiceInstance, 'name' | 'id' | 'address' | 'port' | 'sslPort'>,
   parts: readonly UriPart[] | undefined,

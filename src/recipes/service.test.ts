@@ -21,7 +21,7 @@ class Backend {
   readonly name: string;
   readonly server: Server;
   status = 200;
-  /** Takes requests and never answers: `kill` leaves them in doubt. */
+  /** Crashes on a request, so that the request's outcome is unknown. */
   isStuck = false;
   requests = 0;
   registration: Registration<string> | null = null;
@@ -49,7 +49,7 @@ class Backend {
     return backend;
   }
 
-  /** Without a word to anybody, as a crash would. */
+  /** Stops without deregistering, as in a crash. */
   kill(): void {
     this.server.closeAllConnections();
     this.server.close();
@@ -73,7 +73,7 @@ afterEach(async () => {
 });
 
 describe('a service', () => {
-  it('shows its instances, and what they say of themselves', async () => {
+  it('shows its instances and their changes', async () => {
     const { registration } = await Backend.start('a');
     expect(service.get('a')).toMatchObject({ name: 'api', payload: 'A', isEnabled: true });
     expect(service.get('a')?.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
@@ -87,7 +87,7 @@ describe('a service', () => {
     expect((await changes.next()).value).toMatchObject({ type: 'removed', key: 'a' });
   });
 
-  it('tells the next change of an instance though a server has refused the last one', async () => {
+  it('publishes an update after the previous one was rejected', async () => {
     const registration = await service.register({ address: 'h', payload: 'short' });
     const refused = registration.update({ payload: 'x'.repeat(2_000_000) });
     await expect(refused).rejects.toBeInstanceOf(BadArgumentsError);
@@ -112,7 +112,7 @@ describe('a service', () => {
 });
 
 describe('the health check of an instance', () => {
-  it('is made before others see it, so that none that is not ready gets requests', async () => {
+  it('runs before the instance is published, so an unhealthy one gets no requests', async () => {
     const shown: unknown[] = [];
     service.onChange(({ value }) => shown.push(value?.isEnabled));
     const refuse = (): never => {
@@ -123,7 +123,7 @@ describe('the health check of an instance', () => {
     expect(shown).toEqual([false, true]);
   });
 
-  it('is given up when it hangs, and made again', async () => {
+  it('is aborted when it hangs, and runs again', async () => {
     const signals: AbortSignal[] = [];
     let hangs = true;
     const check = ({ signal }: { readonly signal: AbortSignal }): unknown => {
@@ -137,7 +137,7 @@ describe('the health check of an instance', () => {
     await soon(() => service.get(id)?.isEnabled).toBe(true);
   });
 
-  it('ends with the client, so that the process can end', async () => {
+  it('stops when the client closes, so that the process can exit', async () => {
     const client = await scene.client();
     const every = client.clock.every.bind(client.clock);
     const stopped: number[] = [];
@@ -180,7 +180,7 @@ describe('a fetch for a service', () => {
     expect([...answers.keys()].sort()).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
   });
 
-  it('repeats a POST only if nobody has seen it', async () => {
+  it('retries a POST only if it was never sent', async () => {
     const [a, b] = await Promise.all(['a', 'b'].map((name) => Backend.start(name)));
     a?.kill();
     const post = { method: 'POST', body: 'x' };
@@ -193,7 +193,7 @@ describe('a fetch for a service', () => {
     expect(b?.requests).toBe(5);
   });
 
-  it('goes elsewhere when a server is not available, and says so when none is', async () => {
+  it('tries another instance after a 503, and returns the 503 if all give one', async () => {
     const [a, b] = await Promise.all(['a', 'b'].map((name) => Backend.start(name)));
     (a as Backend).status = 503;
     for (let i = 0; i < 4; i++) expect(await answerOf(get('/'))).toBe('b');
@@ -222,7 +222,7 @@ describe('a fetch for a service', () => {
       await using registration = await same.register({ address: 'h' }, { check: () => {} });
       expect(new Balancer(zk, same).pick().id).toBe(registration.id);
     }
-    // The map of all tests hears of the last one's end, and looks.
+    // The shared map may still be reading the last deleted instance.
     await soon(() => traces(zk)).toEqual(before);
   });
 });

@@ -1,13 +1,13 @@
 import type { Client } from '../client/client.ts';
 
-/** A tenth of the session's time-out is left for whoever has to stop. */
+/** The fraction of the session timeout that is left for the holder to stop. */
 const MARGIN = 0.1;
 /** Timers stop while the machine sleeps, so one long timer would fire long after it resumes. */
 const CHECK_INTERVAL_MS = 1_000;
 
-/** What was held may be another's from now on: the reason of a signal that has fired. */
+/** The reason of a holder's signal: another client may now hold the lock. */
 export class LockLostError extends Error {
-  /** Of the znode that stood for it. */
+  /** The znode that represented the lock. */
   readonly path: string;
 
   constructor(path: string, why: string) {
@@ -18,15 +18,13 @@ export class LockLostError extends Error {
 }
 
 /**
- * Watches over an ephemeral znode of one session: its signal fires before any server can have
- * expired the session. A connection that breaks is no reason yet: the session lives on, and the
- * client has until then to find another server. (Followers of Apache ZooKeeper that have lost their
- * leader answer for a while by themselves: of what has ended behind their backs nobody here knows.)
+ * Fires a signal before any server can expire the session of an ephemeral znode. A server may
+ * expire it one session timeout after the last answered request was sent, and the signal fires at
+ * 90% of that. A lost connection alone does not fire it, because the session survives while the
+ * client finds another server.
  *
- * ```
- *  a request is sent ┬──────────── time-out ────────────┤ a server may expire the session
- *  and answered:     └──────── nine tenths ─────────┤ the signal fires, if no later one was
- * ```
+ * An Apache ZooKeeper follower keeps answering for a while after it has lost its leader, so an
+ * expiry during that time cannot be detected.
  */
 export class SessionGuard {
   private readonly zk: Client;
@@ -52,8 +50,8 @@ export class SessionGuard {
   }
 
   /**
-   * By the clock, at this moment. A process that was stopped, or a loop that was blocked, finds out
-   * here first: its timers run late. Never when it is off duty.
+   * Checks the clock now. After a pause or a blocked event loop, this notices before the timer
+   * does. False once the guard has stopped.
    */
   get isSafe(): boolean {
     const danger = this.danger();
@@ -61,14 +59,14 @@ export class SessionGuard {
     return this.endings.length > 0;
   }
 
-  /** The signal fires, unless it has, or the guard is off duty. */
+  /** Fires the signal, unless it has fired or the guard has stopped. */
   fire(why: string): void {
     if (this.endings.length === 0) return;
     this.stop();
     this.controller.abort(new LockLostError(this.path, why));
   }
 
-  /** Ends the duty: the signal won't fire any more. */
+  /** Stops the guard without firing the signal. */
   stop(): void {
     this.stopTimer();
     for (const end of this.endings.splice(0)) end();

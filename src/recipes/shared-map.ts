@@ -12,32 +12,32 @@ import { awaitStep, queueUpdate } from './update-queue.ts';
 import { addVersionBump } from './version-bump.ts';
 
 export interface SharedMapOptions<V> extends AclOptions {
-  /** How values become data. Default: JSON. */
+  /** The format of the values. Default: JSON. */
   readonly as?: Codec<V> | 'json' | 'string' | 'bytes';
-  /** Told of a znode whose data is no value. */
+  /** Called for a znode that cannot be read or decoded; it is left out. */
   readonly onError?: OnNodeError;
 }
 
-/** A value as a server has it now. */
+/** A key's state on the server. */
 interface Current {
   /** Null if the key has no value. */
   readonly data: Uint8Array | null;
   readonly version: number;
-  /** Null: there is none. */
+  /** Null if the key has no value. */
   readonly mzxid: number | null;
-  /** The parent's version, which counts them. */
+  /** The parent's version, which every deletion increments. */
   readonly deletions: number;
 }
 
 /**
- * A map that is the same in every process: each has a copy in memory, which follows the others'
- * changes. `await using map = await new SharedMap<number>(zk, '/limits').start()`
+ * A map that every process keeps a live copy of. Each value is the data of a child of the path,
+ * named after its key.
  *
- * A value is the data of one znode below the path, named after its key.
+ * `await using map = await new SharedMap<number>(zk, '/limits').start()`
  *
- * A znode that is deleted and created again starts at version 0, so that a version alone does not
- * tell whether a value is still the one that was read. So each deletion increments the parent's
- * version, and whoever changes a value on condition names the parent's version too.
+ * A recreated znode restarts at version 0, so its version alone does not prove that a value is
+ * unchanged. Each deletion therefore increments the parent's version, and conditional writes check
+ * that too.
  */
 export class SharedMap<V> extends FollowedMap<V> {
   private readonly codec: RecipeCodec<V>;
@@ -62,7 +62,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     this.acl = acl;
   }
 
-  /** Sets a value, whatever was there. This map shows it when the promise resolves. */
+  /** Writes a value unconditionally. This map shows it when the promise resolves. */
   async set(key: string, value: V, options?: CallOptions): Promise<void> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
@@ -80,7 +80,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     }
   }
 
-  /** False: there was none. */
+  /** Returns false if the key did not exist. */
   async delete(key: string, options?: CallOptions): Promise<boolean> {
     const path = this.pathOf(key);
     const limits = withOneDeadline(this.zk, options);
@@ -95,9 +95,9 @@ export class SharedMap<V> extends FollowedMap<V> {
   }
 
   /**
-   * Sets a value, or deletes it, if it is what you expect; undefined stands for none. What the
-   * server has counts, not what this map shows, and two values are the same if they are encoded
-   * alike. False: it is another, which this map shows when the promise resolves.
+   * Writes or deletes a value if the server has the expected one; undefined means no value. Values
+   * are equal if their encodings are. Returns false if the server has another value, which this map
+   * then shows.
    */
   async compareAndSet(
     key: string,
@@ -120,8 +120,8 @@ export class SharedMap<V> extends FollowedMap<V> {
   }
 
   /**
-   * Makes a new value of the present one and sets it, unless somebody was faster: then it begins
-   * again, with theirs. Undefined stands for no value, before and after. Returns the new value.
+   * Replaces a value with the result of `change`, and retries if another client wrote first.
+   * Undefined means no value, in both directions. Returns the new value.
    */
   async update(
     key: string,
@@ -231,7 +231,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     return true;
   }
 
-  /** False: there is a value already. */
+  /** Returns false if the key already exists. */
   private async create(
     path: string,
     data: Uint8Array | string,
@@ -258,7 +258,7 @@ export class SharedMap<V> extends FollowedMap<V> {
   }
 }
 
-/** Null: what it was to happen to has changed, or gone. */
+/** Returns null if a znode of the transaction has changed or been deleted. */
 async function unlessChanged<T>(commit: Promise<T>): Promise<T | null> {
   try {
     return await commit;

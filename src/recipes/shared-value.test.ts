@@ -12,13 +12,13 @@ beforeAll(async () => {
 });
 afterAll(() => scene.end());
 
-/** Until a shared value is told to be this. */
+/** Waits until the local copy has this value. */
 function becoming<T>(shared: SharedValue<T>, value: T): Promise<void> {
   return expect.poll(() => shared.value, { timeout: 10_000, interval: 5 }).toEqual(value);
 }
 
 describe('a shared value', () => {
-  it('follows what others make of it, over cuts and deletions', async () => {
+  it("follows other clients' writes across disconnections and deletions", async () => {
     const { zk: far, proxy } = await scene.cuttable();
     const mine = await new SharedValue(zk, '/value', json<string[]>(), []).start();
     const theirs = await new SharedValue(far, '/value', json<string[]>(), []).start();
@@ -42,7 +42,7 @@ describe('a shared value', () => {
     await mine.close();
   });
 
-  it('keeps the last good value when somebody writes what it can not read', async () => {
+  it('keeps the last good value after a write that it cannot decode', async () => {
     const count = await new SharedCount(zk, '/count', 5).start();
     await count.set(7);
     await becoming(count, 7);

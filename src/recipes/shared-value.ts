@@ -23,10 +23,7 @@ export interface SharedValueOptions extends ValueOptions {
   readonly onError?: OnNodeError;
 }
 
-/**
- * An atomic value of which every process has a copy that follows: `value` is there without asking.
- * Curator has it under the same name.
- */
+/** An atomic value with a live local copy in `value`: Curator's SharedValue. */
 export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
   private readonly background = new Background(this.zk, this.path, () => this.follow());
@@ -56,18 +53,18 @@ export class SharedValue<T> extends AtomicValue<T> {
     return this.background.state;
   }
 
-  /** The newest that is known here; `initial` before it has started. */
+  /** The last known value; `initial` before the start. */
   get value(): T {
     warnUnlessStarted(this.state, this.path);
     return this.latest === null ? this.initial : this.latest.value.read();
   }
 
-  /** Of `value`, for `compareAndSet`. */
+  /** The version of `value`, for `compareAndSet`. */
   get version(): number {
     return this.latest === null ? -1 : this.latest.version;
   }
 
-  /** Resolves when `value` is what the server has. */
+  /** Resolves when `value` has been loaded. */
   async start(options?: CallOptions): Promise<this> {
     await this.background.start(options);
     return this;
@@ -92,12 +89,12 @@ export class SharedValue<T> extends AtomicValue<T> {
     return this.showing(options, (limits) => super.update(change, limits));
   }
 
-  /** Calls back with each new value; of several quick changes perhaps with the last one only. */
+  /** Reports each new value. Short-lived values may be skipped. */
   onChange(listener: (value: T) => void): () => void {
     return this.listeners.add(listener);
   }
 
-  /** `value` does not follow any more. */
+  /** Stops updating `value`. */
   close(options?: CallOptions): Promise<void> {
     return awaitCleanup(this.zk, 'close', this.path, this.background.close(), options);
   }
@@ -167,7 +164,7 @@ export class SharedValue<T> extends AtomicValue<T> {
     }
   }
 
-  /** Where there is no znode its coming is watched. */
+  /** `getData` sets no watch on a missing znode, so `exists` does that. */
   private async read(how: ReadOptions): Promise<Stored> {
     for (;;) {
       const now = await this.stored(how);
@@ -176,9 +173,7 @@ export class SharedValue<T> extends AtomicValue<T> {
   }
 }
 
-/**
- * A whole number that follows. Curator has it under the same name; kazoo's Counter can change it.
- */
+/** A shared integer: Curator's SharedCount. kazoo's Counter can also change it. */
 export class SharedCount extends SharedValue<number> {
   constructor(zk: Client, path: string, initial = 0, options?: SharedValueOptions) {
     super(zk, path, NUMBERS.int, numberArgument('SharedCount', 'initial', initial), options);

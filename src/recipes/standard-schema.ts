@@ -1,6 +1,6 @@
 /**
- * What validators have in common (https://standardschema.dev): zod, valibot, arktype and others
- * implement it, and whoever takes it needs none of them.
+ * The interface that zod, valibot, arktype and other validators share (https://standardschema.dev).
+ * Accepting it avoids a dependency on any of them.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {

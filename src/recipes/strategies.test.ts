@@ -26,7 +26,7 @@ function instances(count: number): ServiceInstance<number>[] {
   }));
 }
 
-/** How many requests each of them gets, of which none ever ends. */
+/** The number of requests that each instance gets, if no request ever finishes. */
 function shares(strategy: Strategy<number>, count: number): number[] {
   const all = instances(count);
   const loads = new Map(all.map(({ id }) => [id, 0]));
@@ -43,14 +43,14 @@ function spread(counts: readonly number[]): number {
 }
 
 describe('strategies', () => {
-  it('spread requests evenly, each in its way', () => {
+  it('spread requests evenly', () => {
     expect(shares(roundRobin(), 4)).toEqual([3_000, 3_000, 3_000, 3_000]);
     expect(spread(shares(atRandom(), 4))).toBeLessThan(300);
     expect(spread(shares(sticky(), 4))).toBeLessThan(300);
     expect(spread(shares(leastLoaded(), 4))).toBeLessThan(10);
   });
 
-  it('know what to do with one instance', () => {
+  it('handle a single instance', () => {
     for (const strategy of [roundRobin, atRandom, sticky, leastLoaded]) {
       expect(shares(strategy(), 1)).toEqual([REQUESTS]);
     }
@@ -62,7 +62,7 @@ describe('strategies', () => {
     ).toEqual([REQUESTS]);
   });
 
-  it('give by weight, and nothing to who has none', () => {
+  it('weighted: picks in proportion to weight, and never weight 0', () => {
     const [none, one, two] = shares(
       weighted(({ payload }) => payload),
       3,
@@ -79,7 +79,7 @@ describe('strategies', () => {
     ).toBeLessThan(400);
   });
 
-  it('sticky: only the keys of an instance that goes find another one', () => {
+  it('sticky: moves only the keys of an instance that leaves', () => {
     const all = instances(10);
     const strategy = sticky<number>();
     const prng = new Prng(1);

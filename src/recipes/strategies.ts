@@ -2,17 +2,17 @@ import type { Prng } from '../base/prng.ts';
 import { sipHash32 } from '../base/siphash.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
-/** What a strategy may go by. */
+/** The inputs of a strategy. */
 export interface Choice {
-  /** Random numbers of the client's own. */
+  /** A generator seeded from the client. */
   readonly prng: Prng;
-  /** Of the request: those with the same key go to the same instance, if the strategy heeds it. */
+  /** The request's key, for strategies that send equal keys to the same instance. */
   readonly key: string;
-  /** How many requests of this process an instance has not answered yet. */
+  /** The number of this process's requests in flight to an instance. */
   loadOf(instance: ServiceInstance): number;
 }
 
-/** Chooses one of the instances, of which there is one at least. */
+/** Picks one of the instances. The list is never empty. */
 export type Strategy<P = unknown> = (
   instances: readonly ServiceInstance<P>[],
   choice: Choice,
@@ -23,11 +23,11 @@ type WeightOf<P> = (instance: ServiceInstance<P>) => number | string | undefined
 
 const DEFAULT_WEIGHT = 1;
 
-/** One after the other. */
+/** Picks each instance in turn. */
 export function roundRobin<P>(): Strategy<P> {
   let turn = -1;
   return (instances, { prng }) => {
-    // Processes that start together don't all begin with the same one.
+    // A random start keeps processes that start together from all picking the same instance.
     turn = turn < 0 ? prng.below(instances.length) : turn + 1;
     return instances[turn % instances.length] as Chosen<P>;
   };
@@ -38,8 +38,8 @@ export function atRandom<P>(): Strategy<P> {
 }
 
 /**
- * At random, one of weight 3 three times as often as one of weight 1. An instance without a
- * valid weight has weight 1. Weight 0 gets no requests unless all instances have it.
+ * Picks at random, in proportion to the weights. An instance without a valid weight has weight 1.
+ * Weight 0 gets no requests unless all instances have it.
  */
 export function weighted<P>(weightOf: WeightOf<P>): Strategy<P> {
   if (typeof weightOf !== 'function')
@@ -69,7 +69,7 @@ function validWeight<P>(instance: ServiceInstance<P>, weightOf: WeightOf<P>): nu
   }
 }
 
-/** Of two that are drawn at random, the one with fewer requests under way. */
+/** Of two random instances, picks the one with fewer requests in flight. */
 export function leastLoaded<P>(): Strategy<P> {
   return (instances, { prng, loadOf }) => {
     const first = prng.below(instances.length);
@@ -80,8 +80,8 @@ export function leastLoaded<P>(): Strategy<P> {
 }
 
 /**
- * The same key leads to the same instance, whichever process asks. When one goes, its keys spread
- * over the others, and no other key moves (rendezvous hashing, by Thaler and Ravishankar).
+ * Picks the same instance for the same key, in every process. When an instance leaves, only its
+ * keys move (rendezvous hashing, by Thaler and Ravishankar).
  */
 export function sticky<P>(): Strategy<P> {
   return (instances, { key }) => {

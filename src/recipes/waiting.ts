@@ -10,12 +10,12 @@ import type { ReadOptions } from '../client/operations.ts';
 import { unlessAborted } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
 
-/** For calls whose time is limited by the signal that they get, or not at all. */
+/** For calls that only their signal limits, if anything does. */
 export const UNLIMITED: { readonly timeoutMs: number } = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /**
- * Asks again where connections broke before the answer. For what may be done twice only: reads, and
- * writes that find on the second time that they are done. Each attempt waits for a connection.
+ * Retries after connection loss; each attempt waits for a connection. Use it only for reads, and
+ * for writes whose retry detects that they have been applied.
  */
 export async function persistently<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
@@ -27,7 +27,7 @@ export async function persistently<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
-/** As {@link persistently}, over the end of sessions too: for what has nothing to do with them. */
+/** Like {@link persistently}, but also retries in a new session. For calls tied to no session. */
 export async function acrossSessions<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -45,15 +45,15 @@ const PASSING: readonly number[] = [
   Err.sessionMoved,
 ];
 
-/** What a server refuses now and may take later: its disk is full, say, or it is too busy. */
+/** Whether a server's refusal is temporary, such as a full disk or throttling. */
 export function isRefusedForNow(error: unknown): error is ZooKeeperError {
   return error instanceof ZooKeeperError && PASSING.includes(error.code);
 }
 
 /**
- * As {@link persistently}, and again after a pause where the server refuses for the time being: for
- * what others wait for. Ends with the session `owner`, by SessionExpiredError; if that is over
- * already, there is one attempt.
+ * Like {@link persistently}, but also retries a temporary refusal after a pause. For writes that
+ * other clients wait for. Throws SessionExpiredError when the session `owner` ends. If that has
+ * already ended, there is one attempt.
  */
 export async function insistently<T>(
   zk: Client,
@@ -76,7 +76,7 @@ export async function insistently<T>(
 
 const PAUSE_MS = 1_000;
 
-/** Before the next attempt at what would fail at once again. The end of the session ends it. */
+/** Waits before a retry. Ends early on session loss, on close, or when the signal fires. */
 export async function pause(zk: Client, signal?: AbortSignal): Promise<void> {
   const over = new AbortController();
   const end = (): void => over.abort();
@@ -101,19 +101,19 @@ export function firstOf(signals: readonly AbortSignal[]): Promise<void> {
   });
 }
 
-/** A question with a watch, of which the watch is told once when the answer has become another. */
+/** A read with a one-shot watch. */
 export interface Question<T> {
   readonly path: string;
-  /** A read of the path, with these options. */
+  /** Reads the path with these options, which carry the watch. */
   readonly ask: (options: ReadOptions) => Promise<T>;
-  /** Something else that may make the answer good: calls back, and returns the way to stop. */
+  /** Subscribes to another reason to read again, and returns a function that unsubscribes. */
   readonly listen?: (wake: () => void) => () => void;
 }
 
 /**
- * Asks. If the answer is good that is all; otherwise waits until it may be another, and returns
- * false: ask again. So too when the session is lost, with which more may have changed than the
- * answer. Leaves no watch behind.
+ * Reads, and returns true if the result is good. Otherwise waits until it may have changed and
+ * returns false, so that the caller reads again. Session loss also ends the wait, because it may
+ * invalidate more than the result. Leaves no watch behind.
  */
 export async function isSo<T>(
   zk: Client,
@@ -145,7 +145,7 @@ export async function isSo<T>(
   }
 }
 
-/** Resolves when a znode has changed or gone, at once if it is not there, or as `isSo` says. */
+/** Resolves when the znode changes, is missing, or the session is lost. */
 export async function changeOf(zk: Client, path: string, signal: AbortSignal): Promise<void> {
   try {
     const ask = (options: ReadOptions): Promise<unknown> => zk.getData(path, options);

@@ -9,12 +9,12 @@ import { parentPath } from './paths.ts';
 
 export type Shown = ReadonlyMap<string, NodeData<string>>;
 
-/** What somebody may have written, as `path data`. */
+/** Every write that may have been applied, as `path data`. */
 export type Written = Set<string>;
 
 const NAMES = ['a', 'b', 'c'];
 
-/** What a listener and a slow reader make of the changes of a cache, and what was wrong. */
+/** Rebuilds a cache from its listener and from a slow iterator, and records violations. */
 export class Witness {
   readonly cache: Cache<'string'>;
   readonly heard: Map<string, NodeData<string>>;
@@ -62,7 +62,7 @@ export class Witness {
     for await (const change of this.cache.changes()) {
       if (this.taken.get(change.key) !== change.before) this.faults.push('a reader missed one');
       apply(this.taken, change);
-      // Now and then it is slow, and gets several changes as one.
+      // Pauses sometimes, so that changes are merged.
       if (this.taken.size % 3 === 0) await pause();
     }
   }
@@ -73,7 +73,7 @@ function apply<V>(map: Map<string, V>, { key, value }: Change<V>): void {
   else map.set(key, value);
 }
 
-/** Creations, changes and deletions all over a small tree, many of which fail. */
+/** Random creates, writes and deletes in a small tree. Many of them fail. */
 export async function burst(
   prng: Prng,
   writers: readonly Client[],
@@ -99,7 +99,7 @@ export async function burst(
   }
 }
 
-/** What a cache should have, read by somebody else. */
+/** The expected content of a cache, read directly from the server. */
 export async function truth(zk: Client, root: string, reach: Reach): Promise<Shown> {
   const tree = await zk.readTree(root, { as: 'string' });
   return new Map([...tree].filter(([path]) => isInReach(path, root, reach)));

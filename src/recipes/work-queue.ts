@@ -18,11 +18,11 @@ import { LockLostError } from './session-guard.ts';
 import { childrenOf, insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
 
 export interface QueueOptions {
-  /** Of all znodes. Default: the client's ACL. */
+  /** The ACL of all the queue's znodes. Default: the client's. */
   readonly acl?: readonly AclEntry[];
   /**
-   * Told of an item that the codec does not take, and that `take` passes over from then on: it
-   * stays in the queue, for somebody who can read it. By default `take` throws, once for each.
+   * Called for an item that cannot be decoded. This consumer then skips it, and it stays in the
+   * queue for one that can. By default `take` throws, once per item.
    */
   readonly onError?: OnNodeError;
 }
@@ -33,9 +33,9 @@ const TAKEN = /^taken-(\d{16}--?\d{10})-/;
 const KEY_DIGITS = 16;
 
 /**
- * What the queues have in common. Items are `items/item-KEY-NUMBER`, lowest first, and who works on
- * one has an ephemeral `items/taken-KEY-NUMBER-ID` beside it. One consumer at a time looks for the
- * next item, behind a lock, so that a new item wakes one consumer only.
+ * The base of all queues. Items are `items/item-KEY-NUMBER`, lowest first. A consumer claims one
+ * with an ephemeral `items/taken-KEY-NUMBER-ID`. Only the holder of the consumer lock, `door`,
+ * looks for the next item, so a new item wakes one consumer.
  */
 export abstract class WorkQueue<T> {
   readonly path: string;
@@ -60,8 +60,8 @@ export abstract class WorkQueue<T> {
   }
 
   /**
-   * Waits for an item and takes it, by default for as long as that takes. It stays in the queue
-   * until it is done; if this process dies before, another gets it.
+   * Waits for an item and claims it, with no default timeout. The item stays in the queue until
+   * `done`, so another consumer gets it if this process crashes.
    */
   take(options: CallOptions = {}): Promise<Job<T>> {
     const late = (): Error => tooLate(this.zk, 'take', this.path, 'no item was available');
@@ -73,13 +73,13 @@ export abstract class WorkQueue<T> {
     });
   }
 
-  /** How many items there are, those under way among them. */
+  /** The number of items, including claimed ones. */
   async size(options?: CallOptions): Promise<number> {
     const names = await childrenOf(this.zk, this.items, options);
     return names.filter((name) => ITEM.test(name)).length;
   }
 
-  /** Items with the lowest key come first, and of those the oldest. */
+  /** Items are ordered by key, then by age. */
   protected async putAt(key: number, data: T, options: CallOptions = {}): Promise<void> {
     const name = `item-${String(key).padStart(KEY_DIGITS, '0')}-`;
     const limits = withOneDeadline(this.zk, options);
@@ -96,12 +96,12 @@ export abstract class WorkQueue<T> {
     }
   }
 
-  /** For how long an item with this key has to wait still. */
+  /** The time until an item with this key is due. */
   protected delayMs(_key: number): number {
     return 0;
   }
 
-  /** Null: the door was lost, the item can't be read, or somebody has done it meanwhile. */
+  /** Null if the consumer lock was lost, or the item is undecodable or already done. */
   private async takeOne(signal: AbortSignal): Promise<Job<T> | null> {
     const door = await awaitTurn(this.zk, this.door, signal);
     try {
@@ -115,7 +115,7 @@ export abstract class WorkQueue<T> {
     }
   }
 
-  /** Null: the session of the door is over. */
+  /** Null if the session that holds the consumer lock has ended. */
   private async nextItem(door: CreatedNode, signal: AbortSignal): Promise<string | null> {
     const { zk, items: path } = this;
     let found: string | null = null;
@@ -141,7 +141,7 @@ export abstract class WorkQueue<T> {
     return found;
   }
 
-  /** Names are given again when the queue was empty for long: those that are gone mean nothing. */
+  /** Forgets deleted items, because names are reused after the empty container is removed. */
   private forget(names: readonly string[]): void {
     for (const name of this.unreadable) if (!names.includes(name)) this.unreadable.delete(name);
   }
@@ -153,7 +153,7 @@ export abstract class WorkQueue<T> {
   ): Promise<Job<T> | null> {
     const { zk } = this;
     const item = childPath(this.items, name);
-    // A name of its own: who has lost the item must not take the claim of the next for its own.
+    // The id keeps a consumer that lost its claim from mistaking the next one's for its own.
     const prefix = `${name.replace('item', 'taken')}-${zk.newId()}-`;
     const creation = createOnce(zk, this.items, prefix, this.options, signal);
     let job: Job<T> | null = null;
@@ -175,7 +175,7 @@ export abstract class WorkQueue<T> {
     }
   }
 
-  /** Null: the codec does not take it. */
+  /** Null if the item cannot be decoded. */
   private decode(name: string, data: Uint8Array): { readonly value: T } | null {
     try {
       return { value: this.codec.decode(data) };
@@ -187,9 +187,9 @@ export abstract class WorkQueue<T> {
   }
 
   /**
-   * Whether we still had the door when the claim was made: then whoever came in next has seen it.
-   * Somebody may have deleted the door, or its session have ended; and in another session we may
-   * have looked for the item on a server that lagged behind.
+   * Whether the claim's session still held the consumer lock after the claim, so that the next
+   * consumer is certain to see it. The lock may have been deleted or have expired, and in a new
+   * session the item may have been read from a lagging server.
    */
   private async isBehind(
     door: CreatedNode,
@@ -229,7 +229,7 @@ function firstFree(
   return name === '' ? null : { name, key: Number(ITEM.exec(name)?.[1]) };
 }
 
-/** An item that you have taken: nobody else has it until it is done, or your session is lost. */
+/** A claimed item. No other consumer gets it unless it is released or the session is lost. */
 export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken'> {
   readonly data: T;
   private readonly zk: Client;
@@ -244,22 +244,22 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
     this.held = held;
   }
 
-  /** Fires when another may take the item. */
+  /** Fires when another consumer may take the item. */
   get signal(): AbortSignal {
     return this.held.signal;
   }
 
-  /** Whether nobody else can have the item for certain, by the clock, at this moment. */
+  /** Whether the claim is certainly held now. Checks the clock. */
   get isHeld(): boolean {
     return this.held.isHeld;
   }
 
-  /** Greater than that of everybody who had the item before; see {@link Holding.fencingToken}. */
+  /** Greater than that of every earlier claim of the item; see {@link Holding.fencingToken}. */
   get fencingToken(): number {
     return this.held.fencingToken;
   }
 
-  /** Removes the item. Throws LockLostError if another may have taken it. */
+  /** Removes the item. Throws LockLostError if another consumer may have taken it. */
   done(options?: CallOptions): Promise<void> {
     const { zk, item, held } = this;
     const removed = held.releaseBy(async () => {
@@ -269,7 +269,7 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
       } catch (error) {
         const isOver = error instanceof NoNodeError || error instanceof SessionExpiredError;
         if (!isOver) throw error;
-        // Of a repeated attempt, or another has been faster: either way it is done.
+        // If the item is gone, our earlier attempt or another consumer has completed it.
         if ((await persistently(() => zk.exists(item, UNLIMITED))) !== null) {
           throw new LockLostError(held.path, 'the session that claimed the item has ended');
         }
@@ -282,7 +282,7 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
     return awaitCleanup(zk, 'done', item, done, options);
   }
 
-  /** Leaves the item to whoever is next; nothing happens if it is done. */
+  /** Makes the item available again. Does nothing after `done`. */
   release(options?: CallOptions): Promise<void> {
     return this.held.release(options);
   }

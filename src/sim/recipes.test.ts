@@ -27,7 +27,7 @@ const CASES = Array.from({ length: RUNS }, (_, i) => {
 
 describe('our client and its recipes in the simulator', () => {
   it.each(CASES)(
-    'keep their promises, and everybody gets its turn: seed %i, %s',
+    'keep their guarantees, and every program makes progress: seed %i, %s',
     async (seed, name) => {
       const exercise = (EXERCISES[name] as (seed: number) => Exercise)(seed);
       const drill = new Drill(seed, exercise);

@@ -12,7 +12,7 @@ import {
 
 const NOT_YET = Number.POSITIVE_INFINITY;
 
-/** Nobody passes while it is set. The first program sets it and takes it away, behind a lock. */
+/** No program passes while the barrier is set. Program 0 sets and removes it under a lock. */
 export function barrier(): Exercise {
   const breaches: string[] = [];
   let setUs = NOT_YET;
@@ -55,29 +55,29 @@ class Visit {
     this.sessionId = this.life.zk.sessionId;
   }
 
-  /** Surely, by its clock. */
+  /** Whether it is certainly inside, by its own clock. */
   get isInside(): boolean {
     const { isAlive, zk } = this.life;
     const isIn = this.enteredUs !== NOT_YET && this.leavesUs === NOT_YET;
     return isIn && isAlive && zk.sessionId === this.sessionId && zk.sessionSafeMs > 0;
   }
 
-  /** Between the ends of `enter` and of `leave`; who died there is inside as long as its session. */
+  /** Between the ends of `enter` and `leave`. A crashed program stays inside until it expires. */
   get isUnderWay(): boolean {
     return this.enteredUs !== NOT_YET && this.leftUs === NOT_YET;
   }
 
-  /** Whoever has died counts until its session is over. */
+  /** A crashed program counts until its session expires. */
   wasThereSince(us: number): boolean {
     return this.leftUs >= us || !this.life.isAlive;
   }
 }
 
-/** All begin together and end together. */
+/** All programs enter together and leave together. */
 export function doubleBarrier(): Exercise {
   const breaches: string[] = [];
   const visits: (Visit | null)[] = Array.from({ length: PROGRAMS }, () => null);
-  /** When each ended its visit before the present one, at the latest. */
+  /** The latest time at which each program's previous visit ended. */
   const thereUntilUs: number[] = Array.from({ length: PROGRAMS }, () => -1);
   const breach = (
     { name, nowUs }: ReplicaInstance,
@@ -94,7 +94,7 @@ export function doubleBarrier(): Exercise {
     const wasThere = (other: Visit | null, i: number): boolean =>
       other?.wasThereSince(sinceUs) === true || (thereUntilUs[i] as number) >= sinceUs;
     const absent = visits.flatMap((other, i) => (wasThere(other, i) ? [] : [`program ${i}`]));
-    // Who comes later joins those that are in, though others of them have left.
+    // A latecomer may join those inside even if others have left.
     if (!visits.some((other) => other?.isUnderWay)) breach(life, 'has entered without', absent);
     own.entered();
     await life.pause(20);
@@ -110,7 +110,7 @@ export function doubleBarrier(): Exercise {
   };
   const begin = (life: ReplicaInstance): Turn => {
     const gate = new DoubleBarrier(life.zk, '/together', PROGRAMS);
-    // The znode of a program that has died counts: who takes its place waits until it has gone.
+    // A crashed program's znode still counts, so its successor waits until that is gone.
     const place = new Mutex(life.zk, `/places/${life.index}`);
     return async () => {
       await place.run(async () => {

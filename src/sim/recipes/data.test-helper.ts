@@ -13,11 +13,11 @@ import { Book } from './holding.test-helper.ts';
 const KEYS = ['a', 'b', 'c'];
 const COUNT = 'count';
 
-/** What is counted by calls of which some are lost: each number is given once. */
+/** Checks increments of which some have an unknown outcome: no result may occur twice. */
 class Tally {
   private readonly breaches: string[];
   private readonly given = new Set<number>();
-  /** Of whoever is killed meanwhile, or loses the answer, the call may have been counted. */
+  /** All calls. One whose program crashed or whose reply was lost may have been applied. */
   private begun = 0;
 
   constructor(breaches: string[]) {
@@ -56,7 +56,7 @@ export function counter(): Exercise {
   return { breaches, begin, end };
 }
 
-/** It ends up the same everywhere, and no change that builds on another is lost. */
+/** All copies converge, and no atomic update is lost. */
 export function sharedMap(): Exercise {
   const breaches: string[] = [];
   const tally = new Tally(breaches);
@@ -92,7 +92,7 @@ export function sharedMap(): Exercise {
   return { breaches, begin, end };
 }
 
-/** Those that are there are known to all, and at most one of them leads. */
+/** All programs see the same members, and at most one member leads. */
 export function cluster(): Exercise {
   const breaches: string[] = [];
   const book = new Book(breaches);

@@ -13,7 +13,7 @@ import type { Victims } from '../victims.ts';
 
 export const PROGRAMS = 4;
 const SAFETY_US = 10_000_000;
-/** A session that nobody keeps alive lasts 4 s at most; then come those in front, one by one. */
+/** An abandoned session lasts at most 4 s, and then the queued programs take turns. */
 const LIVENESS_US = 30_000_000;
 const KILL_CLIENT = 'killClient';
 const KINDS = [
@@ -21,9 +21,9 @@ const KINDS = [
   ...['pauseClient', KILL_CLIENT],
 ];
 
-/** One life of a program that uses a recipe: from its start until it is killed. */
+/** One incarnation of a program that uses a recipe, from its start until it is killed. */
 export class ReplicaInstance {
-  /** Which of the programs it is, the same in each of its lives. */
+  /** The program's number, which is the same in all its incarnations. */
   readonly index: number;
   readonly name: string;
   readonly zk: Client;
@@ -56,19 +56,21 @@ export class ReplicaInstance {
 /** Uses a recipe once. */
 export type Turn = () => Promise<unknown>;
 
-/** A recipe in use by several programs, and what it has promised them. */
+/** A workload that several programs run with one recipe, and checks of its guarantees. */
 export interface Exercise {
-  /** Where it was not kept. */
+  /** The violations found. */
   readonly breaches: string[];
-  /** A program begins its life, in which it takes one turn after the other. */
+  /** Starts an incarnation of a program, which then repeats the returned turn. */
   begin(life: ReplicaInstance): Turn;
-  /** Looks at what is left, when all is well again and every program has done its last turn. */
+  /**
+   * Checks the final state, after the faults have ended and every program has finished its turn.
+   */
   end?(lives: readonly ReplicaInstance[]): Promise<void>;
 }
 
 const LOSSES = [ConnectionLossError, SessionExpiredError, OperationTimeoutError, LockLostError];
 
-/** Null: a connection, a session or a deadline ended it, and it may have taken place or not. */
+/** Returns null after a lost connection, session or lock, or a timeout: the outcome is unknown. */
 export async function unlessLost<T>(call: Promise<T>): Promise<T | null> {
   try {
     return await call;
@@ -78,7 +80,7 @@ export async function unlessLost<T>(call: Promise<T>): Promise<T | null> {
   }
 }
 
-/** Asks again for ten seconds, as what follows data needs a moment; returns the last answer. */
+/** Polls `faults` for up to ten seconds, because local copies lag. Returns the last result. */
 export async function settled(life: ReplicaInstance, faults: () => string[]): Promise<string[]> {
   const untilUs = life.nowUs + 10_000_000;
   while (faults().length > 0 && life.nowUs < untilUs) await life.pause(50);
@@ -86,8 +88,9 @@ export async function settled(life: ReplicaInstance, faults: () => string[]): Pr
 }
 
 /**
- * Our own client and its recipes on the fake network, with real servers. Servers and programs are
- * killed, stopped and cut off; then all is well, and everybody has to get its turn.
+ * Runs the real client and recipes against real servers on the simulated network. Servers and
+ * programs are killed, paused and partitioned. After the faults end, every program must make
+ * progress.
  */
 export class Drill {
   readonly errors: unknown[] = [];
@@ -177,7 +180,7 @@ export class Drill {
     };
   }
 
-  /** One program dies, or all do at once, and are started again. */
+  /** Kills and restarts one program, or all at once. */
   private killSome(prng: Prng): () => void {
     const one = prng.below(PROGRAMS);
     const all = prng.chance(0.3);

@@ -12,7 +12,7 @@ import { type Exercise, type ReplicaInstance, type Turn, unlessLost } from './dr
 
 type Held = Pick<Holding, 'isHeld' | 'fencingToken'>;
 
-/** Who has been sure to hold something. Tokens grow, so it is another's once a greater one is. */
+/** Checks that no holder claims `isHeld` after one with a greater token has. */
 export class Book {
   private readonly breaches: string[];
   private greatest = 0;
@@ -34,7 +34,7 @@ export class Book {
   }
 }
 
-/** One holds and one leads at a time. */
+/** A mutex has one holder at a time, and a latch one leader. */
 export function locks(): Exercise {
   const breaches: string[] = [];
   const [held, led] = [new Book(breaches), new Book(breaches)];
@@ -103,13 +103,13 @@ export function readWriteLock(): Exercise {
 
 interface Item {
   readonly id: string;
-  /** By the wall clock; nobody gets it before. */
+  /** The wall time before which the item must not be delivered. */
   readonly dueMs: number;
 }
 
 type Put = (id: string) => Promise<void>;
 
-/** One of the queues, and the way to put something into it. */
+/** Opens one kind of queue, with a function that adds an item to it. */
 type OpenQueue = (life: ReplicaInstance) => { readonly queue: WorkQueue<Item>; readonly put: Put };
 
 const inOrder: OpenQueue = ({ zk }) => {
@@ -133,12 +133,12 @@ const delayed: OpenQueue = ({ zk, prng }) => {
 
 const QUEUES = [inOrder, byPriority, delayed];
 
-/** Every item is taken at least once, by one at a time, and by nobody when it is done. */
+/** Every item is delivered at least once, to one consumer at a time, and never after `done`. */
 export function queue(seed: number): Exercise {
   const open = QUEUES[seed % QUEUES.length] as OpenQueue;
   const breaches: string[] = [];
   const books = new Map<string, Book>();
-  /** Surely there: `put` has said so. */
+  /** The items whose `put` succeeded. */
   const there = new Set<string>();
   const taken = new Set<string>();
   const done = new Set<string>();
@@ -162,7 +162,7 @@ export function queue(seed: number): Exercise {
   const begin = (life: ReplicaInstance): Turn => {
     const { queue: from, put } = open(life);
     return async () => {
-      // There are as many as want one, so that nobody waits for what does not come.
+      // Every consumer produces an item first, so none waits forever.
       while (!(await produce(life, put)));
       await consume(life, from);
     };
