@@ -6,7 +6,7 @@ import { realTime } from './world.ts';
 const { setTimeout, clearTimeout, setInterval, clearInterval, wallMs } = realTime;
 export const setImmediate: typeof globalThis.setImmediate = realTime.setImmediate;
 export const monotonicMs: () => number = realTime.monotonicMs;
-/** Node.js fires a timer for a longer time at once. No test sees the end of this one. */
+/** Node.js fires a timer with a longer delay at once. No test runs this long. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** The clock of one program. None of its timers keeps the process alive. */
@@ -37,7 +37,7 @@ export class ProgramClock implements Clock {
       isWaiting = false;
       if (!isStopped) task();
     };
-    // As with SIGSTOP: after a pause it runs once, not once for each time that was missed.
+    // As after SIGSTOP, the task runs once after a pause, not once per missed period.
     const timer = setInterval(
       () => {
         if (isWaiting) return;
@@ -75,7 +75,7 @@ export class ProgramClock implements Clock {
 
 const KEEP_ALIVE_MS = 60_000;
 
-/** Timers and sockets of servers keep no process alive, but whoever waits for one does. */
+/** Keeps the process alive until the promise settles. The servers' timers and sockets do not. */
 export async function awaited<T>(promise: Promise<T>): Promise<T> {
   const timer = setInterval(() => {}, KEEP_ALIVE_MS);
   try {

@@ -4,8 +4,8 @@ import type { Program } from './program.ts';
 type WriteDone = (error: Error | null, written: number) => void;
 
 /**
- * A disk as one program has it. When that is killed it hears of nothing any more, and as the kernel
- * would, this closes its files and gives its directories free, once nothing is under way.
+ * One program's view of a disk. After a kill the program gets no more completions. Like the kernel,
+ * this then closes its files and releases its directory locks, once no I/O is in flight.
  */
 export class ProgramDisk implements Disk {
   private readonly inner: Disk;
@@ -19,7 +19,7 @@ export class ProgramDisk implements Disk {
     this.program = program;
   }
 
-  /** After the end of the program: resolves when another one may use the directories. */
+  /** After a kill, resolves when another program may use the directories. */
   async released(): Promise<void> {
     if (this.underWay > 0) {
       await new Promise<void>((resolve) => {
@@ -86,7 +86,9 @@ export class ProgramDisk implements Disk {
     });
   }
 
-  /** Notes what the program holds, before it hears that it does. */
+  /**
+   * Records a file or lock before the program receives it, so that a kill in between releases it.
+   */
   private async holding<T>(
     taking: Promise<T>,
     free: (value: T) => Promise<void>,

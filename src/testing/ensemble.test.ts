@@ -15,7 +15,7 @@ async function client(connectString: string) {
 }
 
 describe('an ensemble for tests', () => {
-  it('goes on when its leader is killed, and takes it back', async () => {
+  it('fails over when its leader is killed, and the old leader rejoins', async () => {
     const ensemble = await start();
     const dead = await ensemble.kill('leader');
     const alive = ensemble.ids.filter((id) => id !== dead);
@@ -28,7 +28,7 @@ describe('an ensemble for tests', () => {
     expect((await back.getData('/a', { as: 'string' })).data).toBe('b');
   });
 
-  it('elects another leader when one is paused, which follows when it goes on', async () => {
+  it('elects another leader when one is paused, which rejoins on resume', async () => {
     const ensemble = await start();
     const paused = await ensemble.pause('leader');
     const next = await ensemble.leader();
@@ -41,7 +41,7 @@ describe('an ensemble for tests', () => {
     expect(await old.exists('/a')).not.toBe(null);
   });
 
-  it('writes on the side of the majority only, until the partition heals', async () => {
+  it('accepts writes only in the majority, until the partition heals', async () => {
     const ensemble = await start();
     const cutOff = await ensemble.leader();
     const others = ensemble.ids.filter((id) => id !== cutOff);
@@ -60,7 +60,7 @@ describe('an ensemble for tests', () => {
     expect(await lonely.exists('/a')).not.toBe(null);
   });
 
-  it('expires a session on all servers before it says so', async () => {
+  it('resolves expire only when all servers have applied it', async () => {
     const ensemble = await start();
     const zk = await client(ensemble.connectString);
     const all = await Promise.all(ensemble.ids.map((id) => ensemble.connectStringOf(id)));
@@ -74,7 +74,7 @@ describe('an ensemble for tests', () => {
     }
   });
 
-  it('does not mind others in the same process', async () => {
+  it('is independent of other ensembles in the same process', async () => {
     const ensembles = await Promise.all([start(2), start(3), start(5)]);
     const clients = await Promise.all(ensembles.map((one) => client(one.connectString)));
     await Promise.all(clients.map((zk, i) => zk.create('/who', String(i))));
@@ -85,7 +85,7 @@ describe('an ensemble for tests', () => {
     expect(await Promise.all(data)).toEqual(['0', '1', '2']);
   });
 
-  it('tells clients who is there, as ZooKeeper does', async () => {
+  it('lists its client ports in /zookeeper/config', async () => {
     const ensemble = await start();
     const zk = await client(ensemble.connectString);
     const { data } = await zk.getConfig();
@@ -93,7 +93,7 @@ describe('an ensemble for tests', () => {
     expect(ports.join(',')).toBe(ensemble.connectString);
   });
 
-  it('says at once that nobody can lead', async () => {
+  it('fails at once without a quorum, and rejects invalid ids and sizes', async () => {
     const ensemble = await start();
     await ensemble.kill(1);
     await ensemble.kill(2);
@@ -103,7 +103,7 @@ describe('an ensemble for tests', () => {
     await expect(startEnsemble(1)).rejects.toThrow(RangeError);
   });
 
-  it('restarts one after the other when all were killed, or a server that is cut off', async () => {
+  it('restarts servers without a quorum, after a full kill or during a partition', async () => {
     const ensemble = await start();
     const zk = await client(ensemble.connectString);
     await zk.create('/a');
@@ -114,7 +114,7 @@ describe('an ensemble for tests', () => {
     expect(await ensemble.restart(1)).toBe(1);
   });
 
-  it('keeps everything when all are killed at once', async () => {
+  it('keeps its data when all servers are killed at once', async () => {
     const ensemble = await start(3, { data: 'directory' });
     const zk = await client(ensemble.connectString);
     await zk.create('/a', 'kept');

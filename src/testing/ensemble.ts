@@ -8,14 +8,14 @@ import { expire } from './server.ts';
 import { eventually } from './waiting.ts';
 import { world } from './world.ts';
 
-/** One of the ensemble by its number, from 1 on, or whoever leads. */
+/** A server's id, counted from 1, or the current leader. */
 export type Which = number | 'leader';
 
-/** In the server lines, and nowhere else: see `Exchange`. */
+/** Quorum ports exist only in the server lines; see `Exchange`. */
 const FIRST_PORT = 2_888;
 const SIZE_MAX = 9;
 
-/** Starts servers that form one ensemble, in this process; resolves once somebody leads. */
+/** Starts an ensemble in this process, and resolves when it has a leader. */
 export async function startEnsemble(size = 3, options: TestOptions = {}): Promise<TestEnsemble> {
   return awaited(TestEnsemble.start(Number(size), checkTestOptions('startEnsemble', options)));
 }
@@ -51,29 +51,29 @@ export class TestEnsemble {
     return ensemble;
   }
 
-  /** All servers, for `connect` and for every other client of ZooKeeper. */
+  /** The addresses of all servers, for any ZooKeeper client. */
   get connectString(): string {
     return this.members.map(({ port }) => `127.0.0.1:${port}`).join(',');
   }
 
-  /** The numbers of the servers. */
+  /** The server ids. */
   get ids(): readonly number[] {
     return this.members.map(({ id }) => id);
   }
 
-  /** One server alone, for a client that is to have no other. */
+  /** The address of one server, for a client that must use no other. */
   async connectStringOf(which: Which): Promise<string> {
     return `127.0.0.1:${(await this.find(which)).port}`;
   }
 
-  /** Who leads, once a majority agrees. */
+  /** The leader's id, once a majority agrees on it. */
   async leader(): Promise<number> {
     return (await awaited(this.leading())).id;
   }
 
   /**
-   * Ends a server as SIGKILL would, and its connections with it; resolves with its number. What it
-   * had not synced is gone.
+   * Kills a server as SIGKILL would, and returns its id. Its connections close, and data that it
+   * had not synced is lost.
    */
   async kill(which: Which): Promise<number> {
     const member = await this.find(which);
@@ -82,8 +82,8 @@ export class TestEnsemble {
   }
 
   /**
-   * Starts a server again with what it had stored, after killing it if it runs. Resolves once it
-   * serves clients; if too few run for a leader, or it is cut off from them, once it has started.
+   * Restarts a server with its stored data, and kills it first if it is running. Resolves when it
+   * serves clients or, if it cannot reach a quorum, when it has started.
    */
   async restart(which: Which): Promise<number> {
     const member = await this.find(which);
@@ -91,7 +91,9 @@ export class TestEnsemble {
     return member.id;
   }
 
-  /** Stops a server as SIGSTOP would: it answers nothing until `resume`, and its clock goes on. */
+  /**
+   * Pauses a server like SIGSTOP: it answers nothing until `resume`, and its clock keeps running.
+   */
   async pause(which: Which): Promise<number> {
     const member = await this.find(which);
     member.pause();
@@ -103,8 +105,8 @@ export class TestEnsemble {
   }
 
   /**
-   * Cuts the ways between servers: those of one group reach each other, and nobody else. Clients
-   * reach everyone. `partition([1], [2, 3])`
+   * Partitions the servers, so that each reaches only its own group: `partition([1], [2, 3])`.
+   * Clients still reach all servers.
    */
   partition(...groups: readonly (readonly number[])[]): void {
     for (const id of groups.flat()) this.member(id);
@@ -122,8 +124,8 @@ export class TestEnsemble {
   }
 
   /**
-   * Ends a session, with its ephemerals, as if its client had been silent for too long; resolves
-   * once all servers that can be reached know, and the client, if it is given.
+   * Expires a session and deletes its ephemerals. Resolves when all reachable servers have applied
+   * that, and the client, if one is given, has noticed.
    */
   async expire(session: SessionOwner): Promise<void> {
     await awaited(
@@ -131,7 +133,7 @@ export class TestEnsemble {
     );
   }
 
-  /** Ends all servers and removes their data. */
+  /** Stops all servers and removes their data. */
   async close(): Promise<void> {
     this.heal();
     const removed = this.members.map((member) => member.remove());
@@ -168,7 +170,7 @@ export class TestEnsemble {
     );
   }
 
-  /** Enough servers can hear each other to have a leader, and this one is among them. */
+  /** Whether this server is running and can reach a quorum. */
   private isOfMajority(member: Member): boolean {
     const reached = this.able.filter(({ id }) => this.exchange.reaches(member.id, id));
     return reached.includes(member) && reached.length >= this.majority;

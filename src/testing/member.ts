@@ -8,7 +8,7 @@ import type { Store } from './storage.ts';
 import { type Log, loggerTo, world } from './world.ts';
 
 export interface MemberOptions {
-  /** As its server line has it; 1 for a server alone. */
+  /** The server id; 1 for a standalone server. */
   readonly id: number;
   readonly config: ServerConfig;
   readonly store: Store;
@@ -16,21 +16,21 @@ export interface MemberOptions {
   readonly log: Log | undefined;
 }
 
-/** One server and its disk, on which one program after the other serves. */
+/** One server and its disk. Each start runs a new program on that disk. */
 export class Member {
   readonly id: number;
-  /** For clients; the same over all restarts. */
+  /** The client port, which stays the same across restarts. */
   port: number;
   isPaused = false;
   /** The last entry that it has applied. */
   appliedSlot = 0;
-  /** Who leads, as far as it knows. */
+  /** The leader that it knows of. */
   leaderId: number | null = null;
   private readonly options: MemberOptions;
   private program: Program | null = null;
   private server: RunningServer | null = null;
   private failure: Error | null = null;
-  /** The programs before have left the disk and the port. */
+  /** Resolves when earlier programs have released the disk and the port. */
   private cleared: Promise<void> = Promise.resolve();
 
   constructor(options: MemberOptions) {
@@ -48,8 +48,8 @@ export class Member {
   }
 
   /**
-   * Starts on what its disk has, after killing it if it runs; `serving` tells when it answers.
-   * Resolves as well if it is killed meanwhile.
+   * Starts from the disk's data, after a kill if it is running. Also resolves if it is killed
+   * meanwhile. `serving` resolves when it answers clients.
    */
   async start(): Promise<void> {
     if (this.isRunning) this.end();
@@ -89,7 +89,7 @@ export class Member {
     await this.server?.serving();
   }
 
-  /** As by SIGKILL. */
+  /** Like SIGKILL. */
   async kill(): Promise<void> {
     if (!this.isRunning) throw new Error(`server ${this.id} is stopped: restart it first`);
     this.end();
@@ -115,7 +115,7 @@ export class Member {
     return this.server?.expireSession(high, low) ?? 'notLeading';
   }
 
-  /** Ends it and its data. Throws if it had ended by itself, which no test can have wanted. */
+  /** Stops the server and removes its data. Throws if it had failed by itself. */
   async remove(): Promise<void> {
     if (this.isRunning) this.end();
     await this.cleared;

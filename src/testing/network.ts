@@ -13,26 +13,26 @@ import { ProgramStream } from './stream.ts';
 
 type Accept = (stream: Stream) => StreamHandler | null;
 
-/** A port for clients that is open before its server is, so that nobody else gets it. */
+/** A client port that is bound before its server starts, so that no other process takes it. */
 interface Reserved {
   accept: Accept;
   readonly listener: Listener;
 }
 
 /**
- * Below those that systems give to outgoing connections. A client that dials a server that is down
- * could be given the very port that it dials, and be connected to itself.
+ * Below the range of ephemeral ports. Otherwise a client that dials a stopped server could get that
+ * same port as its source, and connect to itself.
  */
 const FIRST_PORT = 12_000;
 const PORT_COUNT = 20_000;
-/** Somebody else may have tried the port of a server that is down, to find a free one. */
+/** Another process that searches for a free port may briefly hold that of a stopped server. */
 const PORT_PATIENCE_MS = 5_000;
 const PORT_EVERY_MS = 20;
 
 /**
- * Where the servers of one ensemble find each other. The ports of their server lines are numbers of
- * this table only: behind each is a free port of the machine, so that any number of ensembles have
- * the same lines and nobody takes a port that another one was about to use.
+ * Connects the servers of one ensemble. The quorum ports in their server lines exist only in this
+ * table, which maps each to a free real port. So all ensembles can have the same lines, and none
+ * takes a port that another was about to use.
  */
 export class Exchange {
   readonly clients: ClientGate = new ClientGate();
@@ -41,7 +41,7 @@ export class Exchange {
   private readonly ways = new Map<string, Valve>();
   private readonly reserved = new Map<number, Reserved>();
 
-  /** Finds a free port for clients of a server that is about to start. */
+  /** Binds a free client port for a server that is about to start. */
   async reserve(inner: Network): Promise<number> {
     const port = FIRST_PORT + Math.floor(Math.random() * PORT_COUNT);
     const options = { host: '127.0.0.1', port, backlog: undefined };
@@ -56,7 +56,7 @@ export class Exchange {
     }
   }
 
-  /** Gives back what nobody has taken. */
+  /** Releases the reserved ports that no server has taken. */
   async close(): Promise<void> {
     const left = [...this.reserved.values()];
     this.reserved.clear();
@@ -71,7 +71,7 @@ export class Exchange {
     return one?.listener;
   }
 
-  /** `port` of the server lines is member `id`'s. */
+  /** Records that the quorum port `port` belongs to server `id`. */
   assign(port: number, id: number): void {
     this.owners.set(port, id);
   }
@@ -92,12 +92,12 @@ export class Exchange {
     return this.ports.get(port);
   }
 
-  /** The way between a member and the owner of a port, the same for both directions. */
+  /** The link between a server and the owner of a port, shared by both directions. */
   wayTo(from: number, port: number): Valve {
     return this.way(from, this.owners.get(port) ?? from);
   }
 
-  /** Members reach each other within a group only; who is in none reaches nobody. */
+  /** Partitions the servers into groups. A server in no group is isolated. */
   split(ids: readonly number[], groups: readonly (readonly number[])[]): void {
     for (const a of ids) {
       for (const b of ids.filter((id) => id > a)) {
@@ -125,7 +125,7 @@ export class Exchange {
   }
 }
 
-/** What one program has of the network: real sockets, behind its own pauses and others' cuts. */
+/** One program's view of the network: real sockets, subject to its pauses and to partitions. */
 export class ProgramNetwork implements Network {
   /** By port. A starting server tries a busy port several times; the attempts share one wait. */
   private readonly bindDeadlines = new Map<number, number>();
@@ -148,7 +148,7 @@ export class ProgramNetwork implements Network {
       const stream = isOurs
         ? new ProgramStream(socket, program)
         : exchange.clients.wrap(socket, program);
-      // While the program is paused the kernel accepts for it.
+      // The kernel accepts connections even while the program is paused.
       program.run(() => {
         const handler = accept(stream);
         if (handler === null) stream.destroy();
@@ -202,7 +202,7 @@ export class ProgramNetwork implements Network {
       };
       giveUp = inner.connect({ ...peer, port }, accepted, fail);
     };
-    // Packets to whom a partition has cut off are lost, and sent again until it heals.
+    // Across a partition the dial waits until it heals, as with TCP retransmission.
     way.run(dial);
     return () => {
       isWanted = false;

@@ -7,13 +7,13 @@ import type { Log } from './world.ts';
 
 export interface TestOptions {
   /**
-   * Keys of `zoo.cfg`. Times are shorter than usual unless they are set here: sessions may time out
-   * after 400 ms, and what `container` and TTL nodes leave behind goes within a second.
+   * Keys of `zoo.cfg`. The default timings are shorter than in production: sessions may time out
+   * after 400 ms, and empty containers and expired TTL znodes are deleted within a second.
    */
   readonly config?: Omit<ServerKeys, 'dataDir' | 'dataLogDir'>;
-  /** `directory`: a temporary one, with real files. Default: `memory`. */
+  /** `directory` uses real files in a temporary directory. Default: `memory`. */
   readonly data?: 'memory' | 'directory';
-  /** Gets what the servers have to say, line by line. Default: nobody does. */
+  /** Receives the servers' log lines. By default they are discarded. */
   readonly log?: Log;
 }
 
@@ -32,7 +32,7 @@ const USUAL: ServerKeys = {
 
 const MEMORY_BYTES = 4_294_967_296;
 
-/** `lines` say where it listens, and `myid` who it is among others. */
+/** `lines` are its ports or server lines, and `myid` is the content of the myid file. */
 export function configOf(
   { config = {} }: TestOptions,
   dataDir: string,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Program, Valve } from './program.ts';
 
 describe('a valve', () => {
-  it('keeps the order of what comes while it is shut, and while that is let go', () => {
+  it('runs tasks in order, also those that arrive while it drains', () => {
     const valve = new Valve();
     const done: string[] = [];
     valve.shut();
@@ -16,7 +16,7 @@ describe('a valve', () => {
     expect(done).toEqual(['first', 'second', 'third']);
   });
 
-  it('goes on behind a task that throws, and shuts again in the middle', () => {
+  it('continues after a task that throws, and can be shut while it drains', () => {
     const valve = new Valve();
     const done: string[] = [];
     valve.shut();
@@ -34,7 +34,7 @@ describe('a valve', () => {
 });
 
 describe('a program', () => {
-  it('hears nothing any more once it is killed, not even what has waited', async () => {
+  it('runs no task after a kill, not even a queued one', async () => {
     const program = new Program();
     const done: string[] = [];
     program.pause();

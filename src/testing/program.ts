@@ -1,6 +1,6 @@
 /**
- * Holds back what comes while it is shut, and lets it go on in its order. Nothing overtakes: what
- * comes while others still wait waits behind them.
+ * Queues tasks while it is shut, and runs them in order when it opens. A new task never overtakes a
+ * queued one.
  */
 export class Valve {
   private isShut = false;
@@ -24,7 +24,7 @@ export class Valve {
     this.isShut = false;
     while (!this.isShut && this.waiting.length > 0) {
       try {
-        // It stays in the line while it runs, so that nothing overtakes those behind it.
+        // The task stays queued while it runs, so that the tasks it submits queue after the others.
         this.waiting[0]?.();
       } finally {
         this.waiting.shift();
@@ -38,9 +38,9 @@ export class Valve {
 }
 
 /**
- * A server as a program of its own, though it shares the process with others: all that reaches it
- * comes by `run`. So it can be stopped, as by SIGSTOP, while its clock goes on and what comes waits
- * as in the kernel; and killed, as by SIGKILL, after which it hears and does nothing any more.
+ * A simulated process for one server. Every event reaches it through `run`. It can be paused as
+ * by SIGSTOP, while its clock runs and events queue up, or killed as by SIGKILL, after which none
+ * of its code runs.
  */
 export class Program {
   private readonly inbox = new Valve();
@@ -56,7 +56,7 @@ export class Program {
     return this.inbox.isFree;
   }
 
-  /** For `setImmediate` and others that hand over an argument: no closure for each. */
+  /** A bound function, so that `setImmediate(run, task)` needs no closure. */
   readonly run = (task: () => void): void => {
     if (!this.isDead) this.inbox.run(task);
   };
@@ -69,7 +69,7 @@ export class Program {
     this.inbox.open();
   }
 
-  /** What the kernel does when the program dies; the result says that it need not any more. */
+  /** Registers cleanup that the kernel would do on a kill. Returns a function that cancels it. */
   atEnd(ending: () => Promise<void> | void): () => void {
     this.endings.add(ending);
     return () => void this.endings.delete(ending);

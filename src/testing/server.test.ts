@@ -21,7 +21,7 @@ async function client(server: TestServer, sessionTimeoutMs = 10_000) {
 }
 
 describe.each(['memory', 'directory'] as const)('a server for tests, data in %s', (data) => {
-  it('keeps what was acknowledged when it is killed, and its port', async () => {
+  it('keeps acknowledged writes and its port across a kill', async () => {
     const server = await start({ data });
     const zk = await client(server);
     const { port } = server;
@@ -33,7 +33,7 @@ describe.each(['memory', 'directory'] as const)('a server for tests, data in %s'
     expect((await zk.getData('/a', { as: 'string' })).data).toBe('kept');
   });
 
-  it('can be restarted while it runs, again and again', async () => {
+  it('can be restarted repeatedly while it runs', async () => {
     const server = await start({ data });
     const zk = await client(server);
     await zk.create('/n', '0');
@@ -47,7 +47,7 @@ describe.each(['memory', 'directory'] as const)('a server for tests, data in %s'
 });
 
 describe('a server for tests', () => {
-  it('answers nothing while it is paused, and what was asked after that', async () => {
+  it('answers nothing while paused, and answers queued requests on resume', async () => {
     const server = await start();
     const zk = await client(server);
     server.pause();
@@ -58,7 +58,7 @@ describe('a server for tests', () => {
     expect((await answer)?.numChildren).toBe(1);
   });
 
-  it('expires a session: its ephemerals go, and its client hears of it', async () => {
+  it('expires a session, deletes its ephemerals and notifies its client', async () => {
     const server = await start();
     const [zk, other] = [await client(server), await client(server)];
     await zk.create('/e', '', { mode: 'ephemeral' });
@@ -70,7 +70,7 @@ describe('a server for tests', () => {
     await expect(server.expire(12_345n)).rejects.toThrow('session 0x3039 does not exist');
   });
 
-  it('lets sessions of a client that is gone expire soon', async () => {
+  it('grants a 400 ms session timeout, and deletes ephemerals on close', async () => {
     const server = await start();
     const [gone, other] = [await client(server, 400), await client(server)];
     await gone.create('/e', '', { mode: 'ephemeral' });
@@ -79,7 +79,7 @@ describe('a server for tests', () => {
     expect(await other.exists('/e')).toBe(null);
   });
 
-  it('does not notice that the timers of the test are fake', async () => {
+  it("ignores the test's fake timers", async () => {
     vi.useFakeTimers({ now: 0 });
     onTestFinished(() => void vi.useRealTimers());
     const server = await start();
@@ -87,7 +87,7 @@ describe('a server for tests', () => {
     expect((await zk.createWithStat('/a')).stat.ctime).toBeGreaterThan(1_700_000_000_000);
   });
 
-  it('takes the keys of zoo.cfg, and says which it does not know', async () => {
+  it('accepts the keys of zoo.cfg, and rejects unknown keys and invalid values', async () => {
     const server = await start({ config: { 'jute.maxbuffer': 2_000 } });
     const zk = await client(server);
     await expect(zk.create('/a', 'x'.repeat(3_000))).rejects.toThrow();
@@ -96,13 +96,13 @@ describe('a server for tests', () => {
     await expect(startServer({ config: { tickTime: -5 } })).rejects.toThrow('options: tickTime');
   });
 
-  it('says nothing unless it is asked to', async () => {
+  it('passes its log lines to the log option', async () => {
     const lines: string[] = [];
     await start({ log: (line) => lines.push(line) });
     expect(lines.join('\n')).toMatch(/^server 1: info: recovered snapshotSlot=0/);
   });
 
-  it('says what is wrong when it is told what can not be', async () => {
+  it('rejects kill and pause while it is stopped', async () => {
     const server = await start();
     await server.kill();
     await expect(server.kill()).rejects.toThrow('server 1 is stopped: restart it first');
@@ -110,7 +110,7 @@ describe('a server for tests', () => {
   });
 
   it.each(['memory', 'directory'] as const)(
-    'does one thing after the other, data in %s',
+    'serialises overlapping kill, restart and close calls, data in %s',
     async (data) => {
       const server = await startServer({ data });
       const zk = await client(server);
@@ -124,7 +124,7 @@ describe('a server for tests', () => {
     },
   );
 
-  it('leaves nothing open when it can not start', async () => {
+  it('leaves nothing open after a failed start', async () => {
     const before = process.getActiveResourcesInfo().length;
     const first = await startServer();
     const config = { clientPort: first.port };

@@ -36,7 +36,7 @@ export class TestServer {
     }
   }
 
-  /** For `connect`, and for every other client of ZooKeeper. */
+  /** The address, for any ZooKeeper client. */
   get connectString(): string {
     return `127.0.0.1:${this.port}`;
   }
@@ -45,22 +45,22 @@ export class TestServer {
     return this.member.port;
   }
 
-  /** Where its files are; null if they are in memory. */
+  /** The data directory; null if the data is in memory. */
   get dataDir(): string | null {
     return this.member.directory;
   }
 
-  /** Ends it as SIGKILL would, and with it every connection; sessions live on until they expire. */
+  /** Kills it like SIGKILL. Its connections close, and its sessions last until they expire. */
   kill(): Promise<void> {
     return awaited(this.member.kill());
   }
 
-  /** Starts it again on the same port with what it had stored, after killing it if it runs. */
+  /** Restarts it with the same port and data, and kills it first if it is running. */
   restart(): Promise<void> {
     return awaited(this.member.start());
   }
 
-  /** As SIGSTOP would: it answers nothing until `resume`, and its clock goes on. */
+  /** Pauses it like SIGSTOP: it answers nothing until `resume`, and its clock keeps running. */
   pause(): void {
     this.member.pause();
   }
@@ -70,8 +70,8 @@ export class TestServer {
   }
 
   /**
-   * Ends a session, with its ephemerals, as if its client had been silent for too long; resolves
-   * once the client knows, if it is given.
+   * Expires a session and deletes its ephemerals. If a client is given, resolves when it has
+   * noticed.
    */
   async expire(session: SessionOwner): Promise<void> {
     await awaited(
@@ -89,7 +89,7 @@ export class TestServer {
     this.exchange.heal();
   }
 
-  /** Ends the server and removes its data. */
+  /** Stops the server and removes its data. */
   close(): Promise<void> {
     this.heal();
     return awaited(this.member.remove());
@@ -100,7 +100,7 @@ export class TestServer {
   }
 }
 
-/** Resolves with whoever has ended it. It is proposed again if the client came back meanwhile. */
+/** Returns the leader that expired it. Proposes the expiry again if the client has reconnected. */
 export async function expire(
   members: readonly Member[],
   sessionId: bigint,

@@ -6,27 +6,27 @@ import { ProgramDisk } from './disk.ts';
 import type { Program } from './program.ts';
 import { world } from './world.ts';
 
-/** Where a server for tests keeps its data, over all the programs that serve it. */
+/** A test server's data, which outlives each program that uses it. */
 export interface Store {
   readonly dataDir: string;
-  /** The files are where others can see them. */
+  /** Whether the files are on the real file system. */
   readonly isReal: boolean;
   readonly sizes: StorageSizes;
-  /** The disk as the next program has it. */
+  /** The disk for the next program. */
   mount(program: Program): Disk;
-  /** The program has been killed: resolves when another one may begin. */
+  /** After a kill, resolves when the next program may start. */
   released(): Promise<void>;
   remove(): Promise<void>;
 }
 
-/** Small, for a test writes little, and what is prepared has to be filled with zeros. */
+/** Small files, because tests write little and preallocation fills them with zeros. */
 const SIZES: StorageSizes = {
   segmentBytesFirst: 16_384,
   segmentBytesMax: 1_048_576,
   reserveBytes: 16_384,
 };
 
-/** In memory. A killed program loses what it had not synced, which is more than SIGKILL takes. */
+/** In memory. A kill loses unsynced data, as a power failure would and SIGKILL does not. */
 export class MemoryStore implements Store {
   readonly dataDir = '/data';
   readonly isReal = false;

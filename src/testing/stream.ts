@@ -4,9 +4,8 @@ import { type Program, Valve } from './program.ts';
 const NOBODY: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: () => {} };
 
 /**
- * One end of a stream, as a program has it that may be paused, on a way that may be cut. What comes
- * meanwhile waits, and little of it: the socket is not read any more, so the rest stays with the
- * kernel and with the sender.
+ * One end of a connection, subject to its program's pauses and to partitions. While it is blocked
+ * it buffers little: the socket is paused, so the rest stays in the kernel and with the sender.
  */
 export class ProgramStream implements Stream, StreamHandler {
   readonly remoteAddress: string;
@@ -35,7 +34,7 @@ export class ProgramStream implements Stream, StreamHandler {
       this.handler.onData(bytes);
       return;
     }
-    // They are valid only during this call.
+    // The bytes are valid only during this call.
     const copy = bytes.slice();
     this.isHeld = true;
     this.socket.pause();
@@ -77,7 +76,7 @@ export class ProgramStream implements Stream, StreamHandler {
 
   destroy(): void {
     this.hangUp();
-    // On a way that is cut the other end does not hear of it; this one does.
+    // During a partition the peer does not see the close, but this end must.
     void Promise.resolve().then(() => this.program.run(() => this.over()));
   }
 

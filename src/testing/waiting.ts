@@ -3,7 +3,7 @@ import { monotonicMs, pause } from './clock.ts';
 const PATIENCE_MS = 30_000;
 const EVERY_MS = 2;
 
-/** Asks again and again until there is something; `lacks` says what there should have been. */
+/** Polls `find` until it returns a value. `lacks` describes what was missing at the timeout. */
 export async function eventually<T>(find: () => T | null, lacks: () => string): Promise<T> {
   const giveUpMs = monotonicMs() + PATIENCE_MS;
   for (;;) {

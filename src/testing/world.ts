@@ -11,7 +11,7 @@ import type { Secrets } from '../io/secrets.ts';
 
 export { realTime } from '../io/node/real-time.ts';
 
-/** What servers for tests have of Node.js. Their sockets keep no process alive. */
+/** The Node.js services that test servers use. Their sockets do not keep the process alive. */
 export const world: {
   readonly checksums: Checksums;
   readonly secrets: Secrets;
@@ -28,7 +28,7 @@ export const world: {
   removeDirectory,
 };
 
-/** Gets one line for each thing that a server has to say. */
+/** Receives each log line of a server. */
 export type Log = (line: string) => void;
 
 export function loggerTo(log: Log | undefined, name: string): Logger {
