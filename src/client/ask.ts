@@ -3,18 +3,18 @@ import type { Peer } from '../io/network.ts';
 import type { Engine } from './engine.ts';
 
 const ANSWER_MS_MAX = 2_000;
-/** As `mbrs` has of a thousand members; who says more is not listened to any longer. */
+/** Enough for `mbrs` with a thousand members. A longer reply is cut off. */
 const ANSWER_CHARS_MAX = 262_144;
 
 export interface Answer {
   readonly text: string;
-  /** From the question to the first of the answer: the way there and back. */
+  /** The round-trip time, from the request to the first byte of the reply. */
   readonly tookMs: number;
 }
 
 /**
- * What a server says to a four-letter word, on a connection of its own beside the session's. Null:
- * it can't be reached, or has said nothing within two seconds.
+ * Sends a four-letter word on a separate connection, and returns the reply. Null if the server is
+ * unreachable or sends nothing within two seconds.
  */
 export function ask(engine: Engine, server: Peer, word: string): Promise<Answer | null> {
   const { clock } = engine;

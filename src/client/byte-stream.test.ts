@@ -31,7 +31,7 @@ function fileOf(name: string, data: Uint8Array): string {
   return path;
 }
 
-/** Says whether its reader has closed it. */
+/** A stream that records whether its reader has closed it. */
 class Source implements AsyncIterable<Uint8Array> {
   isClosed = false;
   private readonly pieces: Iterable<Uint8Array>;
@@ -55,7 +55,7 @@ function* endless(): Generator<Uint8Array, void, undefined> {
 }
 
 describe('data from a stream', () => {
-  it('is the file that it reads, for a new znode and for one that is there', async () => {
+  it('is written in full by create and setData', async () => {
     const large = Uint8Array.from({ length: 1_000_000 }, (_, i) => (i * 7_919) % 251);
     expect(await zk.create('/file', createReadStream(fileOf('large', large)))).toBe('/file');
     expect(Buffer.compare((await zk.getData('/file')).data, large)).toBe(0);
@@ -63,7 +63,7 @@ describe('data from a stream', () => {
     expect((await zk.setData('/file', small, { version: 0 })).dataLength).toBe(2);
   });
 
-  it('may be the body of a response, or text', async () => {
+  it('may be a response body, or text', async () => {
     const { body } = new Response('from the web');
     await zk.createRecursive('/body/below/parents', body ?? '');
     const { data } = await zk.getData('/body/below/parents', { as: 'string' });
@@ -72,7 +72,7 @@ describe('data from a stream', () => {
     expect(stat?.dataLength).toBe(11);
   });
 
-  it('is copied as it comes, for its source may fill one buffer again and again', async () => {
+  it('is copied chunk by chunk, because the source may reuse its buffer', async () => {
     const piece = new Uint8Array(2);
     const pieces = function* (): Generator<Uint8Array, void, undefined> {
       for (const value of [1, 2, 3]) yield piece.fill(value);
@@ -81,7 +81,7 @@ describe('data from a stream', () => {
     expect([...(await zk.getData('/reused')).data]).toEqual([1, 1, 2, 2, 3, 3]);
   });
 
-  it('leaves nothing behind where the stream fails', async () => {
+  it('writes nothing if the stream fails', async () => {
     await expect(zk.create('/failed', createReadStream(join(directory, 'none')))).rejects.toThrow(
       'ENOENT',
     );
@@ -93,7 +93,7 @@ describe('data from a stream', () => {
     expect(await zk.exists('/failed')).toBeNull();
   });
 
-  it('ends a stream that is too long, and says what to do', async () => {
+  it('closes a stream that is too long, and names the limit', async () => {
     const source = new Source(endless());
     const error = await zk.create('/endless', source).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(BadArgumentsError);
@@ -102,7 +102,7 @@ describe('data from a stream', () => {
     expect(await zk.exists('/endless')).toBeNull();
   });
 
-  it('is waited for no longer than the call may take, and as long as its signal allows', async () => {
+  it("honours the call's timeout and signal", async () => {
     const stalled = new PassThrough();
     const late = await zk.create('/stalled', stalled, { timeoutMs: 20 }).catch((error) => error);
     expect(late).toBeInstanceOf(OperationTimeoutError);
@@ -117,14 +117,14 @@ describe('data from a stream', () => {
     expect(await zk.exists('/stalled')).toBeNull();
   });
 
-  it('is not taken twice, for the second time it would be empty', async () => {
+  it('is rejected the second time, when it would be empty', async () => {
     const stream = createReadStream(fileOf('once', new Uint8Array([1])));
     await zk.create('/once', stream);
     await expect(zk.setData('/once', stream)).rejects.toThrow('each call needs a new one');
     expect((await zk.getData('/once')).data.length).toBe(1);
   });
 
-  it('is no value for JSON, and whatever a codec makes of it', async () => {
+  it('is rejected as JSON, and passed to a codec', async () => {
     const stream = new Source([]);
     await expect(zk.create('/json', stream, { as: 'json' })).rejects.toThrow('leave out `as`');
     const name = { encode: () => 'named', decode: () => new Source([]) };
@@ -136,8 +136,8 @@ describe('data from a stream', () => {
   });
 });
 
-describe('data that is longer than servers take', () => {
-  it('fails alone, with what to do; calls beside it go on', async () => {
+describe('data over the request size limit', () => {
+  it('fails only its own call, with advice', async () => {
     const { server, sessionId } = zk;
     const states: string[] = [];
     const stop = zk.onState(({ state }) => states.push(state));
@@ -164,9 +164,9 @@ describe('data that is longer than servers take', () => {
     expect([states, zk.server, zk.sessionId]).toEqual([[], server, sessionId]);
   });
 
-  it('is as long as the servers say: what fits to the byte is taken', async () => {
+  it('is accepted up to exactly the limit of the servers', async () => {
     await zk.create('/longest');
-    // xid, operation, path, the data's length and the version take the rest of the frame.
+    // The xid, opcode, path, data length and version take the rest of the frame.
     const longest = 1_048_575 - (4 + 4 + 12 + 4 + 4);
     expect((await zk.setData('/longest', new Uint8Array(longest))).dataLength).toBe(longest);
     const longer = new Uint8Array(longest + 1);
@@ -174,7 +174,7 @@ describe('data that is longer than servers take', () => {
     await using free = await connect(`127.0.0.1:${run.server.port}`, {
       maxRequestBytes: 2_000_000,
     });
-    // It is the server that refuses this one: the limit here is no stricter than there.
+    // The server rejects this one, so the client's default limit is no stricter than the server's.
     await expect(free.setData('/longest', longer)).rejects.toThrow(ConnectionLossError);
   });
 });

@@ -8,21 +8,21 @@ import { errorOf } from './errors.ts';
 import { unlessAborted, within } from './within.ts';
 
 /**
- * Data that comes piece by piece: `createReadStream(file)`, the body of a `fetch`, a generator.
- * Text goes as UTF-8.
+ * Data in chunks: `createReadStream(file)`, the body of a `fetch`, or a generator. Text is sent as
+ * UTF-8.
  */
 export type ByteStream = AsyncIterable<Uint8Array | string>;
 
-/** What `create` and `setData` take. A codec's own values may be streams, and are the codec's. */
+/** The data that `create` and `setData` accept. With a codec, a stream is passed to the codec. */
 export type Sendable<A> = A extends 'json' | object ? Encodable<A> : Encodable<A> | ByteStream;
 
 /**
- * Those that have been read, or begun. A second look finds most of them empty: whoever repeats a
- * call that was lost with its connection would leave a znode without data, and hear no complaint.
+ * Streams that have been read. Most are empty the second time, so retrying a call after connection
+ * loss would silently write no data.
  */
 const taken = new WeakSet<ByteStream>();
 
-/** Throws where the two do not go together: JSON would make `{}` of a stream. */
+/** Throws for a stream with `as: 'json'`, which would be stored as `{}`. */
 export function isByteStream(data: unknown, as: As | undefined): data is ByteStream {
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array) return false;
   if (typeof as === 'object' || !(Symbol.asyncIterator in data)) return false;
@@ -31,8 +31,8 @@ export function isByteStream(data: unknown, as: As | undefined): data is ByteStr
 }
 
 /**
- * All that a stream has to say. ZooKeeper has one message for it, so nothing is sent before the
- * end: a stream that fails, is too long or comes too late leaves nothing behind.
+ * Reads a whole stream. The protocol needs the data in one request, so nothing is written if the
+ * stream fails, is too long or times out.
  */
 export async function readStream(
   engine: Engine,
@@ -59,7 +59,7 @@ export async function readStream(
   );
 }
 
-/** Whoever leaves the loop early closes the stream with it. */
+/** Leaving the loop early closes the stream. */
 async function collect(
   stream: ByteStream,
   bytesMax: number,
@@ -73,7 +73,7 @@ async function collect(
     if (!(bytes instanceof Uint8Array))
       throw new TypeError('a data stream must yield bytes or text');
     if (writer.at + bytes.length > bytesMax) throw overflow();
-    // Copied at once, for many a source fills the same buffer again.
+    // Copied at once, because many sources reuse their buffer.
     writer.raw(bytes);
   }
   return writer.written();

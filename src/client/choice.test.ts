@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Prng } from '../base/prng.ts';
 import { balanced } from './choice.ts';
 
-/** Where a thousand clients are after each has looked once, all of them at the same moment. */
+/** The loads after all clients have chosen once, at the same moment. */
 function after(loads: readonly number[], prng: Prng): number[] {
   const next = loads.map(() => 0);
   for (const [at, load] of loads.entries()) {
@@ -14,9 +14,9 @@ function after(loads: readonly number[], prng: Prng): number[] {
   return next;
 }
 
-it('clients spread evenly in one step, though none knows of the others', () => {
+it('clients spread evenly in one step, without coordination', () => {
   const prng = new Prng(1);
-  // A server has come back; and two of three have.
+  // One server has restarted; two have; the load is uneven.
   for (const start of [
     [500, 500, 0],
     [1_000, 0, 0],
@@ -26,12 +26,12 @@ it('clients spread evenly in one step, though none knows of the others', () => {
   }
 });
 
-it('stay where they are when that is about as good', () => {
+it('clients stay when the load is nearly even', () => {
   expect(after([350, 330, 320], new Prng(1))).toEqual([350, 330, 320]);
   expect(after([1, 0, 0], new Prng(1))).toEqual([1, 0, 0]);
 });
 
-it('go to one with few, if they come from elsewhere', () => {
+it('a client of an unlisted server picks one with few connections', () => {
   const prng = new Prng(1);
   const chosen = Array.from({ length: 100 }, () => balanced([10, 0, 10], -1, prng));
   expect(new Set(chosen)).toEqual(new Set([1]));

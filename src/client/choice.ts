@@ -4,29 +4,29 @@ import { type Answer, ask } from './ask.ts';
 import { isAmong } from './core/hosts.ts';
 import type { Engine } from './engine.ts';
 
-/** By what one of several servers is chosen; see `FollowOptions`. */
+/** How to choose among servers; see `FollowOptions`. */
 export type ServerChoice = 'any' | 'nearest' | 'leastLoaded';
 
-/** Of hundreds of observers a client asks some, others the next time. */
+/** Each round probes at most this many other servers, since there may be hundreds of observers. */
 const ASKED_MAX = 16;
-/** The quickest of so many answers tells the distance; the others had to wait for somebody. */
+/** The distance is the fastest of this many replies; slower ones include queueing. */
 const ASKED_FOR_DISTANCE = 3;
-/** Servers count as equally near up to so many times the quickest answer, and so much more. */
+/** Servers are equally near up to the fastest reply times NEAR_FACTOR, plus NEAR_MS. */
 const NEAR_FACTOR = 1.5;
 const NEAR_MS = 0.5;
-/** A session is not moved for less than a fifth above the mean. */
+/** A session moves only if its server has over 20% more connections than the mean. */
 const UNEVEN_FACTOR = 1.2;
 
 interface Candidate {
   readonly server: Peer;
   readonly tookMs: number;
-  /** Connections; null: it does not tell. */
+  /** The number of connections; null if the server does not report it. */
   readonly load: number | null;
 }
 
 /**
- * Those to which the client had better be connected, of the servers that serve right now: whoever
- * left a good server for one that is down would be back at once, and leave again.
+ * The servers that the client should prefer, among those that are serving now. A client that left a
+ * working server for one that is down would return at once, and leave again.
  */
 export async function choose(
   engine: Engine,
@@ -47,7 +47,7 @@ export async function choose(
   return choice === 'any' ? able.map(({ server }) => server) : leastLoaded(able, isPresent, prng);
 }
 
-/** Null: it does not serve. */
+/** Probes a server. Null if it is not serving. */
 async function look(engine: Engine, server: Peer, times: number): Promise<Candidate | null> {
   let last: Answer | null = null;
   let tookMs = Number.POSITIVE_INFINITY;
@@ -61,8 +61,8 @@ async function look(engine: Engine, server: Peer, times: number): Promise<Candid
 }
 
 /**
- * All that answer about as quickly as the quickest, so that clients spread over the servers of
- * their rack, and do not all go to the one that was a few microseconds quicker.
+ * All servers about as fast as the fastest, so that clients spread over their rack instead of all
+ * choosing one that was a few microseconds faster.
  */
 function nearest(able: readonly Candidate[]): readonly Peer[] {
   const limitMs = Math.min(...able.map(({ tookMs }) => tookMs)) * NEAR_FACTOR + NEAR_MS;
@@ -82,11 +82,11 @@ function leastLoaded(
 }
 
 /**
- * Which of the servers a client goes to that is at one of them, or elsewhere (-1). Were each to go
- * to the least loaded, a server that comes back would have all clients at the next look, and the
- * others none. So a client leaves with the probability that its server has too many, for one that
- * has too few, by how many it lacks: when all do so at once, each is left with about the mean, as
- * with Apache's clients when their list of servers changes (ZOOKEEPER-1355). -1: there is none.
+ * The index of the server to use, or -1 if there is none. `at` is the current one, or -1. If every
+ * client chose the least loaded, a restarted server would get all of them. So a client leaves with
+ * a probability equal to its server's share of excess, and picks a server in proportion to its
+ * deficit. If all do so at once, each server ends near the mean, as with Apache's clients when
+ * their server list changes (ZOOKEEPER-1355).
  */
 export function balanced(loads: readonly number[], at: number, prng: Prng): number {
   if (loads.length === 0) return -1;

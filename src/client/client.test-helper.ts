@@ -1,11 +1,11 @@
 import { connect as connectTcp, createServer, type Server, type Socket } from 'node:net';
 
-/** Stands between a client and a server, and does to their connections what a network does. */
+/** A TCP proxy between a client and a server that injects network faults. */
 export class CuttingProxy {
   private readonly links = new Set<{ readonly near: Socket; readonly far: Socket }>();
   private readonly server: Server;
   private mode: 'pass' | 'refuse' | 'stall' = 'pass';
-  /** Returns whether they go on to the server. */
+  /** Returns whether to forward the bytes to the server. */
   private onBytes: (bytes: Uint8Array) => boolean = () => true;
   accepted = 0;
 
@@ -32,7 +32,7 @@ export class CuttingProxy {
     return `127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
   }
 
-  /** Ends every connection, and goes on. */
+  /** Closes every connection, but accepts new ones. */
   cut(): void {
     for (const { near, far } of this.links) {
       near.destroy();
@@ -53,14 +53,15 @@ export class CuttingProxy {
     }
   }
 
-  /** Keeps connections, and passes nothing on. */
+  /** Keeps connections open, and forwards nothing. */
   stall(): void {
     this.mode = 'stall';
   }
 
   /**
-   * Cuts when the client has sent so many more bytes. They have arrived, but for the last ones if
-   * `arrives` is false; no others have, and nothing is answered.
+   * Cuts the connection once the client has sent `count` more bytes. The server receives them,
+   * except the last chunk if `arrives` is false. It receives nothing later, and its replies are
+   * dropped.
    */
   cutAfter(count: number, arrives = true): Promise<void> {
     return new Promise((resolve) => {

@@ -31,7 +31,7 @@ let servers: string;
 let zk: Client;
 let number = 0;
 
-/** A path that no other test has. */
+/** A path that no other test uses. */
 function fresh(): string {
   number += 1;
   return `/t${number}`;
@@ -69,7 +69,7 @@ describe('a client', () => {
     expect(await zk.exists(path)).toBeNull();
   });
 
-  it('tells what failed, by class, code, operation and path', async () => {
+  it('reports errors with their class, code, operation and path', async () => {
     const path = fresh();
     await zk.create(`${path}`, '', { mode: 'ephemeral' });
     await zk.create(`${path}p`);
@@ -111,7 +111,7 @@ describe('a client', () => {
     await other.close();
   });
 
-  it('survives what JavaScript lets through', async () => {
+  it('stays usable after arguments of the wrong type', async () => {
     const wrong = undefined as unknown as string;
     await expect(zk.exists(wrong)).rejects.toBeInstanceOf(TypeError);
     await expect(zk.create('/x', 7 as unknown as string)).rejects.toBeInstanceOf(TypeError);
@@ -120,7 +120,7 @@ describe('a client', () => {
     expect(await zk.exists('/')).not.toBeNull();
   });
 
-  it('keeps the order of calls that are not waited for', async () => {
+  it('keeps the order of pipelined calls', async () => {
     const path = fresh();
     const results = await Promise.all([
       zk.create(path, '0'),
@@ -134,7 +134,7 @@ describe('a client', () => {
     expect([results[2].data, results[4].data, results[6]]).toEqual(['1', '2', null]);
   });
 
-  it('has thousands of calls under way, and large data among them', async () => {
+  it('pipelines thousands of calls, including large ones', async () => {
     const path = fresh();
     await zk.create(path);
     const size = (i: number): number => (i % 500 === 0 ? 700_000 : i % 50);
@@ -157,7 +157,7 @@ describe('a client', () => {
     expect((await zk.getData(path)).data).toEqual(new Uint8Array([1, 2, 3]));
   });
 
-  it('hands out data that later replies do not overwrite', async () => {
+  it('returns data that later replies do not overwrite', async () => {
     const path = fresh();
     await zk.create(path, 'first');
     const { data } = await zk.getData(path);
@@ -168,7 +168,7 @@ describe('a client', () => {
 });
 
 describe('data', () => {
-  it('is bytes, text, JSON or of a codec', async () => {
+  it('is read and written as bytes, text, JSON or with a codec', async () => {
     const path = fresh();
     const even: Codec<number> = {
       encode: (value) => String(value / 2),
@@ -192,7 +192,7 @@ describe('data', () => {
     await expect(zk.setData(path, new Date(), { as: even })).resolves.toBeDefined();
   });
 
-  it('may be missing, which is not the same as empty', async () => {
+  it('may be null, which differs from empty', async () => {
     const path = fresh();
     await zk.create(path, null);
     expect((await zk.getData(path, { as: 'nullable' })).data).toBeNull();
@@ -202,7 +202,7 @@ describe('data', () => {
     expect((await zk.getData(path, { as: 'string' })).data).toBe('');
   });
 
-  it('that a codec can not read is its error, and hurts no other call', async () => {
+  it('that cannot be decoded fails only its own call', async () => {
     const path = fresh();
     await zk.create(path, 'not JSON');
     const [bad, good] = await Promise.allSettled([
@@ -215,7 +215,7 @@ describe('data', () => {
 });
 
 describe('znodes', () => {
-  it('get numbers', async () => {
+  it('can be sequential', async () => {
     const path = fresh();
     await zk.create(path);
     const options = { sequential: true } as const;
@@ -223,7 +223,7 @@ describe('znodes', () => {
     expect(await zk.create(`${path}/`, '', options)).toBe(`${path}/0000000001`);
   });
 
-  it('are ephemeral, containers, or go by themselves', async () => {
+  it('can be ephemeral, containers or have a TTL', async () => {
     const path = fresh();
     const made = await zk.createWithStat(path, '', { mode: 'ephemeral', sequential: true });
     expect(made.path).toBe(`${path}${made.path.slice(path.length)}`);
@@ -237,7 +237,7 @@ describe('znodes', () => {
     expect(await errorOf(numbered)).toBeInstanceOf(BadArgumentsError);
   });
 
-  it('have children, with names and in number', async () => {
+  it('have children that can be listed and counted', async () => {
     const path = fresh();
     await zk.create(path);
     await Promise.all([zk.create(`${path}/a`), zk.create(`${path}/b`), zk.create(`${path}/a/c`)]);
@@ -246,7 +246,7 @@ describe('znodes', () => {
     expect(await zk.getAllChildrenNumber(path)).toBe(3);
   });
 
-  it('have ACLs, which signing in satisfies', async () => {
+  it('have ACLs that authenticated clients satisfy', async () => {
     const path = fresh();
     const acl = [{ scheme: 'digest', id: digestOf('bob', 'pw'), perms: Perm.all }];
     await zk.create(path, 'secret', { acl });
@@ -262,15 +262,15 @@ describe('znodes', () => {
   });
 });
 
-describe('signing in', () => {
-  it('fails for a scheme that is unknown, and the client goes on', async () => {
+describe('authentication', () => {
+  it('fails for an unknown scheme, and the client stays connected', async () => {
     await using other = await connect(servers);
     expect(await errorOf(other.addAuth('nonsense', 'x'))).toBeInstanceOf(AuthFailedError);
     await other.exists('/');
     expect(other.state).toBe('connected');
   });
 
-  it('that fails from the start closes the client', async () => {
+  it('closes the client if a configured credential is rejected', async () => {
     const auth = [{ scheme: 'nonsense', auth: 'x' }];
     await using other = open(servers, { auth });
     expect(await errorOf(other.getData('/'))).toBeInstanceOf(AuthFailedError);
@@ -279,7 +279,7 @@ describe('signing in', () => {
 });
 
 describe('a chroot', () => {
-  it('is in front of every path, and in none that comes back', async () => {
+  it("is added to every request's path, and removed from every result", async () => {
     const root = fresh();
     await zk.create(root);
     await using inside = await connect(`${servers}${root}`);
@@ -327,11 +327,11 @@ describe('limits of a call', () => {
     expect(listeners).toBe(0);
   });
 
-  it('what comes to nothing in JSON is refused, not written', async () => {
+  it('a value that JSON cannot encode is rejected', async () => {
     await expect(zk.create(fresh(), undefined, { as: 'json' })).rejects.toThrow('neither bytes');
   });
 
-  it('a call without a server ends by its deadline, and was not sent', async () => {
+  it('a call without a server times out, and was not sent', async () => {
     await using lonely = open('127.0.0.1:1', { connectTimeoutMs: 100 });
     const error = await errorOf(lonely.create('/a', '', { timeoutMs: 30 }));
     expect(error).toBeInstanceOf(OperationTimeoutError);
@@ -343,7 +343,7 @@ describe('limits of a call', () => {
     expect(failed.message).toContain('ECONNREFUSED');
   });
 
-  it('a reply that is too long concerns its call alone', async () => {
+  it('an oversized reply fails only its own call', async () => {
     await using small = await connect(servers, { maxFrameBytes: 1_000 });
     const path = fresh();
     await zk.create(path, new Uint8Array(5_000));
@@ -355,7 +355,7 @@ describe('limits of a call', () => {
 });
 
 describe('closing', () => {
-  it('answers what was asked before, ends the session, and refuses what comes after', async () => {
+  it('answers earlier calls, ends the session, and rejects later calls', async () => {
     const path = fresh();
     const other = await connect(servers);
     const created = other.create(path, '', { mode: 'ephemeral' });
@@ -369,7 +369,7 @@ describe('closing', () => {
     expect(other.state).toBe('closed');
   });
 
-  it('is told of while the session can still be used', async () => {
+  it('notifies onClosing listeners while the session is still usable', async () => {
     const client = await connect(servers);
     const path = fresh();
     let written: Promise<string> | null = null;
@@ -381,7 +381,7 @@ describe('closing', () => {
     expect(client.sessionSafeMs).toBe(0);
   });
 
-  it('ends when the session has ended, also for a listener that closes the client too', async () => {
+  it('resolves after the session has ended, also inside an onClosing listener', async () => {
     const client = await connect(servers);
     const states: string[] = [];
     const close = async (): Promise<void> => {
@@ -398,7 +398,7 @@ describe('closing', () => {
     expect(states).toEqual(['closed', 'closed']);
   });
 
-  it('tells all states, and ends whoever iterates', async () => {
+  it('reports every state, and ends state iterators', async () => {
     const other = open(servers);
     const heard: string[] = [];
     other.onState(({ state }) => heard.push(state));
@@ -454,7 +454,7 @@ describe('multi', () => {
     expect(() => zk.multi().check('bad')).toThrow(BadArgumentsError);
   });
 
-  it('reads of one moment stand for themselves', async () => {
+  it('multiRead returns a separate outcome for each read', async () => {
     const path = fresh();
     await zk.create(path, '7');
     const results = await zk
@@ -492,7 +492,7 @@ describe('trees', () => {
     expect(await errorOf(zk.deleteRecursive('/'))).toBeInstanceOf(BadArgumentsError);
   });
 
-  it('are created by many at once', async () => {
+  it('can be created concurrently', async () => {
     const path = fresh();
     const made = Array.from({ length: 20 }, (_, i) => zk.createRecursive(`${path}/x/y/${i}`));
     await Promise.all(made);
@@ -501,7 +501,7 @@ describe('trees', () => {
 });
 
 describe('quotas', () => {
-  it('are set, told, changed and removed', async () => {
+  it('are set, read, changed and removed', async () => {
     const path = fresh();
     await zk.createRecursive(`${path}/sub`, '12345');
     const sub = `${path}/sub`;
@@ -522,7 +522,7 @@ describe('quotas', () => {
 });
 
 describe('watches', () => {
-  it('of data, existence and children are told once', async () => {
+  it('on data, existence and children fire once', async () => {
     const path = fresh();
     const heard: string[] = [];
     const listen = (event: { type: string; path: string }): void => {
@@ -545,7 +545,7 @@ describe('watches', () => {
     ]);
   });
 
-  it('are told before the change can be seen, with its zxid', async () => {
+  it('fire before the reply that shows the change, with its zxid', async () => {
     const path = fresh();
     await zk.create(path);
     const order: string[] = [];
@@ -561,7 +561,7 @@ describe('watches', () => {
     expect(zxid).toBe(stat.mzxid);
   });
 
-  it('that last are iterated, and end when the loop is left', async () => {
+  it('that are persistent can be iterated, and end with the loop', async () => {
     const path = fresh();
     const watch = await zk.watch(path);
     await zk.create(path);
@@ -576,7 +576,7 @@ describe('watches', () => {
     expect(await zk.checkWatches(path, 'persistent')).toBe(false);
   });
 
-  it('that last see everything below when they are recursive', async () => {
+  it('that are recursive report changes to all descendants', async () => {
     const path = fresh();
     const heard: string[] = [];
     const onEvent = (event: { type: string; path: string }): void => {
@@ -597,11 +597,11 @@ describe('watches', () => {
     expect(heard).toHaveLength(4);
   });
 
-  it('that share a path do not end one another', async () => {
+  it('that share a path are closed independently', async () => {
     const path = fresh();
     const first = await zk.watch(path);
     const second = await zk.watch(path);
-    // While one is being removed, another one is on its way.
+    // A new watch is requested while the others are being removed.
     const third = zk.watch(path);
     await Promise.all([first.close(), second.close()]);
     const watch = await third;
@@ -611,7 +611,7 @@ describe('watches', () => {
     expect(await watch.next()).toBeUndefined();
   });
 
-  it('of a read that is under way stay when a lasting one on the path is closed', async () => {
+  it('of a read in flight survive the close of a persistent watch on the path', async () => {
     const path = fresh();
     await zk.create(path);
     const lasting = await zk.watch(path);
@@ -631,7 +631,7 @@ describe('watches', () => {
     };
     await zk.getData(path, { watch });
     expect(await zk.checkWatches(path, 'data')).toBe(true);
-    // One that is under way when they are removed does not stay behind.
+    // The watch of a read in flight is removed too.
     const reading = zk.getData(path, { watch });
     await zk.removeWatches(path, 'data');
     await reading;
@@ -641,7 +641,7 @@ describe('watches', () => {
     expect(calls).toBe(0);
   });
 
-  it('are taken back one by one, and others on the path still told', async () => {
+  it('are removed per watcher by unwatch, and the others still fire', async () => {
     const path = fresh();
     await zk.create(path);
     const heard: string[] = [];
@@ -661,7 +661,7 @@ describe('watches', () => {
     await watch.close();
   });
 
-  it('whose listener throws leave the client as it was', async () => {
+  it('whose listener throws do not affect the client', async () => {
     const path = fresh();
     await zk.create(path);
     const thrown = new Error('of a listener');

@@ -29,8 +29,7 @@ import {
 import { unlessAborted, within, withOneDeadline } from './within.ts';
 
 /**
- * A client with its session, which it keeps over any number of connections and servers. Made by
- * `connect`.
+ * A client and its session, which it keeps across connections and servers. Created by `connect`.
  */
 export class Client extends Operations {
   /** The clock that recipes use for their timeouts and delays. */
@@ -57,50 +56,50 @@ export class Client extends Operations {
     engine.start();
   }
 
-  /** What may be assumed right now; see {@link SessionState}. */
+  /** The current state of the session; see {@link SessionState}. */
   get state(): SessionState {
     return this.engine.session.state;
   }
 
-  /** 0 while there is none. */
+  /** 0 while there is no session. */
   get sessionId(): bigint {
     return this.engine.session.sessionId;
   }
 
-  /** What the server has granted, in milliseconds; what was asked for while there is no session. */
+  /** The timeout that the server granted, or the requested one while there is no session. */
   get sessionTimeoutMs(): number {
     return this.engine.session.liveness.timeoutMs;
   }
 
-  /** The server that the client is connected to, or tries to reach; null: it waits. */
+  /** The server that the client is connected or connecting to; null between attempts. */
   get server(): string | null {
     const { server } = this.engine.session;
     return server === null ? null : formatAddress(server);
   }
 
-  /** The server has lost its ensemble: it answers reads, which may be old. */
+  /** Whether the server has lost its quorum and serves only reads, which may be stale. */
   get isReadOnly(): boolean {
     return this.engine.session.isReadOnly;
   }
 
-  /** The transaction of the newest state that this session has seen. */
+  /** The zxid of the newest state that this session has seen. */
   get lastZxid(): number {
     return this.engine.session.lastZxid;
   }
 
-  /** Calls that wait for an answer. */
+  /** The number of calls that are waiting for a reply. */
   get pendingCalls(): number {
     return this.engine.session.pendingCalls;
   }
 
-  /** Why the client has closed by itself; null: it has not. */
+  /** The error that made the client close itself, or null. */
   get closeReason(): ZooKeeperError | null {
     return this.reason;
   }
 
   /**
-   * For how many milliseconds from now the session can't expire on any server, by what has been
-   * proved and a clock that runs as fast as theirs. 0 or less: it may have, or is being closed.
+   * The time for which no server can expire the session, given the last answered request and clocks
+   * that run at the same rate. 0 or less if it may have expired or is being closed.
    */
   get sessionSafeMs(): number {
     const { liveness, sessionId } = this.engine.session;
@@ -109,24 +108,24 @@ export class Client extends Operations {
     return liveness.provenMs + liveness.timeoutMs - nowMs;
   }
 
-  /** Calls back when `close` is called, before the session ends; returns the way to stop. */
+  /** Calls `listener` on `close`, before the session ends. Returns a function that unsubscribes. */
   onClosing(listener: () => void): () => void {
     return this.closeListeners.add(listener);
   }
 
-  /** A UUID for the name of a znode, which no other client makes; it ends with the session's id. */
+  /** A unique id in UUID format, for znode names. It ends with the session id. */
   newId(): string {
     const random = [this.prng.u32(), this.prng.u32()].map((part) => hex(part, 8)).join('');
     const digits = random + hex(this.sessionId, 16);
     return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
   }
 
-  /** Calls back at each change of state; returns the way to stop. */
+  /** Reports each change of state. Returns a function that unsubscribes. */
   onState(listener: (change: StateChange) => void): () => void {
     return this.states.listen(listener);
   }
 
-  /** The changes of state from now on, which end behind `closed`. */
+  /** The state changes from now on. The last one is `closed`. */
   stateChanges(): AsyncGenerator<StateChange, void, undefined> {
     return this.states.iterate();
   }
@@ -140,9 +139,8 @@ export class Client extends Operations {
   }
 
   /**
-   * From now on the client knows all servers of the ensemble, observers that joined included,
-   * beside those of its connect string. The options say which it is to use if it can. Returns the
-   * way to stop.
+   * Adds all servers of the ensemble, including dynamic observers, to those of the connect string,
+   * and keeps the list current. The options say which to prefer. Returns a function that stops it.
    */
   async followMembers(options: FollowOptions = {}): Promise<() => void> {
     const checked = checkOptions('followMembers', options, FOLLOW_RULES);
@@ -158,10 +156,7 @@ export class Client extends Operations {
     return () => following.stop();
   }
 
-  /**
-   * Creates a znode and whatever parents are missing. Throws NodeExistsError if the znode itself
-   * is there.
-   */
+  /** Creates a znode and any missing parents. Throws NodeExistsError if the znode itself exists. */
   async createRecursive<const A extends As = 'bytes'>(
     path: string,
     data?: Sendable<A>,
@@ -176,7 +171,7 @@ export class Client extends Operations {
     return createRecursive(this, path, whole as Sendable<A>, checked, limits);
   }
 
-  /** Deletes a znode and all below it; nothing happens if there is none. */
+  /** Deletes a znode and its descendants. Does nothing if it does not exist. */
   async deleteRecursive(path: string, options: CallOptions = {}): Promise<void> {
     if (path === '/' && this.chroot === '') {
       throw errorOf({
@@ -190,12 +185,12 @@ export class Client extends Operations {
     await deleteRecursive(this, path, limits);
   }
 
-  /** The paths of a znode and all below it, each parent before its children. */
+  /** The paths of a znode and its descendants, each parent before its children. */
   walk(path: string, options: CallOptions = {}): AsyncGenerator<string, void, undefined> {
     return walk(this, path, options);
   }
 
-  /** Data and stat of a znode and all below it, by path. They are not of one moment. */
+  /** The data and stat of a znode and its descendants, by path. Not an atomic snapshot. */
   async readTree<const A extends As = 'bytes'>(
     path: string,
     options: CallOptions & { readonly as?: A } = {},
@@ -204,29 +199,29 @@ export class Client extends Operations {
     return readTree(this, path, checked, this.deadlineOf(checked));
   }
 
-  /** The limits of a subtree and what it uses; null if it has none. */
+  /** The quota of a subtree and its usage; null if it has no quota. */
   getQuota(path: string, options?: CallOptions): Promise<Quota | null> {
     return getQuota(this.engine, this.chroot, path, options);
   }
 
-  /** Limits a subtree. What is left out is not limited. */
+  /** Sets the quota of a subtree. An omitted limit is unlimited. */
   setQuota(path: string, limits: QuotaLimits, options?: CallOptions): Promise<void> {
     return setQuota(this.engine, this.chroot, path, limits, options);
   }
 
-  /** Ends the limits of a subtree. */
+  /** Removes the quota of a subtree. */
   removeQuota(path: string, options?: CallOptions): Promise<void> {
     return removeQuota(this.engine, this.chroot, path, options);
   }
 
   /**
-   * Ends the session: its ephemerals go at once. Calls made before are answered first. Never
-   * throws: a server that can't be reached lets the session expire.
+   * Ends the session, which deletes its ephemerals at once. Earlier calls are answered first. Never
+   * throws: if no server is reachable, the session expires instead.
    */
   close(): Promise<void> {
     if (this.closing !== null) return this.closing;
     let follow: (end: Promise<void>) => void = () => {};
-    // It is there before anybody is told: a listener that closes the client waits for the same end.
+    // Set before the listeners run, so that one which calls `close` gets the same promise.
     this.closing = new Promise((resolve) => {
       follow = resolve;
     });

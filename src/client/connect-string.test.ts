@@ -16,7 +16,7 @@ describe('a connect string', () => {
   });
 
   it.each(['', ',', '/a', 'a:0', 'a:65536', 'a:b', '::1', '[::1', 'a/b/', 'a/b//c', 'a/..'])(
-    '%j is none',
+    '%j is rejected',
     (text) => {
       expect(() => parseConnectString(text)).toThrow(TypeError);
     },

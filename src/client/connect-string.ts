@@ -7,14 +7,13 @@ const PORT_MAX = 65_535;
 
 export interface ConnectString {
   readonly hosts: readonly Peer[];
-  /** Empty, or a path without a slash at its end. */
+  /** Empty, or a path without a trailing slash. */
   readonly chroot: string;
 }
 
 /**
- * Reads `host1:port1,host2:port2/chroot` as Apache's clients do: the port is 2181 unless it is
- * given, IPv6 addresses stand in brackets, and all paths of the client are below the chroot.
- * Throws TypeError.
+ * Parses `host1:port1,host2:port2/chroot` like Apache's clients: the default port is 2181, IPv6
+ * addresses are in brackets, and the client's paths are relative to the chroot. Throws TypeError.
  */
 export function parseConnectString(text: string): ConnectString {
   if (typeof text !== 'string') {

@@ -4,21 +4,21 @@ import { hasMethod } from './options.ts';
 /** Turns values into a znode's data and back. */
 export interface Codec<T> {
   encode(value: T): Uint8Array | string;
-  /** The bytes are the codec's to keep. A znode without data has none: they are empty then. */
+  /** The codec may keep the bytes. They are empty for a znode without data. */
   decode(bytes: Uint8Array): T;
 }
 
 /**
- * How data is handed out, and taken:
- * - `bytes`, the default: a Uint8Array; no data is an empty one
- * - `nullable`: as `bytes`, but null where the znode has no data at all
+ * The format in which data is read and written:
+ * - `bytes`, the default: a Uint8Array, which is empty for null data
+ * - `nullable`: like `bytes`, but null for null data
  * - `string`: UTF-8
- * - `json`: whatever JSON.parse makes of it; for a type use {@link json}
+ * - `json`: the result of JSON.parse; for a typed one use {@link json}
  * - a codec of your own
  */
 export type As = 'bytes' | 'nullable' | 'string' | 'json' | Codec<unknown>;
 
-/** What a read hands out. */
+/** The type that a read returns. */
 export type Decoded<A> =
   A extends Codec<infer T>
     ? T
@@ -30,11 +30,11 @@ export type Decoded<A> =
           ? unknown
           : Uint8Array;
 
-/** What a write takes. Bytes and text go as they are. */
+/** The type that a write accepts. Bytes and text are sent unchanged. */
 export type Encodable<A> =
   A extends Codec<infer T> ? T : A extends 'json' ? unknown : Uint8Array | string | null;
 
-/** A codec for JSON of a type that nobody checks: use it where you alone write the znode. */
+/** A JSON codec whose type is not validated. Use it for znodes that only your code writes. */
 export function json<T>(): Codec<T> {
   return { encode: toJson, decode: fromJson };
 }
@@ -51,7 +51,7 @@ function fromJson<T>(bytes: Uint8Array): T {
 const text = new TextDecoder();
 const NOTHING = new Uint8Array(0);
 
-/** As it travels. Throws what the codec throws. */
+/** Encodes a value for a request. Throws what the codec throws. */
 export function encodeData(value: unknown, as: As | undefined): Uint8Array | string | null {
   if (typeof value === 'object') refusePromise(value);
   if (typeof as === 'object') return encoded(as.encode(value));
@@ -76,13 +76,13 @@ function toJson(value: unknown): string {
   return JSON.stringify(value);
 }
 
-/** JSON has nothing for `undefined` and for functions, whatever the types say. */
+/** JSON.stringify returns undefined for `undefined` and functions, despite its type. */
 function encoded(data: Uint8Array | string | undefined): Uint8Array | string {
   if (typeof data === 'string' || data instanceof Uint8Array) return data;
   throw new TypeError(`the value was encoded as ${String(data)}, which is neither bytes nor text`);
 }
 
-/** A jute buffer, out of the reader's bytes, which are overwritten later. */
+/** Decodes a jute buffer. Bytes are copied, because the reader's buffer is reused. */
 export function decodeData(reader: Reader, as: As | undefined): unknown {
   const from = reader.span();
   const { length } = reader;
@@ -92,7 +92,7 @@ export function decodeData(reader: Reader, as: As | undefined): unknown {
   return decodeBytes(isText ? reader.bytes.subarray(from, to) : reader.bytes.slice(from, to), as);
 }
 
-/** What data means; bytes are handed on as they are. Throws what the codec throws. */
+/** Decodes data, without copying bytes. Throws what the codec throws. */
 export function decodeBytes(bytes: Uint8Array, as: As | undefined): unknown {
   if (typeof as === 'object') return as.decode(bytes);
   if (as !== 'string' && as !== 'json') return bytes;

@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => run.end());
 
-/** A network that counts writes, and says that they have not left until it is told to. */
+/** A network that counts writes, and can hold them until the test drains it. */
 class CountingNetwork implements Pick<Network, 'connect'> {
   writes = 0;
   isSlow = false;
@@ -43,7 +43,7 @@ class CountingNetwork implements Pick<Network, 'connect'> {
       remotePort: 0,
       write: (bytes) => {
         this.writes += 1;
-        // The buffer is this network's until it is drained: whoever changes it is found out.
+        // The network owns the buffer until it drains. Overwriting it exposes any early reuse.
         stream.write(bytes.slice());
         if (!this.isSlow) return true;
         bytes.fill(0xff);
@@ -61,8 +61,8 @@ function worldOf(network: Pick<Network, 'connect'>): World {
   return { network, clock: new NodeClock(), diagnostics: null, seed: 1 };
 }
 
-describe('what is written', () => {
-  it('in one turn of the loop leaves at once', async () => {
+describe('output', () => {
+  it('of one event loop turn is sent in one write', async () => {
     const network = new CountingNetwork();
     const zk = await connectClient(servers, {}, worldOf(network));
     const before = network.writes;
@@ -71,7 +71,7 @@ describe('what is written', () => {
     await zk.close();
   });
 
-  it('waits while the socket has not taken what was written before', async () => {
+  it('waits until the socket has drained', async () => {
     const network = new CountingNetwork();
     const zk = await connectClient(servers, {}, worldOf(network));
     network.isSlow = true;
@@ -92,7 +92,7 @@ describe('what is written', () => {
 });
 
 describe('a deadline', () => {
-  it('is heeded in time, whatever else the same turn asks for', async () => {
+  it('sets its timer even if it is not the first call of the turn', async () => {
     const delaysMs: number[] = [];
     class RecordingClock extends NodeClock {
       override after(delayMs: number, task: () => void): () => void {
@@ -112,7 +112,7 @@ describe('a deadline', () => {
 });
 
 describe('diagnostics', () => {
-  it('tell of calls and states on channels', async () => {
+  it('publish calls and state changes on channels', async () => {
     const records: unknown[] = [];
     const listen = (record: unknown): void => {
       records.push(record);
@@ -141,7 +141,7 @@ describe('TLS', () => {
   const pem = (name: string): string =>
     readFileSync(new URL(`./testdata/${name}.pem`, import.meta.url), 'utf8');
 
-  it('goes to servers with a certificate that is trusted, with one of the client’s own', async () => {
+  it('connects only to trusted servers, and sends the client certificate', async () => {
     const [cert, key, ca] = [pem('server'), pem('server-key'), pem('ca')];
     const clients: string[] = [];
     const front = createServer({ cert, key, ca, requestCert: true }, (near: TLSSocket) => {
@@ -164,8 +164,8 @@ describe('TLS', () => {
   });
 });
 
-describe('a server that is none', () => {
-  it('is left, and the next one is tried', async () => {
+describe('a server that speaks another protocol', () => {
+  it('is skipped for the next one', async () => {
     const nonsense = createTcp((socket) => {
       socket.on('error', () => {});
       socket.resume();

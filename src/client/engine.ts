@@ -22,7 +22,7 @@ export interface EngineDeps {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
   readonly diagnostics: Diagnostics | null;
-  /** For calls that name none. */
+  /** The default timeout of a call. */
   readonly timeoutMs: number;
 }
 
@@ -32,16 +32,15 @@ const HANDSHAKE_CLOSED =
   'settings match, and that the server has a quorum and is below maxClientCnxns';
 
 /**
- * Carries out what a session asks for: the only place of the client that has a socket, a timer and
- * promises. A call costs the promise that its caller gets; everything that is submitted in one turn
- * of the loop leaves by one write.
+ * Performs a session's actions. It is the only part of the client with a socket, a timer and
+ * promises. A call allocates one promise, and all calls of one event loop turn share one write.
  */
 export class Engine {
   readonly session: Session;
   readonly clock: Clock;
-  /** The deadline of calls that name none. */
+  /** The default timeout of a call. */
   readonly timeoutMs: number;
-  /** Told of each change of state, before anything that waits for it goes on. */
+  /** Called on each state change, before any code that awaits it resumes. */
   onState: (change: StateChange) => void = () => {};
   private readonly network: Pick<Network, 'connect'>;
   private readonly diagnostics: Diagnostics | null;
@@ -50,12 +49,12 @@ export class Engine {
   private lastFailure: { readonly address: string; readonly cause: Error } | null = null;
   /** The address of the current connection or attempt, until it fails. */
   private address: string | null = null;
-  /** Counts dials, so that what a stream says that was left is not taken for the present one. */
+  /** Counts dials, so that events of an abandoned connection are ignored. */
   private connection = 0;
   private stream: Stream | null = null;
   private giveUpDial: () => void = () => {};
   private spare: Writer = new Writer(4_096);
-  /** Handed to the socket, which has not taken all of it yet. */
+  /** The buffer that the socket is still writing. */
   private handedOver: Writer | null = null;
   private isFlushPlanned = false;
   private isDelivering = false;
@@ -112,18 +111,18 @@ export class Engine {
     this.perform();
   }
 
-  /** One more connection, beside that of the session. */
+  /** Opens a connection that is separate from the session's. */
   dialBeside(...args: Parameters<Network['connect']>): () => void {
     return this.network.connect(...args);
   }
 
-  /** Runs a call; its promise ends with the answer, or says why there is none. */
+  /** Runs a call. Its promise settles with the reply, or with the reason that there is none. */
   submit<T>(call: Call, options: CallOptions | undefined): Promise<T> {
     const { operation } = detailsOf(call);
     return withOptions(operation, options, CALL_RULES, (limits) => this.enqueue(call, limits));
   }
 
-  /** As `submit`, for options that have been checked. */
+  /** Like `submit`, for options that have been checked. */
   enqueue<T>(call: Call, options: CallOptions): Promise<T> {
     const promise = this.prepare<T>(call, options);
     if (call.isSettled) return promise;
@@ -132,7 +131,7 @@ export class Engine {
         checkValue(detailsOf(call).operation, 'path', call.path, Option.string);
       this.session.submit(call, this.turnMs);
     } catch (error) {
-      // The argument was not even of the right type: nothing has been sent.
+      // An argument has the wrong type. Nothing has been sent.
       this.end(call, error);
     }
     const { deliveries, wakeAtMs } = this.session;
@@ -155,7 +154,7 @@ export class Engine {
     return promise;
   }
 
-  /** What a session has to do after something else than a call has touched it. */
+  /** Performs the session's pending actions. Call it after changing the session. */
   perform(): void {
     const { session } = this;
     if (session.hangsUp) {
@@ -190,7 +189,7 @@ export class Engine {
       return;
     }
     const abort = (): void => {
-      // Its caller gets the reason, so the session's own delivery must find it settled.
+      // The caller gets the signal's reason, so the session's own delivery must have no effect.
       this.session.abandon(call, Err.ok);
       call.reject(signal.reason);
       this.perform();
@@ -205,7 +204,7 @@ export class Engine {
   }
 
   private deliver(): void {
-    // What a callback asks for is delivered by the loop that called it: everything in its order.
+    // A delivery caused by a callback is left to the outer loop, which keeps the order.
     if (this.isDelivering) return;
     this.isDelivering = true;
     const { deliveries } = this.session;
@@ -234,8 +233,8 @@ export class Engine {
   }
 
   /**
-   * The stack of an error names the lines that wait for it only if it is made in a promise that
-   * they wait for already. Made at once, it would show the socket and nothing of the caller.
+   * Creates the error after an `await`, so that its async stack trace shows the caller. Created
+   * synchronously, it would show only the socket handler.
    */
   private async fail(call: Call): Promise<never> {
     const connection = this.describeConnection();
@@ -372,12 +371,12 @@ export class Engine {
   }
 }
 
-/** A buffer that one large call has blown up is not kept for all the small ones after it. */
+/** Drops a buffer that one large call has grown, so that it is not kept forever. */
 function reusable(writer: Writer): Writer {
   return writer.bytes.length > SPARE_BYTES_MAX ? new Writer(4_096) : writer;
 }
 
-/** A callback that throws is its owner's: it ends up where uncaught errors do. */
+/** An error from a user's callback is rethrown as an uncaught exception. */
 function tell(target: WatchTarget, event: WatchEvent | null): void {
   try {
     if (event === null) target.onEnd();

@@ -1,11 +1,11 @@
 import { Err } from '../protocol/constants.ts';
 import { ERR_CLOSING } from './core/call.ts';
 
-/** What a failed operation of a multi was, beside the error itself. */
+/** Which operation made a multi fail. */
 export interface FailedPart {
   /** Which operation of the multi failed, from 0. */
   readonly index: number;
-  /** The codes of all of them: 0 before the one that failed, -2 behind it. */
+  /** The code of each operation: 0 before the failed one, and -2 after it. */
   readonly codes: readonly number[];
 }
 
@@ -20,17 +20,17 @@ export interface ErrorDetails {
   readonly failedPart?: FailedPart;
 }
 
-/** Any error that ZooKeeper has a code for. What else is thrown is a mistake in the call. */
+/** An error with a ZooKeeper code. Any other error that the client throws is a usage error. */
 export class ZooKeeperError extends Error {
   /** ZooKeeper's number, such as -101. */
   readonly code: number;
   /** The request, such as `getData`. */
   readonly operation: string;
-  /** As the caller named it; null: the request has none. */
+  /** The path as the caller gave it; null if the request has none. */
   readonly path: string | null;
-  /** True: nobody knows whether it was carried out. False: it was not. */
+  /** True if the request may have been applied; false if it certainly was not. */
   readonly isOutcomeUnknown: boolean;
-  /** Of a multi that failed. */
+  /** Set if a multi failed. */
   readonly failedPart: FailedPart | null;
 
   constructor(details: ErrorDetails) {
@@ -52,15 +52,15 @@ function messageOf(details: ErrorDetails): string {
   return `${nameOf(code)}: ${what}${where}${doubt}${note === undefined ? '' : `; ${note}`}`;
 }
 
-/** The znode is not there. */
+/** The znode does not exist. */
 export class NoNodeError extends ZooKeeperError {}
-/** There is a znode with this path already. */
+/** A znode with this path already exists. */
 export class NodeExistsError extends ZooKeeperError {}
-/** The znode has another version than the one that was named. */
+/** The znode does not have the expected version. */
 export class BadVersionError extends ZooKeeperError {}
 /** The znode has children. */
 export class NotEmptyError extends ZooKeeperError {}
-/** None of the client's identities may do this. */
+/** None of the client's identities has the required permission. */
 export class NoAuthError extends ZooKeeperError {}
 /** The server does not accept the credentials. */
 export class AuthFailedError extends ZooKeeperError {}
@@ -72,15 +72,15 @@ export class NoChildrenForEphemeralsError extends ZooKeeperError {}
 export class BadArgumentsError extends ZooKeeperError {}
 /** The server could not read the request, or its reply was longer than `maxFrameBytes`. */
 export class MarshallingError extends ZooKeeperError {}
-/** The server does not know the operation, or it is switched off there. */
+/** The server does not support the operation, or has it disabled. */
 export class UnimplementedError extends ZooKeeperError {}
-/** The connection broke before the answer. See `isOutcomeUnknown`. */
+/** The connection was lost before the reply. See `isOutcomeUnknown`. */
 export class ConnectionLossError extends ZooKeeperError {}
-/** The deadline of the call passed before its answer. See `isOutcomeUnknown`. */
+/** The call timed out before its reply. See `isOutcomeUnknown`. */
 export class OperationTimeoutError extends ZooKeeperError {}
-/** The session has ended: its ephemerals are gone or about to go. */
+/** The session has ended. Its ephemerals have been deleted, or soon will be. */
 export class SessionExpiredError extends ZooKeeperError {}
-/** The session was at another server by then. It was not carried out. */
+/** The session had moved to another server. The request was not applied. */
 export class SessionMovedError extends ZooKeeperError {}
 /** The client is closed. */
 export class ClosedError extends ZooKeeperError {}
@@ -90,7 +90,7 @@ export class NotReadOnlyError extends ZooKeeperError {}
 export class NoWatcherError extends ZooKeeperError {}
 /** A hard limit of a quota would be exceeded. */
 export class QuotaExceededError extends ZooKeeperError {}
-/** The server is too busy. It was not carried out. */
+/** The server is overloaded. The request was not applied. */
 export class ThrottledError extends ZooKeeperError {}
 /** Another operation of the same multi failed. */
 export class RuntimeInconsistencyError extends ZooKeeperError {}
@@ -138,7 +138,7 @@ function nameOf(code: number): string {
   return CLASSES.get(code)?.[0] ?? 'ZooKeeper';
 }
 
-/** The error of the class that its code has. */
+/** Creates an error of the class for its code. */
 export function errorOf(details: ErrorDetails): ZooKeeperError {
   const found = CLASSES.get(details.code);
   if (found !== undefined) return new found[1](details);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Engine } from './engine.ts';
 import { Escape } from './escape.ts';
 
-it('the search for a server that takes writes leaves no timer behind', () => {
+it('the search for a writable server leaves no timer behind', () => {
   const timers = new Set<() => void>();
   const session = { isReadOnly: true, isClosed: false, servers: [] };
   const after = (_: number, task: () => void): (() => void) => {

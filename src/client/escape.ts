@@ -4,28 +4,28 @@ import type { Engine } from './engine.ts';
 
 const EVERY_MIN_MS = 1_000;
 const EVERY_MAX_MS = 60_000;
-/** What a server says to `isro` that takes writes. */
+/** The reply to `isro` of a server that accepts writes. */
 const WRITABLE = 'rw';
 
 /**
- * While the client's server has lost its ensemble, looks for one that has not: by the word `isro`,
- * on connections of its own, more and more rarely, as Apache's client does.
+ * While the client is on a read-only server, searches for a writable one. Like Apache's client, it
+ * sends `isro` on separate connections, with exponential backoff.
  */
 export class Escape {
   private readonly engine: Engine;
   private everyMs = EVERY_MIN_MS;
-  /** Null: there is nothing to look for. */
+  /** Cancels the next probe. Null while no search is running. */
   private callOff: (() => void) | null = null;
 
   constructor(engine: Engine) {
     this.engine = engine;
   }
 
-  /** Call it at each change of state. */
+  /** Starts or stops the search. Called on each state change. */
   look(): void {
     const { session } = this.engine;
     if (!session.isReadOnly || session.isClosed) {
-      // A timer that is left would keep a process alive that has nothing more to do.
+      // A leftover timer would keep the process from exiting.
       this.callOff?.();
       this.callOff = null;
     } else if (this.callOff === null) {

@@ -1,4 +1,4 @@
-/** Functions that are told of something, in the order in which they came. */
+/** Callbacks that are called in the order in which they were added. */
 export class Listeners<T> {
   private readonly listeners = new Set<(value: T) => void>();
 
@@ -6,13 +6,13 @@ export class Listeners<T> {
     return this.listeners.size;
   }
 
-  /** Returns the way to stop. A function that listens twice is told once. */
+  /** Returns a function that unsubscribes. A listener that is added twice is called once. */
   add(listener: (value: T) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
-  /** One that throws does not keep the others from being told: its error is uncaught, later. */
+  /** A listener's error is rethrown later as uncaught, so the other listeners still run. */
   tell(value: T): void {
     this.tellEach(() => value);
   }

@@ -1,18 +1,18 @@
 import { parseEnsemble } from '../protocol/ensemble-text.ts';
 
-/** A server of the ensemble, where clients reach it. */
+/** A server of the ensemble, with its client address. */
 export interface MemberServer {
-  /** 0: an observer that joined by itself, and has no number. */
+  /** 0 for a dynamic observer, which has no server id. */
   readonly id: number;
   readonly role: 'participant' | 'observer';
   readonly host: string;
   readonly port: number;
 }
 
-/** Everywhere, or a port that clients are to know from elsewhere: no address to dial. */
+/** A wildcard or missing client host, which cannot be dialled. */
 const ANYWHERE = /^(0\.0\.0\.0|::)?$/;
 
-/** Those that clients can dial, by the text of `/zookeeper/config`. */
+/** The members that have a client port, parsed from `/zookeeper/config`. */
 export function membersIn(text: string): MemberServer[] {
   const lines = text.split('\n').filter((line) => line.startsWith('server.'));
   const parsed = parseEnsemble(lines.map(split));
@@ -30,7 +30,7 @@ function split(line: string): readonly [string, string] {
   return [line.slice(0, at), line.slice(at + 1)];
 }
 
-/** Observers that no configuration names, by the text of Quoll's word `mbrs`. */
+/** The dynamic observers that are alive, parsed from the reply to `mbrs`. */
 export function joinedIn(text: string): MemberServer[] {
   const [head = '', ...lines] = text.split('\n');
   const columns = head.split('\t');

@@ -19,7 +19,7 @@ async function start(options: TestOptions = {}): Promise<TestEnsemble> {
 }
 
 describe('the servers of an ensemble', () => {
-  it('are where clients reach them, as far as its configuration tells', () => {
+  it('are parsed from the configuration, with their client addresses', () => {
     const text = [
       'server.1=a:2888:3888:participant;0.0.0.0:2181',
       'server.2=b:2888:3888:observer;c:2182',
@@ -33,7 +33,7 @@ describe('the servers of an ensemble', () => {
     expect(membersIn('')).toEqual([]);
   });
 
-  it('become known to a client that had one, and the preferred one is gone to', async () => {
+  it('are discovered from one address, and the client moves to the preferred one', async () => {
     const ensemble = await start();
     const third = await ensemble.connectStringOf(3);
     const zk = await connect(await ensemble.connectStringOf(1));
@@ -49,7 +49,7 @@ describe('the servers of an ensemble', () => {
   });
 });
 
-/** A network on which whatever comes from some servers is late. */
+/** A network that delays the data from some servers. */
 class Distances implements Pick<Network, 'connect'> {
   private readonly real = new Dialer(null);
   private readonly delayMs: (port: number) => number;
@@ -100,11 +100,11 @@ describe('a client that prefers some servers', () => {
     const states: string[] = [];
     zk.onState(({ state }) => states.push(state));
     await zk.followMembers({ prefer: ({ id }) => id === 3 });
-    // Whoever leaves does so before that resolves.
+    // A move would have started before `followMembers` resolved.
     expect([zk.state, states]).toEqual(['connected', []]);
   });
 
-  it('goes as soon as nothing is under way', async () => {
+  it('moves as soon as no call is in flight', async () => {
     const ensemble = await start();
     const second = await ensemble.connectStringOf(2);
     const zk = await clientOf(await ensemble.connectStringOf(1), 1);
@@ -128,7 +128,7 @@ describe('a client that prefers some servers', () => {
     await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', near]), 30_000);
   });
 
-  it('spreads with the others over those that have the fewest clients', async () => {
+  it('spreads with other clients over the least loaded servers', async () => {
     const ensemble = await start();
     const first = await ensemble.connectStringOf(1);
     const seeds = Array.from({ length: 30 }, (_, i) => i);
@@ -140,7 +140,7 @@ describe('a client that prefers some servers', () => {
     expect(Math.min(...counts)).toBeGreaterThanOrEqual(2);
   });
 
-  it('finds observers that joined, which no configuration names', async () => {
+  it('finds dynamic observers, which are not in the configuration', async () => {
     const ensemble = await GossipingEnsemble.start();
     onTestFinished(() => ensemble.end());
     const observer = await ensemble.join();
@@ -153,7 +153,7 @@ describe('a client that prefers some servers', () => {
   });
 });
 
-it('observers that joined stay known when a server does not say who they are', async () => {
+it('dynamic observers stay known when a server does not answer mbrs', async () => {
   const server = { host: 'a', port: 1 };
   const table = 'server\trole\tstatus\tclient\n-\tobserver\talive\tjoined:7\n';
   let answers: Record<string, string> = { srvr: 'quoll', mbrs: table };
@@ -185,7 +185,7 @@ it('observers that joined stay known when a server does not say who they are', a
   }
 });
 
-it('a read-only server is left once another one takes writes', async () => {
+it('a client leaves a read-only server once another is writable', async () => {
   const ensemble = await start({ config: { 'readonlymode.enabled': true } });
   await Promise.all([2, 3].map((id) => ensemble.kill(id)));
   const zk = await connect(ensemble.connectString, { readOnly: true });

@@ -8,20 +8,20 @@ import { joinedIn, type MemberServer, membersIn } from './member-list.ts';
 import type { Operations } from './operations.ts';
 
 export interface FollowOptions extends CallOptions {
-  /** Those that the client is to be connected to if it can, such as the observers. */
+  /** Selects the servers to connect to if possible, such as the observers. */
   readonly prefer?: (member: MemberServer) => boolean;
   /**
-   * Which of those, or of all: `nearest`, by the time that answers take; `leastLoaded`, by
-   * connections, so that clients spread evenly; or `any`, the default.
+   * How to choose among the preferred servers, or among all: `nearest`, by round-trip time;
+   * `leastLoaded`, by connections, which spreads clients evenly; or `any`, the default.
    */
   readonly choose?: ServerChoice;
 }
 
-/** At the latest; each client at its own time, not all at once. */
+/** The longest interval between lookups. It is randomised, so that clients do not poll together. */
 const LOOK_EVERY_MS = 60_000;
-/** Who could not be where it wanted to be, or was turned away there, tries again after so long. */
+/** The wait before another attempt to move, if no preferred server was available. */
 const MOVE_EVERY_MS = 10_000;
-/** A client moves when nothing is under way; while something is, it looks so often. */
+/** A client moves only with no call in flight, and checks for that at this interval. */
 const BUSY_LOOK_EVERY_MS = 100;
 
 type Followed = Operations & {
@@ -29,9 +29,9 @@ type Followed = Operations & {
 };
 
 /**
- * Keeps a client's servers as its ensemble has them, and the client at those that it prefers. They
- * are looked up after each connection and once a minute, not watched: a watch can't look out of a
- * chroot.
+ * Keeps a client's server list equal to the ensemble's members, and moves it to a preferred server.
+ * It polls after each connection and once a minute, because a watch cannot reach
+ * `/zookeeper/config` from a chroot.
  */
 export class Following {
   private readonly zk: Followed;
@@ -42,9 +42,9 @@ export class Following {
   private stopTimer = (): void => {};
   private stopWaiting = (): void => {};
   private movedMs: number = Number.NEGATIVE_INFINITY;
-  /** The observers that no configuration names, when a server said last who they are. */
+  /** The dynamic observers that a server last reported. */
   private joined: readonly MemberServer[] = [];
-  /** Looks may overlap; the last one counts. */
+  /** Counts lookups. If they overlap, only the last one is applied. */
   private looks = 0;
 
   constructor(zk: Followed, engine: Engine, prng: Prng, options: FollowOptions) {
@@ -71,7 +71,7 @@ export class Following {
     const wanted = isAnyGood ? [] : members.filter(prefer ?? all);
     const preferred = await choose(this.engine, wanted, choice, this.prng);
     if (look !== this.looks) return;
-    // There is none, or none that serves or has had the time to say so: that may be over soon.
+    // No preferred server exists, is serving or replied in time. That may change soon.
     if (!isAnyGood && preferred.length === 0) this.plan(MOVE_EVERY_MS);
     this.go(members, preferred);
   }
@@ -94,14 +94,14 @@ export class Following {
     this.stopTimer = this.engine.clock.after(delayMs, () => this.lookAgain());
   }
 
-  /** Without an answer there is another connection soon, and another look. */
+  /** A failure is ignored, because the next connection triggers another lookup. */
   private lookAgain(): void {
     this.look().catch(() => {});
   }
 
   /**
-   * Null: no answer. Apache ZooKeeper would take Quoll's word for a broken request, and complain in
-   * its log.
+   * Null if there is no reply. Checks with `srvr` that the server is Quoll, because Apache
+   * ZooKeeper would log `mbrs` as a malformed request.
    */
   private async askWhoJoined(): Promise<readonly MemberServer[] | null> {
     const { server } = this.engine.session;

@@ -17,7 +17,7 @@ afterAll(async () => {
 });
 
 describe('a client that is called from JavaScript', () => {
-  it('refuses what other clients take in the place of the options', async () => {
+  it('rejects a version, ACL or callback in place of the options', async () => {
     await zk.create('/a', 'kept');
     const version = 7 as never;
     const acl = [{ scheme: 'auth', id: '', perms: Perm.all }] as never;
@@ -35,7 +35,7 @@ describe('a client that is called from JavaScript', () => {
     expect(await zk.getChildren('/a')).toEqual([]);
   });
 
-  it('says in the stack of an error who has asked', async () => {
+  it('shows the caller in the stack of an error', async () => {
     const readSettings = async (): Promise<unknown> => (await zk.getData('/nothing')).data;
     const error = await readSettings().catch((reason: Error) => reason);
     expect((error as Error).stack).toMatch(/at (async )?readSettings/);

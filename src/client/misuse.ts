@@ -1,7 +1,6 @@
 /**
- * What types refuse and JavaScript lets through: a version, an ACL or a callback in the place of
- * the options, as other clients take them. It would be ignored, and a write that was to depend on a
- * version would be carried out whatever version there is. Null: nothing is wrong.
+ * The error for a version, an ACL or a callback passed in place of the options, as other clients
+ * accept them; null otherwise. Ignoring it would make a conditional write unconditional.
  */
 export function misuseOf(options: unknown): TypeError | null {
   if (options === undefined || (typeof options === 'object' && !Array.isArray(options)))

@@ -16,8 +16,9 @@ export type ReadResult<T> =
   | { readonly status: 'rejected'; readonly reason: ZooKeeperError };
 
 /**
- * Reads that show one moment of one server: no change comes between them. One that fails does not
- * concern the others. `const [a, names] = await zk.multiRead().getData('/a').getChildren('/').run()`
+ * Several reads of one state of one server, with no write between them. Each can fail on its own.
+ *
+ * `const [a, names] = await zk.multiRead().getData('/a').getChildren('/').run()`
  */
 export class MultiRead<R extends readonly unknown[] = []> {
   private readonly engine: Engine;

@@ -15,13 +15,13 @@ import { checkOptions } from './options.ts';
 import { type AclEntry, nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
 
 export interface MultiVersion {
-  /** Only if the znode has this version; left out, whatever version it has. */
+  /** The version that the znode must have. Default: any. */
   readonly version?: number;
 }
 
 export interface MultiCreated {
   readonly path: string;
-  /** Null: a server before 3.9, which does not tell. */
+  /** Null with ZooKeeper before 3.9, which does not return it. */
   readonly stat: Stat | null;
 }
 
@@ -29,9 +29,10 @@ const END = { type: -1, done: true, err: -1 } as const;
 const ANY_VERSION = -1;
 
 /**
- * Operations that are carried out together, at one zxid, or not at all. Each method adds one, and
- * the result of `commit` has the results in their order and with their types:
- * `const [path, stat] = await zk.multi().create('/a').setData('/b', '1').commit()`.
+ * A transaction: its operations are applied at one zxid, or not at all. Each method adds one, and
+ * `commit` returns their typed results in order:
+ *
+ * `const [path, stat] = await zk.multi().create('/a').setData('/b', '1').commit()`
  */
 export class Multi<R extends readonly unknown[] = []> {
   private readonly engine: Engine;
@@ -61,7 +62,7 @@ export class Multi<R extends readonly unknown[] = []> {
     return this as unknown as Multi<[...R, string]>;
   }
 
-  /** Result: the path, and the stat where the server tells it. */
+  /** Result: the path, and the stat if the server returns it. */
   createWithStat<const A extends As = 'bytes'>(
     path: string,
     data?: Encodable<A>,
@@ -93,7 +94,7 @@ export class Multi<R extends readonly unknown[] = []> {
     return this as unknown as Multi<[...R, undefined]>;
   }
 
-  /** Nothing happens unless the znode is there, with this version if one is named. */
+  /** Fails the transaction unless the znode exists and has the version, if one is given. */
   check(path: string, options?: MultiVersion): Multi<[...R, undefined]> {
     const part = new Call(Op.check, path, nothing);
     part.argument = versionOf(options);
@@ -102,8 +103,8 @@ export class Multi<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Carries all of it out. Throws the error of the operation that failed, with its path, and with
-   * `failedPart` to say which it was; nothing has happened then.
+   * Applies the transaction. If an operation fails, nothing is applied, and this throws that
+   * operation's error with its path and `failedPart`.
    */
   commit(options?: CallOptions): Promise<R> {
     const call = new Call(Op.multi, '', readResults);
@@ -135,7 +136,7 @@ function versionOf(options: MultiVersion | undefined): number {
   return checkOptions('multi', options, VERSION_RULES).version ?? ANY_VERSION;
 }
 
-/** Adds one operation; throws BadArgumentsError and adds nothing where the path is not valid. */
+/** Appends one operation. For an invalid path it throws BadArgumentsError and appends nothing. */
 export function appendPart(writer: Writer, part: Call, chroot: string): void {
   const { at } = writer;
   encodeRecord(writer, 'MultiHeader', { type: part.op, done: false, err: -1 });
@@ -149,7 +150,7 @@ export function appendPart(writer: Writer, part: Call, chroot: string): void {
   if (!isWhole) throw invalid(nameOf(part), part.path);
 }
 
-/** A copy, so that more can be added to what is committed already. */
+/** Returns a copy, so that operations can be added after a commit. */
 export function bodyOf(writer: Writer): Uint8Array {
   const { at } = writer;
   encodeRecord(writer, 'MultiHeader', END);
@@ -197,7 +198,7 @@ function readPathAlone(reader: Reader, part: Call): MultiCreated {
   return { path: readPath(reader, part), stat: null };
 }
 
-/** The header of a result; the end comes only behind the last of those that were asked for. */
+/** Reads a result's header. The end marker must not come before the last result. */
 export function readHeader(reader: Reader): { readonly type: number; readonly err: number } {
   const type = reader.i32();
   const isEnd = reader.bool();

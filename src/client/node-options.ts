@@ -6,16 +6,17 @@ import { type AclEntry, readCreated, readPath, readPathOfCreated } from './reply
 
 export interface NodeOptions {
   /**
-   * - `persistent`, the default: until somebody deletes it
-   * - `ephemeral`: as long as this session; it can't have children
-   * - `container`: until its last child is gone, and somewhat longer
+   * How long the znode exists:
+   * - `persistent`, the default: until it is deleted
+   * - `ephemeral`: until this session ends; it cannot have children
+   * - `container`: until shortly after its last child is deleted
    */
   readonly mode?: 'persistent' | 'ephemeral' | 'container';
   /** Short for `mode: 'ephemeral'`. */
   readonly ephemeral?: boolean;
-  /** A number is put behind the path, greater than all before it under the same parent. */
+  /** Appends a number to the path, greater than all earlier ones under the same parent. */
   readonly sequential?: boolean;
-  /** The server deletes it when it has had no children and no change for so long. */
+  /** The server deletes the znode if it has no children and was not changed for this long. */
   readonly ttlMs?: number;
   /** Default: the client's `acl` option. */
   readonly acl?: readonly AclEntry[];
@@ -58,7 +59,7 @@ function conflictIn(mode: string, { ephemeral, sequential, ttlMs }: NodeOptions)
   return ttlMs > 0 && ttlMs <= LARGEST_TTL_MS ? null : `ttlMs must be from 1 to ${LARGEST_TTL_MS}`;
 }
 
-/** Only the oldest of the requests is answered without a stat. */
+/** Only the original `create` opcode is answered without a stat. */
 function decodeOf(op: number, withStat: boolean): Decode {
   if (withStat) return readCreated;
   return op === Op.create ? readPath : readPathOfCreated;

@@ -19,43 +19,43 @@ export interface Credential {
 }
 
 export interface ClientOptions {
-  /** The session time-out to ask for, in milliseconds. Default: 10,000. Servers have limits. */
+  /** The session timeout to request, in milliseconds. Default: 10,000. Servers may limit it. */
   readonly sessionTimeoutMs?: number;
   /** How long `connect` tries to get the first session. Default: 30,000. */
   readonly connectTimeoutMs?: number;
-  /** The deadline of a call that names none. Default: 30,000; `Infinity` for none. */
+  /** The timeout of a call that sets none. Default: 30,000; `Infinity` for no limit. */
   readonly requestTimeoutMs?: number;
-  /** Ends `connect`. */
+  /** Aborts `connect`. */
   readonly signal?: AbortSignal;
-  /** Signed in with on every connection; when one is refused the client closes. */
+  /** Credentials to send on every connection. The client closes if one is rejected. */
   readonly auth?: readonly Credential[];
-  /** Signs in by SASL on every connection, before anything else; see `digestMd5`. */
+  /** Authenticates with SASL at the start of every connection; see `digestMd5`. */
   readonly sasl?: SaslMechanism;
   /** The ACL of znodes created without one, by recipes too. Default: `OPEN_ACL`. */
   readonly acl?: readonly AclEntry[];
-  /** Takes a server that has lost its ensemble, too. Default: false. */
+  /** Also accepts a read-only server, which has lost its quorum. Default: false. */
   readonly readOnly?: boolean;
-  /** The longest reply that is taken, in bytes. Default: 4,194,304. */
+  /** The size limit of a reply, in bytes. Default: 4,194,304. */
   readonly maxFrameBytes?: number;
   /**
-   * The longest request that is sent, in bytes: as the servers' `jute.maxbuffer`. Default:
-   * 1,048,575. One that is longer fails alone, with BadArgumentsError.
+   * The size limit of a request, in bytes; it should match the servers' `jute.maxbuffer`. Default:
+   * 1,048,575. A longer request fails with BadArgumentsError, without affecting other calls.
    */
   readonly maxRequestBytes?: number;
-  /** Waits between attempts to connect grow from the one to the other. Default: 20 and 1,000. */
+  /** The range of the exponential backoff between connection attempts. Default: 20 to 1,000. */
   readonly backOff?: { readonly minMs: number; readonly maxMs: number };
   /** How long `close` waits for the server. Default: 5,000. */
   readonly closeTimeoutMs?: number;
 }
 
-/** What a client needs of the world. */
+/** The network, clocks and randomness that a client runs on. */
 export interface World {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
   /** For pings, reconnection and request timeouts. Default: `clock`. */
   readonly sessionClock?: Clock;
   readonly diagnostics: Diagnostics | null;
-  /** For the order of servers, the length of waits and the names of znodes. */
+  /** Seeds the order of servers, the backoff and the ids in znode names. */
   readonly seed: number;
 }
 
@@ -88,7 +88,7 @@ const BACK_OFF_RULES: Rules = { minMs: Option.duration, maxMs: Option.duration }
 /** The protocol carries the session timeout as a signed 32-bit integer. */
 const SESSION_TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
-/** A client that begins to connect; its calls wait until it has. */
+/** Returns a client that is connecting. Its calls wait until it is connected. */
 export function openClient(servers: string, given: ClientOptions, world: World): Client {
   const options = checkOptions('connect', given, RULES);
   const { hosts, chroot } = parseConnectString(servers);
@@ -116,7 +116,7 @@ export function openClient(servers: string, given: ClientOptions, world: World):
   return new Client(engine, chroot, prng, options.acl, world.clock);
 }
 
-/** A client that has a session. Closed again if it does not get one in time. */
+/** Resolves with a connected client. On a timeout or failure the client is closed. */
 export async function connectClient(
   servers: string,
   options: ClientOptions,

@@ -11,7 +11,9 @@ import { WatchQueue } from './watch.ts';
 const OP_AT = 8;
 const NO_TYPE = 9;
 
-/** Makes of a server one before 3.9, which can't remove one kind of lasting watches. */
+/**
+ * Makes the server act like ZooKeeper before 3.9, which cannot remove persistent watches by type.
+ */
 class OldNetwork implements Pick<Network, 'connect'> {
   refused = 0;
   private readonly real = new Dialer(null);
@@ -32,7 +34,7 @@ class OldNetwork implements Pick<Network, 'connect'> {
   }
 }
 
-it('a lasting watch that shares its path can be closed on servers before 3.9, too', async () => {
+it('a persistent watch that shares its path can be closed on servers before 3.9', async () => {
   const run = await TestRun.start([]);
   onTestFinished(() => run.end());
   const network = new OldNetwork();

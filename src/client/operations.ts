@@ -51,7 +51,7 @@ import { Watch, type Watcher, WatchQueue } from './watch.ts';
 import { restoreWidestWatch } from './watch-overlap.ts';
 
 export interface ReadOptions extends CallOptions {
-  /** Told once, of the first change after the state that this read shows. */
+  /** Notified once, of the first change after the state that this read returns. */
   readonly watch?: Watcher;
 }
 
@@ -60,7 +60,7 @@ export interface GetDataOptions<A extends As> extends ReadOptions {
 }
 
 export interface VersionOptions extends CallOptions {
-  /** Only if the znode has this version; left out, whatever version it has. */
+  /** The version that the znode must have. Default: any. */
   readonly version?: number;
 }
 
@@ -73,22 +73,22 @@ export interface CreateOptions<A extends As> extends CallOptions, NodeOptions {
 }
 
 export interface WatchOptions extends CallOptions {
-  /** Of everything below the path too; then there are no `childrenChanged` events. */
+  /** Also watches all descendants. There are then no `childrenChanged` events. */
   readonly recursive?: boolean;
-  /** Called with each event, instead of taking them by iteration. */
+  /** Receives each event, as an alternative to iterating over the watch. */
   readonly onEvent?: (event: WatchEvent) => void;
 }
 
-/** Which watches: of the data (or the existence), of the children, or lasting ones. */
+/** A kind of watch. `data` includes the watches that `exists` sets. */
 export type WatchSelection = 'data' | 'children' | 'persistent' | 'recursive' | 'any';
 
 export interface ReconfigOptions extends CallOptions {
   /** Lines such as `server.4=host:2888:3888;2181`. */
   readonly joining?: readonly string[];
   readonly leaving?: readonly number[];
-  /** The whole new ensemble instead of joining and leaving ones. */
+  /** The whole new membership, as an alternative to `joining` and `leaving`. */
   readonly members?: readonly string[];
-  /** Only if the configuration has this version; left out, whatever it has. */
+  /** The version that the configuration must have. Default: any. */
   readonly fromVersion?: bigint;
 }
 
@@ -113,7 +113,7 @@ const SECRET = satisfying(
 
 /** Every operation of the protocol, as methods that return promises. */
 export class Operations {
-  /** What all paths are below; empty: nothing. */
+  /** The prefix of all this client's paths; empty if there is none. */
   readonly chroot: string;
   /** The ACL of znodes that are created without one. */
   readonly defaultAcl: readonly AclEntry[];
@@ -127,8 +127,8 @@ export class Operations {
   }
 
   /**
-   * Creates a znode and returns its path. Throws NodeExistsError, and NoNodeError if the parent is
-   * missing. Data may be a stream: it is read to its end, and sent then.
+   * Creates a znode and returns its path. Throws NodeExistsError, or NoNodeError if the parent is
+   * missing. The data may be a stream, which is read to its end before it is sent.
    */
   create<const A extends As = 'bytes'>(
     path: string,
@@ -138,7 +138,7 @@ export class Operations {
     return this.createCall(path, data, options, false);
   }
 
-  /** As {@link create}, with the new znode's stat. */
+  /** Like {@link create}, but also returns the new znode's stat. */
   createWithStat<const A extends As = 'bytes'>(
     path: string,
     data?: Sendable<A>,
@@ -156,12 +156,12 @@ export class Operations {
     });
   }
 
-  /** The znode's stat; null if there is none. A watch is told when it comes, goes or changes. */
+  /** The znode's stat, or null. A watch reports its creation, deletion or next write. */
   exists(path: string, options?: ReadOptions): Promise<Stat | null> {
     return this.read('exists', new Call(Op.exists, path, readStat), options);
   }
 
-  /** The znode's data and stat. Throws NoNodeError; a watch is set only if it does not. */
+  /** The znode's data and stat. Throws NoNodeError, in which case no watch is set. */
   getData<const A extends As = 'bytes'>(
     path: string,
     options?: GetDataOptions<A>,
@@ -186,22 +186,22 @@ export class Operations {
     });
   }
 
-  /** The names of the children, in no promised order. Throws NoNodeError. */
+  /** The names of the children, in no particular order. Throws NoNodeError. */
   getChildren(path: string, options?: ReadOptions): Promise<string[]> {
     return this.read('getChildren', new Call(Op.getChildren, path, readNames), options);
   }
 
-  /** As {@link getChildren}, with the stat of the parent. */
+  /** Like {@link getChildren}, but also returns the parent's stat. */
   getChildrenWithStat(path: string, options?: ReadOptions): Promise<NodeChildren> {
     return this.read('getChildren', new Call(Op.getChildren2, path, readChildren), options);
   }
 
-  /** How many znodes there are below. */
+  /** The number of descendants. */
   getAllChildrenNumber(path: string, options?: CallOptions): Promise<number> {
     return this.engine.submit(new Call(Op.getAllChildrenNumber, path, readCount), options);
   }
 
-  /** The paths of this session's ephemerals that begin with the prefix, as text. */
+  /** The paths of this session's ephemerals that start with the string `prefix`. */
   getEphemerals(prefix = '/', options?: CallOptions): Promise<string[]> {
     const call = new Call(Op.getEphemerals, prefix, readPaths);
     call.context = this.chroot;
@@ -222,7 +222,7 @@ export class Operations {
     });
   }
 
-  /** After it, this client reads at least what the leader had when it was asked. */
+  /** Later reads of this client see at least what the leader had when it received the sync. */
   sync(path = '/', options?: CallOptions): Promise<void> {
     return this.engine.submit(new Call(Op.sync, path, nothing), options);
   }
@@ -233,7 +233,7 @@ export class Operations {
   }
 
   /**
-   * Signs in, now and on every later connection: `addAuth('digest', 'user:password')`. Throws
+   * Authenticates this connection and every later one: `addAuth('digest', 'user:password')`. Throws
    * AuthFailedError.
    */
   addAuth(scheme: string, auth: Uint8Array | string, options?: CallOptions): Promise<void> {
@@ -242,19 +242,19 @@ export class Operations {
     );
   }
 
-  /** Operations that are carried out together, or not at all; see {@link Multi}. */
+  /** Starts a transaction; see {@link Multi}. */
   multi(): Multi {
     return new Multi(this.engine, this.chroot, this.defaultAcl);
   }
 
-  /** Reads of one moment; see {@link MultiRead}. */
+  /** Starts an atomic group of reads; see {@link MultiRead}. */
   multiRead(): MultiRead {
     return new MultiRead(this.engine, this.chroot);
   }
 
   /**
-   * Watches a path for good, whether there is a znode or not. Events come in the order of the
-   * changes. After each reconnection comes `resync`: what happened meanwhile is not told.
+   * Sets a persistent watch on a path, which need not exist. Events come in the order of the
+   * changes. Changes during a disconnection are not reported; a `resync` event follows instead.
    */
   async watch(path: string, options: WatchOptions = {}): Promise<Watch> {
     const checked = checkOptions('watch', options, WATCH_RULES);
@@ -268,8 +268,8 @@ export class Operations {
   }
 
   /**
-   * Ends all of this client's watches of that kind on the path: queues end, functions are not
-   * called any more. Throws NoWatcherError if there is none.
+   * Removes all of this client's watches of one kind on the path: queues end, and functions are no
+   * longer called. Throws NoWatcherError if there is none.
    */
   async removeWatches(
     path: string,
@@ -288,19 +288,19 @@ export class Operations {
   }
 
   /**
-   * One function or queue is told nothing more by its one-shot watches on the path. The server
-   * forgets the path when nobody here watches it any more.
+   * Removes the one-shot watches of one function or queue on the path. The server's watch is
+   * removed when this client has no other watcher there.
    */
   unwatch(path: string, watcher: Watcher): void {
     const { session } = this.engine;
     const target = this.targetOf(watcher);
     const removed = ONE_SHOT.filter((kind) => session.watching.table.remove(kind, path, target));
-    // A read that is under way would lose its watch: what comes behind it would take it away.
+    // The removal would also cancel the watch of a read that is in flight.
     if (removed.length === 0 || session.isWatched(path)) return;
     this.removeOnServer(path, WatcherType.any).catch(() => {});
   }
 
-  /** Whether the server has a watch of this connection of that kind. */
+  /** Whether the server has a watch of that kind for this connection. */
   async checkWatches(
     path: string,
     selection: WatchSelection,
@@ -369,7 +369,7 @@ export class Operations {
     return this.engine.enqueue(call, options);
   }
 
-  /** The time that the stream has taken is the call's. */
+  /** Reading the stream counts against the call's timeout. */
   private async submitStream<T>(
     call: Call,
     stream: ByteStream,
@@ -398,7 +398,9 @@ export class Operations {
     return result;
   }
 
-  /** One function is one target, however often it is given: it is told of an event once. */
+  /**
+   * Maps a function to one target, so that it is called once per event however often it watches.
+   */
   private targetOf(watcher: Watcher): WatchTarget {
     if (watcher instanceof WatchQueue) return watcher;
     const known = this.watchers.get(watcher);
@@ -412,17 +414,17 @@ export class Operations {
     const kind = recursive ? 'recursive' : 'persistent';
     const { session } = this.engine;
     if (!session.watching.table.remove(kind, watch.path, watch)) return;
-    // Servers before 3.9 know no other way to remove a lasting watch than with all on its path.
+    // Before ZooKeeper 3.9, a persistent watch can only be removed with all watches on its path.
     const { type } = session.isWatched(watch.path) ? SELECTIONS[kind] : SELECTIONS.any;
     try {
       await this.removeOnServer(watch.path, type);
     } catch (error) {
-      // There it stays with the others, and what it tells finds nobody here.
+      // Such a server keeps the watch with the others, and the client ignores its events.
       if (!(error instanceof MarshallingError)) throw error;
     }
   }
 
-  /** Where the watch has gone already, or the client is closed, there is nothing to remove. */
+  /** Succeeds if the watch is already gone or the client is closed. */
   private async removeOnServer(
     path: string,
     type: number,
@@ -439,7 +441,7 @@ export class Operations {
   }
 }
 
-/** The request that signs in; it is sent again on each connection. */
+/** The auth request for a credential. It is sent again on each connection. */
 export function credentialCall(scheme: string, auth: Uint8Array | string): Call {
   checkValue('credential', 'auth scheme', scheme, Option.string);
   checkValue('credential', 'auth', auth ?? '', SECRET);

@@ -1,9 +1,9 @@
 /** Validates options as plain JavaScript, JSON files and environment variables deliver them. */
 import { misuseOf } from './misuse.ts';
 
-/** What limits one call. */
+/** The limits of one call. */
 export interface CallOptions {
-  /** Ends the wait: the call rejects with the signal's reason. What was sent may still happen. */
+  /** Rejects the call with the signal's reason. A request that was sent may still be applied. */
   readonly signal?: AbortSignal;
   /** How long to wait for the reply, in milliseconds; `Infinity` for no limit. */
   readonly timeoutMs?: number;

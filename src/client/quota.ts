@@ -9,8 +9,8 @@ import { checkOptions } from './options.ts';
 import { type NodeData, nothing, readNodeData, readStat } from './reply.ts';
 
 /**
- * Limits of a subtree: znodes, itself included, and bytes of data. The server logs when a soft one
- * is exceeded, and refuses what would exceed a hard one, if `enforceQuota` is on there.
+ * The limits of a subtree, in znodes (its root included) and bytes of data. The server logs when a
+ * soft limit is exceeded. With `enforceQuota` it rejects writes that would exceed a hard one.
  */
 export interface QuotaLimits {
   readonly count?: number;
@@ -29,7 +29,7 @@ const LIMITS = 'zookeeper_limits';
 const STATS = 'zookeeper_stats';
 const NONE = -1;
 
-/** Null: no limits are set there. */
+/** Null if the path has no quota. */
 export async function getQuota(
   engine: Engine,
   chroot: string,
@@ -54,7 +54,7 @@ export async function getQuota(
   return { limits: limitsOf(limits), used };
 }
 
-/** Sets all four limits; the znode that counts comes into being with the first. */
+/** Sets all four limits, and creates the usage znode if it is missing. */
 export async function setQuota(
   engine: Engine,
   chroot: string,
@@ -76,7 +76,7 @@ export async function setQuota(
   await engine.submit(call, options);
 }
 
-/** Removes both znodes, and those above that were only there for them. */
+/** Removes the limits and usage znodes, and their ancestors that are then empty. */
 export async function removeQuota(
   engine: Engine,
   chroot: string,
@@ -113,7 +113,7 @@ function nodesDownTo(node: string): string[] {
   return node === ROOT ? [] : [...found, node];
 }
 
-/** False: it was there. */
+/** Returns false if the znode already exists. */
 async function create(
   engine: Engine,
   path: string,

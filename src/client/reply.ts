@@ -4,20 +4,20 @@ import type { Call } from './core/call.ts';
 import { relativePath } from './core/request.ts';
 import { type As, decodeData } from './data.ts';
 
-/** A znode's data with what was known of it at that moment. */
+/** A znode's data and its stat at that moment. */
 export interface NodeData<T> {
   readonly data: T;
   readonly stat: Stat;
 }
 
 export interface NodeChildren {
-  /** Names, not paths; in no order that is promised. */
+  /** Names, not paths, in no particular order. */
   readonly children: string[];
   readonly stat: Stat;
 }
 
 export interface CreatedNode {
-  /** With the number, if it is a sequential one. */
+  /** Includes the number of a sequential znode. */
   readonly path: string;
   readonly stat: Stat;
 }
@@ -28,7 +28,7 @@ export interface Identity {
   readonly id: string;
 }
 
-/** Who may do what: `perms` is the sum of {@link Perm} bits. */
+/** An identity and its permissions: `perms` is a sum of {@link Perm} bits. */
 export interface AclEntry extends Identity {
   readonly perms: number;
 }
@@ -42,7 +42,7 @@ export function nothing(): undefined {
   return undefined;
 }
 
-/** The eleven fields in wire order. Nearly no znode has an owner: those share one zero. */
+/** The eleven fields in wire order. Most znodes have no owner, and share the constant 0n. */
 export function readStat(reader: Reader): Stat {
   return {
     czxid: reader.i64(),
@@ -88,14 +88,14 @@ export function readCreated(reader: Reader, call: Call): CreatedNode {
   return { path: readPath(reader, call), stat: readStat(reader) };
 }
 
-/** Of a server that sends the stat too, though only the path is wanted. */
+/** For a reply that also has a stat, when only the path is wanted. */
 export function readPathOfCreated(reader: Reader, call: Call): string {
   return readCreated(reader, call).path;
 }
 
 export function readNames(reader: Reader): string[] {
   const count = reader.i32();
-  // A name takes four bytes at least: a count beyond that is a lie, and nothing is made for it.
+  // A name takes at least four bytes, so a larger count is invalid. Reject it before allocating.
   if (count > reader.remaining / 4) throw new DecodeError(`invalid name count ${count}`);
   const names: string[] = [];
   for (let i = 0; i < count; i++) names.push(text(reader));

@@ -30,7 +30,7 @@ async function client(servers: string, sessionTimeoutMs = 10_000): Promise<Clien
   return zk;
 }
 
-/** Until the client enters a state. */
+/** Resolves when the client enters a state. */
 function entering(zk: Client, state: SessionState): Promise<void> {
   return new Promise((resolve) => {
     const stop = zk.onState((change) => {
@@ -42,7 +42,7 @@ function entering(zk: Client, state: SessionState): Promise<void> {
 }
 
 describe('a client whose connection is cut', () => {
-  it('comes back with its session, its ephemerals and its watches', async () => {
+  it('reconnects with its session, ephemerals and watches', async () => {
     const run = await server();
     const proxy = await proxyOf(() => run.server.port);
     const zk = await client(proxy.address);
@@ -67,14 +67,14 @@ describe('a client whose connection is cut', () => {
     expect((await read).data).toBe('y');
     expect(zk.sessionId).toBe(sessionId);
     expect(heard.sort()).toEqual(['childrenChanged /', 'created /none', 'dataChanged /e']);
-    // What one-shot watches are told of the time between, lasting ones on the path hear as well.
+    // Events for restored one-shot watches also reach persistent watches, before `resync`.
     while ((await lasting.next())?.type !== 'resync');
     await other.setData('/e', 'z');
     expect(await lasting.next()).toMatchObject({ type: 'dataChanged', path: '/e' });
     await lasting.close();
   });
 
-  it('says of each write whether it may have happened, and is right', async () => {
+  it('reports a correct outcome for each write', async () => {
     const run = await server();
     const proxy = await proxyOf(() => run.server.port);
     const zk = await client(proxy.address);
@@ -99,7 +99,7 @@ describe('a client whose connection is cut', () => {
     }
   });
 
-  it('notices a server that is there and says nothing', async () => {
+  it('detects a server that stops responding', async () => {
     const run = await server(['tickTime=100', 'minSessionTimeout=300']);
     const proxy = await proxyOf(() => run.server.port);
     const zk = await client(proxy.address, 600);
@@ -112,7 +112,7 @@ describe('a client whose connection is cut', () => {
     expect(await zk.exists('/')).not.toBeNull();
   });
 
-  it('loses its session when it is away for too long, and gets another', async () => {
+  it('loses its session after a long outage, and gets a new one', async () => {
     const run = await server(['tickTime=100', 'minSessionTimeout=300']);
     const proxy = await proxyOf(() => run.server.port);
     const zk = await client(proxy.address, 300);
@@ -133,7 +133,7 @@ describe('a client whose connection is cut', () => {
     expect(zk.sessionId).not.toBe(sessionId);
   });
 
-  it('goes on with a server that was started again', async () => {
+  it('resumes its session after a server restart', async () => {
     const first = await TestRun.start([]);
     let current = first;
     const proxy = await proxyOf(() => current.server.port);
@@ -150,7 +150,7 @@ describe('a client whose connection is cut', () => {
 });
 
 describe('a client of an ensemble', () => {
-  it('keeps its session while servers stop, and what it was told was written is written', async () => {
+  it('keeps its session and every acknowledged write while servers restart', async () => {
     const ensemble = await TestEnsemble.start();
     endings.push(() => ensemble.end());
     const ports = ensemble.ids.map((id) => ensemble.run(id).server.port);

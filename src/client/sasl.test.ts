@@ -10,8 +10,8 @@ const text = (token: Uint8Array | string): string =>
 const CHALLENGE = 'realm="zk-sasl-md5",nonce="abc\\"d",charset=utf-8,algorithm=md5-sess';
 
 describe('DIGEST-MD5', () => {
-  // Computed by Python's hashlib after RFC 2831, with the authzid as ZooKeeper's server wants it.
-  it('answers as the RFC says', () => {
+  // Computed with Python's hashlib from RFC 2831, with the authzid that ZooKeeper expects.
+  it('computes the response of RFC 2831', () => {
     const exchange = new DigestMd5({ user: 'bob', password: 'pw' }, 'c0ffee');
     expect(exchange.start()).toEqual(new Uint8Array(0));
     const token = text(exchange.step(utf8Encode('realm="zk-sasl-md5",nonce="OA6MG9tEQGm2hh"')));
@@ -24,7 +24,7 @@ describe('DIGEST-MD5', () => {
     expect(exchange.step(utf8Encode('rspauth=00000000000000000000000000000000'))).toBe('refused');
   });
 
-  it('reads what stands in quotes', () => {
+  it('parses quoted values', () => {
     expect([...parseDirectives(CHALLENGE)]).toEqual([
       ['realm', 'zk-sasl-md5'],
       ['nonce', 'abc"d'],
@@ -33,7 +33,7 @@ describe('DIGEST-MD5', () => {
     ]);
   });
 
-  it('takes another nonce for each connection', () => {
+  it('uses a new nonce for each connection', () => {
     const mechanism = digestMd5({ user: 'bob', password: 'pw' });
     const tokens = [mechanism(), mechanism()].map((one) => text(one.step(utf8Encode(CHALLENGE))));
     const cnonces = tokens.map((token) => parseDirectives(token).get('cnonce'));

@@ -12,16 +12,16 @@ import { checkOptions, checkValue, Option } from './options.ts';
 export interface DigestMd5Options {
   readonly user: string;
   readonly password: string;
-  /** What ZooKeeper's servers call themselves. Default: `zookeeper/zk-sasl-md5`. */
+  /** The service name of ZooKeeper's servers. Default: `zookeeper/zk-sasl-md5`. */
   readonly digestUri?: string;
 }
 
 const NONCE_BYTES = 16;
 
 /**
- * SASL's DIGEST-MD5 (RFC 2831) with quality `auth`, as ZooKeeper's servers with a JAAS section
- * `Server` take it. The server proves that it knows the password too; the traffic itself is neither
- * signed nor hidden, so use TLS where that matters.
+ * SASL DIGEST-MD5 (RFC 2831) with qop `auth`, for servers with a JAAS section `Server`. The server
+ * also proves that it knows the password. The traffic is neither signed nor encrypted, so use TLS
+ * if that matters.
  */
 export function digestMd5(options: DigestMd5Options): SaslMechanism {
   const rules = { user: Option.any, password: Option.any, digestUri: Option.string };
@@ -48,7 +48,7 @@ export class DigestMd5 implements SaslExchange {
     this.cnonce = cnonce;
   }
 
-  /** The server speaks first, once it has been asked to. */
+  /** An empty token asks the server for its challenge. */
   start(): Uint8Array {
     return new Uint8Array(0);
   }

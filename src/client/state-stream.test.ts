@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { StateChange } from './core/deliveries.ts';
 import { StateStream } from './state-stream.ts';
 
-it('changes of state are told from the call on, not from when the first is taken', async () => {
+it('a state iterator gets the changes from its creation, not from its first next', async () => {
   const states = new StateStream();
   states.tell(new StateChange('connected', 1n, 0));
   const changes = states.iterate();

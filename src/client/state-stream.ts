@@ -1,12 +1,12 @@
 import type { StateChange } from './core/deliveries.ts';
 import { Listeners } from './listeners.ts';
 
-/** Changes of state, none left out, to whoever listens or iterates. */
+/** Delivers every state change to listeners and iterators. */
 export class StateStream {
   private readonly listeners: Listeners<StateChange> = new Listeners();
   private isEnded = false;
 
-  /** Returns the way to stop. */
+  /** Returns a function that unsubscribes. */
   listen(listener: (change: StateChange) => void): () => void {
     return this.listeners.add(listener);
   }
@@ -17,10 +17,10 @@ export class StateStream {
     if (this.isEnded) this.listeners.clear();
   }
 
-  /** From now on; ends behind `closed`. */
+  /** The changes from now on. The last one is `closed`. */
   iterate(): AsyncGenerator<StateChange, void, undefined> {
     const changes = this.follow();
-    // A generator does nothing before its first `next`, and would miss what happens until then.
+    // A generator does not run before its first `next`, and would miss changes until then.
     void changes.next();
     return changes;
   }
@@ -33,7 +33,7 @@ export class StateStream {
       wake();
     });
     try {
-      // What `iterate` takes, so that all is ready when it returns.
+      // Consumed by `iterate`, so that the listener is registered when that returns.
       yield undefined as never;
       for (;;) {
         const change = changes.shift();

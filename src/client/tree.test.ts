@@ -17,8 +17,8 @@ afterAll(async () => {
   await run.end();
 });
 
-describe('a tree below a znode in which nothing may be created', () => {
-  it('grows where there is a parent already, and nowhere else', async () => {
+describe('createRecursive below a read-only znode', () => {
+  it('succeeds under an existing writable parent, and otherwise names the refused one', async () => {
     await zk.create('/locked');
     await zk.create('/locked/team');
     await zk.setACL('/locked', [{ scheme: 'world', id: 'anyone', perms: Perm.read }]);

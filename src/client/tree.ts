@@ -6,17 +6,17 @@ import type { CreateOptions, Operations } from './operations.ts';
 import type { CallOptions } from './options.ts';
 import type { NodeData } from './reply.ts';
 
-/** Others may change the tree meanwhile; after so many rounds they are faster than we are. */
+/** Bounds the retries when other clients keep changing the tree. */
 const ROUNDS_MAX = 20;
 
 export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
-  /** What missing parents become. Default: persistent znodes without data. */
+  /** The mode of missing parents, which are created without data. Default: `persistent`. */
   readonly parents?: 'persistent' | 'container';
 }
 
 /**
- * Tries the znode itself first, since its parents are usually there. Where one is missing all of
- * them are created in one go: the server takes them in order, and those that exist say so.
+ * Tries the znode first, because its parents usually exist. Otherwise it pipelines a create for
+ * every ancestor: the server applies them in order, and existing ones fail with NodeExists.
  */
 export async function createRecursive<A extends As>(
   zk: Operations,
@@ -45,21 +45,21 @@ export async function createRecursive<A extends As>(
 }
 
 /**
- * Who may not have created a parent; null: that matters to nobody. Servers look at the rights first
- * and only then whether the znode is there, so one that is there makes up for refusals above it.
+ * The NoAuth error that kept a parent from being created, or null. Servers check permissions before
+ * existence, so an ancestor that exists makes refusals above it irrelevant.
  */
 function refusalOf(outcomes: readonly PromiseSettledResult<string>[]): NoAuthError | null {
   let refusal: NoAuthError | null = null;
   for (const outcome of outcomes) {
     if (outcome.status === 'fulfilled' || outcome.reason instanceof NodeExistsError) refusal = null;
     else if (outcome.reason instanceof NoAuthError) refusal ??= outcome.reason;
-    // Where another has deleted what it was to be in, the next round sees.
+    // NoNode means that another client deleted an ancestor, which the next round handles.
     else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
   }
   return refusal;
 }
 
-/** Those of `/a/b/c` are `/a` and `/a/b`. */
+/** The ancestors of `/a/b/c` are `/a` and `/a/b`. */
 function ancestors(path: string): string[] {
   const found: string[] = [];
   for (let at = path.indexOf('/', 1); at !== -1; at = path.indexOf('/', at + 1)) {
@@ -69,9 +69,8 @@ function ancestors(path: string): string[] {
 }
 
 /**
- * Deletes all that is below, and the znode itself. Children go before their parents, all of them
- * pipelined: a session's requests are carried out in their order. What others add meanwhile is
- * found in another round.
+ * Deletes a znode and its descendants, children first. The deletes are pipelined, because a
+ * session's requests are applied in order. Znodes that are added meanwhile cause another round.
  */
 export async function deleteRecursive(
   zk: Operations,
@@ -99,7 +98,7 @@ export async function deleteRecursive(
   }
 }
 
-/** The path and all below it, each parent before its children. Not of one moment. */
+/** The path and its descendants, each parent before its children. Not an atomic snapshot. */
 export async function* walk(
   zk: Operations,
   path: string,
@@ -123,7 +122,7 @@ export async function* walk(
   }
 }
 
-/** Null: it has gone meanwhile. */
+/** Null if the znode has been deleted. */
 async function childrenOf(
   zk: Operations,
   path: string,
@@ -137,7 +136,7 @@ async function childrenOf(
   }
 }
 
-/** Data and stat of the path and all below it, by path. Not of one moment. */
+/** The data and stat of the path and its descendants, by path. Not an atomic snapshot. */
 export async function readTree<A extends As>(
   zk: Operations,
   path: string,

@@ -9,8 +9,8 @@ import { CALL_RULES, type CallOptions, checkOptions } from './options.ts';
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
- * Events of watches, to be taken one by one: `for await (const event of queue)`. Give it to a read
- * as its `watch`. When more than 10,000 events wait they give way to one `resync`.
+ * A queue of watch events: `for await (const event of queue)`. Pass it to a read as its `watch`.
+ * More than 10,000 pending events are replaced by one `resync`.
  */
 export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
   private events: WatchEvent[] = [];
@@ -18,7 +18,7 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
   private isEnded = false;
   private waiting: ((result: IteratorResult<WatchEvent, undefined>) => void)[] = [];
 
-  /** For the client: an event has come. */
+  /** Called by the client for each event. */
   onEvent(event: WatchEvent): void {
     if (this.isEnded) return;
     const waiter = this.waiting.shift();
@@ -32,7 +32,7 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
     this.taken = 0;
   }
 
-  /** Nothing comes any more; what has come can still be taken. */
+  /** Ends the iteration once the pending events have been read. */
   onEnd(): void {
     this.isEnded = true;
     for (const waiter of this.waiting.splice(0)) waiter({ value: undefined, done: true });
@@ -79,7 +79,7 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
     };
   }
 
-  /** Takes no more events. */
+  /** Stops accepting events. */
   async close(): Promise<void> {
     this.onEnd();
   }
@@ -99,7 +99,7 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
   }
 }
 
-/** A lasting watch: it tells of every change until it is closed, over any number of connections. */
+/** A persistent watch. It reports changes across connections until it is closed. */
 export class Watch extends WatchQueue {
   readonly path: string;
   private readonly remove: (watch: Watch) => Promise<void>;
@@ -123,7 +123,7 @@ export class Watch extends WatchQueue {
     else this.listener(event);
   }
 
-  /** Ends the watch, on the server too. Leaving a `for await` does it as well. */
+  /** Removes the watch, also on the server. Leaving a `for await` loop does the same. */
   override async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -136,5 +136,5 @@ export class Watch extends WatchQueue {
   }
 }
 
-/** Who is told of a one-shot watch: a function, or a queue. */
+/** The recipient of a one-shot watch: a function or a queue. */
 export type Watcher = ((event: WatchEvent) => void) | WatchQueue;

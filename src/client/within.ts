@@ -3,9 +3,8 @@ import { onAbort } from './abort.ts';
 import { type CallOptions, limitsOf } from './options.ts';
 
 /**
- * Runs `task` with one signal for all that ends it early: the caller's own signal, and the caller's
- * deadline by the client's clock, whose reason is what `late` makes. Without a deadline it takes as
- * long as it takes.
+ * Runs `task` with one signal that combines the caller's signal and timeout. The timeout uses the
+ * client's clock, and aborts with the error from `late`. There is no default timeout.
  */
 export async function within<T>(
   { clock }: { readonly clock: Clock },
@@ -29,7 +28,7 @@ export async function within<T>(
   }
 }
 
-/** For a method of several steps: what is left of its time whenever a step reads the options. */
+/** For a method with several steps: `timeoutMs` becomes a getter for the remaining time. */
 export function withOneDeadline(
   { clock }: { readonly clock: Clock },
   options: CallOptions = {},
@@ -45,7 +44,7 @@ export function withOneDeadline(
   };
 }
 
-/** Ends the wait for a promise when the signal fires. What it stands for goes on. */
+/** Stops waiting for a promise when the signal fires. The underlying work continues. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason);

@@ -3,14 +3,14 @@ import { Op } from '../../protocol/constants.ts';
 import type { ACL } from '../../protocol/records.ts';
 import type { WatchTarget } from './watch-table.ts';
 
-/** What became of a call that got no answer; null: it got one, or still waits. */
+/** The outcome of a call that failed without a reply. */
 export type Failure =
-  /** It had been sent: the server may have carried it out, or may yet do so. */
+  /** It was sent, so the server may have applied it or may still do so. */
   | 'unknown'
-  /** It never left, or the server said that it did nothing: it is as if it had not been made. */
+  /** It was never sent, or the server reported that it did not apply it. */
   | 'notSent';
 
-/** Turns the body of a reply, in place, into what the caller gets. */
+/** Decodes the body of a reply, in place, into the call's result. */
 export type Decode = (reader: Reader, call: Call) => unknown;
 
 /** ZooKeeper's C client has this code for calls on a closed handle. */
@@ -32,44 +32,44 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * One request and what becomes of it. The session looks at what travels and at the order; what the
- * caller gets in the end (`decode`, `resolve`, `reject`) it carries along and never touches.
+ * One request and its outcome. The session handles its encoding and order. It carries `decode`,
+ * `resolve` and `reject` for the engine, and never calls them.
  */
 export class Call {
   readonly kind = 'call';
   readonly op: number;
-  /** As the caller named it, without the chroot. */
+  /** The path as the caller gave it, without the chroot. */
   readonly path: string;
   readonly decode: Decode;
 
-  /** A version, a create mode, an addWatch mode, a kind of watch, or 1 for "and watch it". */
+  /** A version, a create mode, an addWatch mode, a watcher type, or 1 for a read with a watch. */
   argument = 0;
   data: Uint8Array | string | null = null;
   acl: readonly ACL[] | null = null;
   ttlMs = 0;
-  /** The body as it travels, for requests that are made elsewhere; the chroot is in it. */
+  /** A body that the caller has already encoded, including the chroot. */
   body: Uint8Array | null = null;
-  /** The path is the server's, outside any chroot. */
+  /** The path is not relative to the chroot. */
   isAbsolute = false;
   watcher: WatchTarget | null = null;
-  /** Whatever `decode` needs beside the reply. */
+  /** Extra input for `decode`. */
   context: unknown = null;
 
   xid = 0;
   sentMs = 0;
   deadlineMs: number = Number.POSITIVE_INFINITY;
-  /** The whole frame of a request that can't be encoded again, while it waits for a connection. */
+  /** The encoded frame of a write, while it waits for a connection. */
   frame: Uint8Array | null = null;
-  /** How many connections have ended while it waited there for its answer. */
+  /** How many connections were lost while it was in flight. */
   losses = 0;
   isSettled = false;
-  /** The reply's code; for one that failed, the reason. */
+  /** The reply's error code, or the reason for a failure. */
   err = 0;
   zxid = 0;
   failure: Failure | null = null;
-  /** What the request would have, and no server takes; 0: it is not too long. */
+  /** The request's size if it exceeds the limit; otherwise 0. */
   excessiveBytes = 0;
-  /** The reply was longer than is allowed, and was skipped. */
+  /** The reply exceeded the size limit, and was skipped. */
   isCut = false;
 
   startedMs = 0;
@@ -87,13 +87,15 @@ export class Call {
     this.decode = decode;
   }
 
-  /** To run it twice does what it does once, and tells nothing false. */
+  /** Whether it is safe to resend: the effect is the same, and the result is correct. */
   get isRepeatable(): boolean {
     return REPEATABLE.has(this.op);
   }
 }
 
-/** Calls in order. Each is in one list at most, so that it can leave from the middle at no cost. */
+/**
+ * An intrusive list. A call is in at most one, so removing it from the middle takes constant time.
+ */
 export class CallList {
   head: Call | null = null;
   tail: Call | null = null;
@@ -127,7 +129,7 @@ export class CallList {
     return head;
   }
 
-  /** All of them, which are in no list any more. */
+  /** Removes and returns all calls. */
   takeAll(): Call[] {
     const calls: Call[] = [];
     for (let call = this.shift(); call !== null; call = this.shift()) calls.push(call);

@@ -2,14 +2,14 @@ import type { Call } from './call.ts';
 import type { WatchEvent, WatchTarget } from './watch-table.ts';
 
 /**
- * What a client may assume.
+ * The state of a client's session.
  * - `connecting`: there is no session yet. Calls wait.
- * - `connected`: the session lives on a server.
- * - `suspended`: the connection is gone. The session and its ephemerals may live or not; others may
- *   hold your lock soon. Calls wait.
- * - `lost`: the session has ended, its ephemerals are gone or about to go. A new one is under way,
- *   and calls wait for it.
- * - `closed`: for good.
+ * - `connected`: the session is attached to a server.
+ * - `suspended`: the connection is lost. The session may have expired, and another client may soon
+ *   hold your locks. Calls wait.
+ * - `lost`: the session has ended, and its ephemerals have been or will be deleted. Calls wait for
+ *   the new session.
+ * - `closed`: final.
  */
 export type SessionState = 'connecting' | 'connected' | 'suspended' | 'lost' | 'closed';
 
@@ -17,7 +17,7 @@ export class StateChange {
   readonly kind = 'state';
   readonly state: SessionState;
   readonly sessionId: bigint;
-  /** ZooKeeper's code for what led to it; 0: nothing bad. */
+  /** The ZooKeeper error code that caused it, or 0. */
   readonly code: number;
 
   constructor(state: SessionState, sessionId: bigint, code: number) {
@@ -47,5 +47,5 @@ export class Ending {
   }
 }
 
-/** What the caller of a session learns, in the order in which it has to learn it. */
+/** An item that a session passes to its driver. The order of delivery matters. */
 export type Delivery = Call | StateChange | Firing | Ending;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, TIMEOUT_MS } from './session.test-helper.ts';
 
-describe('a session that was lost by the clock alone', () => {
-  it('is ended before another begins', () => {
+describe('a session that timed out on the client', () => {
+  it('is closed before another starts', () => {
     const rig = Rig.lost();
     expect(rig.open().sessionId).toBe(0x1234n);
     rig.welcome();
@@ -14,7 +14,7 @@ describe('a session that was lost by the clock alone', () => {
     expect(rig.dialled.at(-1)).toBe(rig.dialled.at(-2));
   });
 
-  it('may be over, or end with the connection that it moved to', () => {
+  it('is dropped if it has expired, or the connection that resumed it is lost', () => {
     for (const timeOut of [0, TIMEOUT_MS]) {
       const rig = Rig.lost();
       expect(rig.open().sessionId).toBe(0x1234n);
@@ -25,7 +25,7 @@ describe('a session that was lost by the clock alone', () => {
     }
   });
 
-  it('keeps nobody from a read-only server', () => {
+  it('does not block a connection to a read-only server', () => {
     const rig = Rig.lost({ canBeReadOnly: true });
     const named = [rig.open().sessionId];
     while (named.length < 4) {
@@ -42,7 +42,7 @@ describe('a session that was lost by the clock alone', () => {
     expect(rig.reconnect().sessionId).toBe(0n);
   });
 
-  it('keeps who would take a read-only server from all others until it is over', () => {
+  it('blocks a new writable session until it is closed, also with readOnly set', () => {
     const rig = Rig.lost({ canBeReadOnly: true });
     rig.open();
     rig.cut();

@@ -3,20 +3,19 @@ import { encodeRecordFrame } from '../../protocol/frames.ts';
 import type { RecordOf } from '../../protocol/records.ts';
 import type { SessionOptions } from './session-options.ts';
 
-/** What a server is shown to take a session up; id 0 asks for a new one. */
+/** The credentials that resume a session. Id 0 requests a new one. */
 interface Ticket {
   readonly sessionId: bigint;
   readonly password: Uint8Array;
 }
 
 /**
- * A session that was given up by the clock alone. Servers that come back from an outage give all
- * sessions time anew, and one of them may pass on a write then that it has had all the time: a
- * barrier, say, that has been set and removed again in the next session, and would stay for good.
+ * A session that timed out on the client, without a server's confirmation. After an outage, servers
+ * renew all session timeouts, and one may still forward an old write of that session. It could then
+ * recreate a barrier that the next session has already set and removed.
  *
- * So no other session begins before a server has answered for this one. Either it is over, or it
- * has moved to this connection, which ends all that was under way on an older one; then it is
- * closed.
+ * So no new session starts until a server has answered for this one. Either it has expired, or it
+ * moves to this connection, which cancels its requests on older ones, and is then closed.
  */
 export class FormerSession {
   private ticket: Ticket | null = null;
@@ -27,8 +26,8 @@ export class FormerSession {
   }
 
   /**
-   * Greets a server: with this session if there is one, or else with `present`. A read-only server
-   * turns away whoever has a session, so that a client that would take one tries both in turn.
+   * Sends the connect request, for the former session if there is one, and otherwise for `present`.
+   * A read-only server rejects existing sessions, so a client that allows one alternates.
    */
   greet(writer: Writer, present: Ticket, lastZxidSeen: number, options: SessionOptions): void {
     const { timeoutMs: timeOut, canBeReadOnly: readOnly } = options;
@@ -38,7 +37,7 @@ export class FormerSession {
     encodeRecordFrame(writer, 'ConnectRequest', request);
   }
 
-  /** True: the answer was about this session, or gives another one too early. */
+  /** Whether the response is for the former session, or grants a new one before that is closed. */
   concerns({ readOnly, timeOut }: RecordOf<'ConnectResponse'>): boolean {
     if (this.ticket === null) return false;
     if (this.isNamed) this.ticket = null;

@@ -12,7 +12,7 @@ function frameOf(payload: Uint8Array): Uint8Array {
   return writer.written().slice();
 }
 
-/** What comes out of the chunks, each frame as its bytes and whether it was cut. */
+/** The frames in the chunks: each one's bytes, and whether it was truncated. */
 function framesOf(chunks: readonly Uint8Array[]): (readonly [number[], boolean])[] {
   const input = new FrameInput(MAX);
   const reader = new Reader();
@@ -22,14 +22,14 @@ function framesOf(chunks: readonly Uint8Array[]): (readonly [number[], boolean])
     while (input.next(reader)) {
       found.push([[...reader.bytes.subarray(reader.at, reader.end)], input.isCut]);
     }
-    // What was handed over is the network's again.
+    // The network reuses its buffer.
     chunk.fill(0xee);
   }
   return found;
 }
 
 describe('a stream of bytes', () => {
-  it('falls into the same frames however it is cut, and long ones are skipped', () => {
+  it('yields the same frames for any chunking, and skips oversized ones', () => {
     const payload = fc.uint8Array({ minLength: 0, maxLength: 300 });
     const cuts = fc.array(fc.nat({ max: 200 }), { maxLength: 40 });
     fc.assert(
@@ -52,7 +52,7 @@ describe('a stream of bytes', () => {
   });
 
   it.each([[0xff, 0xff, 0xff, 0xff], [...new TextEncoder().encode('HTTP')]])(
-    'that begins with %i %i %i %i is not ours',
+    'that begins with %i %i %i %i is rejected',
     (...bytes) => {
       expect(() => framesOf([Uint8Array.from(bytes)])).toThrow(DecodeError);
       expect(() => framesOf(bytes.map((byte) => Uint8Array.of(byte)))).toThrow(DecodeError);

@@ -2,20 +2,19 @@ import { copyBytes, viewOf } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 
 const LENGTH_BYTES = 4;
-/** xid, zxid, err: what is kept of a reply that is too long. */
+/** The xid, zxid and error code: all that is kept of an oversized reply. */
 const HEADER_BYTES = 16;
-/** No server sends frames of a gibibyte: whoever says so does not speak this protocol. */
+/** No server sends a frame this large, so the peer is not speaking this protocol. */
 const FRAME_BYTES_ABSURD = 1_073_741_824;
-/** The buffer for frames in pieces is kept up to this size. */
+/** The reassembly buffer is reused up to this size. */
 const KEPT_BYTES_MAX = 65_536;
 
 /**
- * Cuts a stream of bytes into frames and leaves them where they are: only a frame that arrives in
- * pieces is copied. Of one longer than allowed the header alone is handed out and the rest skipped,
- * so that the request it answers can be told so and the connection goes on.
+ * Splits a byte stream into frames, and copies only those that span chunks. Of an oversized frame
+ * it returns the header and skips the rest, so that one call fails and the connection survives.
  */
 export class FrameInput {
-  /** The frame handed out last was too long, and is its header alone. */
+  /** The last frame was oversized, and only its header was returned. */
   isCut = false;
   private readonly bytesMax: number;
   private chunk: Uint8Array = new Uint8Array(0);
@@ -25,28 +24,28 @@ export class FrameInput {
   private piecesView: DataView = viewOf(this.pieces);
   /** Bytes of an unfinished frame, its length included. */
   private have = 0;
-  /** What is still to be skipped of a frame that was too long. */
+  /** The bytes of an oversized frame that remain to be skipped. */
   private skipping = 0;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
-  /** Bytes that came; they are looked at until the next call. */
+  /** Adds received bytes, which must stay valid until the next `push`. */
   push(chunk: Uint8Array): void {
     this.chunk = chunk;
     this.view = viewOf(chunk);
     this.at = 0;
   }
 
-  /** Forgets everything: another connection begins. */
+  /** Resets the state for a new connection. */
   clear(): void {
     this.push(new Uint8Array(0));
     this.have = 0;
     this.skipping = 0;
   }
 
-  /** Sets the reader on the next frame's payload; false: there is none until more bytes come. */
+  /** Points the reader at the next frame's payload. Returns false if more bytes are needed. */
   next(reader: Reader): boolean {
     this.isCut = false;
     if (this.skipping > 0) this.skip();
@@ -77,7 +76,7 @@ export class FrameInput {
     return true;
   }
 
-  /** Completes the pieces up to `count` bytes, as far as the chunk goes. */
+  /** Fills the reassembly buffer up to `count` bytes, as far as the chunk allows. */
   private fill(count: number): boolean {
     const missing = count - this.have;
     if (missing > 0) this.keep(Math.min(missing, this.chunk.length - this.at), count);

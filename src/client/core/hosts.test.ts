@@ -15,14 +15,14 @@ function hostsOf(count: number): Hosts {
 }
 
 describe('the hosts of a client', () => {
-  it('are those of its connect string and the latest members, not all that ever were', () => {
+  it('are those of the connect string and the current members only', () => {
     const hosts = hostsOf(2);
     for (let i = 0; i < 100; i++) hosts.learn(peers('1', 'stays', `joined-${i}`), []);
     const names = hosts.all.map(({ host }) => host).sort();
     expect(names).toEqual(['0', '1', 'joined-99', 'stays']);
   });
 
-  it('have the more time to answer the more rounds have failed, where they are many', () => {
+  it('get a longer timeout with each failed round, if there are many', () => {
     const hosts = hostsOf(100);
     const timesMs = Array.from({ length: 600 }, () => {
       hosts.delayMs();
@@ -31,7 +31,7 @@ describe('the hosts of a client', () => {
     expect([0, 100, 200, 300, 500].map((i) => timesMs[i])).toEqual([250, 500, 1_000, 2_000, 3_000]);
   });
 
-  it('have the time at once that the last greeting took, with as much to spare', () => {
+  it('get at least twice the time of the last handshake', () => {
     const hosts = hostsOf(100);
     hosts.next(1_000);
     hosts.greeted(1_700);
@@ -39,7 +39,7 @@ describe('the hosts of a client', () => {
     expect(hosts.attemptMs(TIMEOUT_MS)).toBe(1_400);
   });
 
-  it('share the time-out evenly where they are few', () => {
+  it('share the session timeout evenly, if there are few', () => {
     const hosts = hostsOf(3);
     for (let i = 0; i < 10; i++) hosts.delayMs();
     expect(hosts.attemptMs(TIMEOUT_MS)).toBe(TIMEOUT_MS / 3);

@@ -2,24 +2,23 @@ import type { Prng } from '../../base/prng.ts';
 import type { Peer } from '../../io/network.ts';
 
 export interface BackOff {
-  /** The longest wait before the second round over all hosts; it doubles with each round. */
+  /** The longest wait during the first round over all hosts. It doubles with each round. */
   readonly minMs: number;
-  /** No wait is longer. */
+  /** The upper limit of any wait. */
   readonly maxMs: number;
 }
 
-/** For TCP, TLS and greeting, where the time-out is shared out over very many hosts. */
+/** The least time for TCP, TLS and the handshake, however many hosts share the timeout. */
 const ATTEMPT_MIN_MS = 250;
-/** Suffices for them from the other side of the world, with a packet lost. */
+/** Enough for them across continents, with one packet lost. */
 const ATTEMPT_AMPLE_MS = 3_000;
 
 /**
- * Whom to dial next, how long to try, and how long to wait before. All hosts are tried in an order
- * of this client's own, so that a thousand clients whose server has died do not all fall upon the
- * next in the list.
+ * Chooses the next host, the timeout of each attempt, and the backoff. Each client shuffles the
+ * hosts, so that the clients of a crashed server do not all move to the same one.
  */
 export class Hosts {
-  /** Those of the connect string: they stay, whoever else comes and goes. */
+  /** The hosts of the connect string, which are never removed. */
   private readonly named: readonly Peer[];
   private hosts: readonly Peer[];
   private readonly prng: Prng;
@@ -27,7 +26,7 @@ export class Hosts {
   private index = 0;
   private attempts = 0;
   private dialledMs = 0;
-  /** From the last dial that led to a greeting until that greeting. */
+  /** The duration of the last successful handshake, from the dial. */
   private greetingTookMs = 0;
 
   constructor(hosts: readonly Peer[], prng: Prng, backOff: BackOff) {
@@ -41,10 +40,7 @@ export class Hosts {
     return this.hosts;
   }
 
-  /**
-   * These are the members now, and who was one before is forgotten. The preferred ones are dialled
-   * before all others.
-   */
+  /** Replaces the discovered members. The preferred ones are dialled first. */
   learn(members: readonly Peer[], preferred: readonly Peer[]): void {
     const others = members.filter((peer) => !isAmong(this.named, peer));
     const all = this.prng.shuffled([...this.named, ...others]);
@@ -55,7 +51,7 @@ export class Hosts {
     this.index = 0;
   }
 
-  /** Names are resolved by whoever dials, so a name that has moved is found at the next try. */
+  /** Names are resolved on each dial, so a changed address is found at the next attempt. */
   next(nowMs: number): Peer {
     const host = this.hosts[this.index % this.hosts.length] as Peer;
     this.index += 1;
@@ -63,20 +59,19 @@ export class Hosts {
     return host;
   }
 
-  /** The one that was dialled last is the next, too. */
+  /** Makes the last host the next one too. */
   again(): void {
     this.index = Math.max(this.index - 1, 0);
   }
 
-  /** The one that was dialled last has answered the greeting. */
+  /** Records that the last host has completed the handshake. */
   greeted(nowMs: number): void {
     this.greetingTookMs = nowMs - this.dialledMs;
   }
 
   /**
-   * How long the present attempt may take: its share of the session's time-out. Where there are so
-   * many hosts that this is too short for a distant one, twice what the last greeting took, and
-   * twice as much with each round.
+   * The timeout of this attempt: its share of the session timeout. With many hosts that can be too
+   * short for a distant one, so it is at least twice the last handshake, and doubles each round.
    */
   attemptMs(timeoutMs: number): number {
     const shareMs = Math.max(timeoutMs / this.hosts.length, ATTEMPT_MIN_MS);
@@ -84,14 +79,14 @@ export class Hosts {
     return Math.max(shareMs, Math.min(patienceMs, ATTEMPT_AMPLE_MS, timeoutMs));
   }
 
-  /** A connection has proved good: the next trouble is a new one. */
+  /** Resets the backoff after a connection has proved stable. */
   settled(): void {
     this.attempts = 0;
   }
 
   /**
-   * How long to wait before the next attempt. Anything up to a limit is as likely: what makes
-   * clients come together, their loss at one moment, is spread as widely as the limit allows.
+   * The wait before the next attempt, uniformly random up to the limit (full jitter). This spreads
+   * out clients that lost their connections at the same moment.
    */
   delayMs(): number {
     const { minMs, maxMs } = this.backOff;
@@ -100,7 +95,7 @@ export class Hosts {
     return Math.floor(this.prng.fraction() * limitMs);
   }
 
-  /** Over all hosts, since the trouble began. */
+  /** The number of rounds over all hosts since the last stable connection. */
   private get round(): number {
     return Math.min(Math.floor(this.attempts / this.hosts.length), 30);
   }

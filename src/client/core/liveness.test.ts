@@ -3,12 +3,12 @@ import { Prng } from '../../base/prng.ts';
 import { Liveness } from './liveness.ts';
 
 describe('liveness', () => {
-  it('has something to say when it has asked to be asked', () => {
+  it('is always due at the time that nextCheckMs returned', () => {
     const prng = new Prng(1);
     for (let i = 0; i < 10_000; i++) {
       const liveness = new Liveness(prng.between(300, 40_000));
       liveness.connected(prng.fraction() * 1_000_000);
-      // A third of a time-out is no round number: what is added and taken away again may differ.
+      // A third of the timeout is not exact, so adding and subtracting it can round differently.
       const pingAtMs = liveness.nextCheckMs(0);
       expect(liveness.check(pingAtMs)).toBe('ping');
       liveness.pinged(pingAtMs);

@@ -1,21 +1,20 @@
 const PING_EVERY_MAX_MS = 10_000;
-/** One more look at the socket before a connection is given up; see `check`. */
+/** The time allowed to read the socket before a connection is declared dead; see `check`. */
 const LAST_LOOK_MS = 20;
 
 /**
- * What a client may believe about its connection and session, from times alone. With t for the
- * time-out that the server granted: it pings when it has sent nothing for t/3, gives a connection
- * up when nothing has come for 2t/3, and a session for lost after 4t/3, by which time the server
- * has closed it unless its clock is slow.
+ * The timeouts of a connection and its session. With t as the granted timeout, the client pings
+ * after sending nothing for t/3, and drops the connection after receiving nothing for 2t/3. After
+ * 4t/3 it considers the session lost, since the server has expired it unless its clock is slow.
  */
 export class Liveness {
   timeoutMs: number;
-  /** When a server was last heard of. */
+  /** When bytes were last received. */
   heardMs = 0;
   sentMs = 0;
   /**
-   * When the newest request was sent that has been answered. The session lives until t after the
-   * server had that request, which was later: so until t after this moment it has not expired.
+   * When the newest answered request was sent. The server received it later and keeps the session
+   * for t from then, so the session cannot expire before this time plus t.
    */
   provenMs: number = Number.NEGATIVE_INFINITY;
   private pingSentMs: number | null = null;
@@ -80,9 +79,9 @@ export class Liveness {
   }
 
   /**
-   * A process that was stopped for a minute runs its timers first and reads its sockets after: by
-   * the clock nothing has come for a minute, while the answers wait in the kernel. So the first
-   * verdict only makes the connection suspect, and the sockets are read before the second.
+   * After a long pause a process runs its timers before it reads its sockets, so the connection
+   * looks dead while replies wait in the kernel. The first timeout therefore only marks it suspect,
+   * and the second, after the sockets have been read, declares it dead.
    */
   check(nowMs: number): 'fine' | 'ping' | 'dead' {
     if (nowMs >= this.deadAtMs) {
@@ -93,15 +92,15 @@ export class Liveness {
     return this.pingSentMs === null && nowMs >= this.pingAtMs ? 'ping' : 'fine';
   }
 
-  /** When `check` has something to say next, unless more is heard or sent. */
+  /** When to call `check` next, unless bytes are received or sent first. */
   nextCheckMs(nowMs: number): number {
     if (this.isSuspect) return nowMs + LAST_LOOK_MS;
     return this.pingSentMs === null ? Math.min(this.deadAtMs, this.pingAtMs) : this.deadAtMs;
   }
 
   /**
-   * `check` and `nextCheckMs` go by the same sums: by differences, rounding would make the one say
-   * "not yet" at the very moment that the other has named, and the timer would fire again at once.
+   * `check` and `nextCheckMs` share these sums. If one compared differences instead, rounding could
+   * make it say "not yet" at the scheduled time, and the timer would spin.
    */
   private get pingAtMs(): number {
     return this.sentMs + this.pingEveryMs;

@@ -22,7 +22,7 @@ const TIMEOUT_MS = 9_000;
 /** A server with a few znodes that always exist: sessions, writes in order, watches. */
 export class ModelServer {
   zxid = 1;
-  /** It has no room for more watches, and refuses to set them again. */
+  /** Makes it refuse setWatches, like a server at its watch limit. */
   isFull = false;
   /** What was written, in the order of execution. */
   readonly executed: string[] = [];
@@ -53,7 +53,7 @@ export class ModelServer {
   }
 }
 
-/** One connection to the model. Bytes wait on both sides until the test lets them through. */
+/** One connection to the model. Bytes are buffered in both directions until the test moves them. */
 export class ModelConnection {
   isClosed = false;
   private readonly server: ModelServer;
@@ -72,7 +72,7 @@ export class ModelConnection {
     return this.output.at - this.taken;
   }
 
-  /** So many of the bytes that wait for the client. */
+  /** Takes up to `count` of the bytes that are buffered for the client. */
   take(count: number): Uint8Array {
     const from = this.taken;
     this.taken += Math.min(count, this.waiting);
@@ -99,7 +99,7 @@ export class ModelConnection {
     this.input = joined.slice(done);
   }
 
-  /** Another connection has written. */
+  /** Notifies this connection's watches of a write. */
   changed(path: string, zxid: number): void {
     if (!this.watched.delete(path) && !this.lasting.has(path)) return;
     this.notify(path, zxid);

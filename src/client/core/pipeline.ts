@@ -9,18 +9,18 @@ import type { WatchKind } from './watch-table.ts';
 
 const XID_MAX = 2_147_483_646;
 const LENGTH_BYTES = 4;
-/** The server forgets watches with the connection; whoever closes the session wanted its end. */
+/** These succeed when the connection ends: the server drops its watches, and a session expires. */
 const ENDS_WITH_CONNECTION: ReadonlySet<number> = new Set([Op.removeWatches, Op.closeSession]);
 
 /**
- * The calls of a client in their order: some sent and not answered, some in the buffer that leaves
- * at the end of the turn, some that wait for a connection. It encodes each call once, straight
- * into that buffer, and settles those that a lost connection leaves behind.
+ * A client's calls in order: sent, buffered until the end of the turn, or waiting for a connection.
+ * It encodes each call directly into the output buffer, and settles those that a connection loss
+ * leaves unanswered.
  */
 export class Pipeline {
-  /** Unanswered, in the order in which they will be answered. */
+  /** The unanswered calls, in the order of their replies. */
   readonly inFlight: CallList = new CallList();
-  /** No deadline of any call is earlier, though the call may be gone. */
+  /** A lower bound for all deadlines. The call that set it may have settled. */
   earliestDeadlineMs: number = Number.POSITIVE_INFINITY;
   outgoing: Writer = new Writer(4_096);
   private readonly waiting: CallList = new CallList();
@@ -29,7 +29,7 @@ export class Pipeline {
   private readonly requestBytesMax: number;
   private readonly deliveries: Delivery[];
   private xid = 0;
-  /** The first call in flight whose frame is in `outgoing` still. */
+  /** The first call in flight whose frame is still in `outgoing`. */
   private firstUnsent: Call | null = null;
 
   constructor(chroot: string, requestBytesMax: number, deliveries: Delivery[]) {
@@ -46,7 +46,7 @@ export class Pipeline {
     return call.list === this.waiting;
   }
 
-  /** What has to be written now; `spare` takes its place. */
+  /** Returns the output buffer, and replaces it with `spare`. */
   takeOutput(spare: Writer): Writer {
     const output = this.outgoing;
     spare.clear();
@@ -55,7 +55,7 @@ export class Pipeline {
     return output;
   }
 
-  /** Encodes a call behind those before it. False: no server could take it. */
+  /** Appends a call to the output. Returns false if its path is invalid or it is too large. */
   send(call: Call, nowMs: number): boolean {
     call.xid = this.nextXid();
     if (!this.encode(this.outgoing, call)) return false;
@@ -64,8 +64,8 @@ export class Pipeline {
   }
 
   /**
-   * Keeps a call until there is a connection. What can't be encoded later is encoded now: its data
-   * belongs to the caller, who may change it once the call has returned. False as in `send`.
+   * Queues a call until there is a connection. A write is encoded now, because the caller may
+   * modify its data after the call returns. Returns false like `send`.
    */
   keep(call: Call): boolean {
     this.scratch.clear();
@@ -87,7 +87,7 @@ export class Pipeline {
     }
   }
 
-  /** The call that waits for the next answer, which it has got now. */
+  /** Completes the oldest call in flight, whose reply has arrived. */
   answered(call: Call): void {
     this.inFlight.remove(call);
     if (!call.isSettled) this.answer(call);
@@ -106,14 +106,14 @@ export class Pipeline {
     this.deliveries.push(call);
   }
 
-  /** Its caller does not wait any more; returns what that leaves open. */
+  /** Fails a call whose caller has stopped waiting. Its outcome is unknown if it was sent. */
   abandon(call: Call, code: number): void {
     const failure = this.isWaiting(call) ? 'notSent' : 'unknown';
     if (failure === 'notSent') this.waiting.remove(call);
     this.fail(call, code, failure);
   }
 
-  /** The server refused the call without a look at it, as its session had moved: it goes again. */
+  /** The server rejected the call because the session had moved. A read is sent again. */
   refused(call: Call): void {
     this.inFlight.remove(call);
     if (!call.isRepeatable) {
@@ -124,11 +124,10 @@ export class Pipeline {
   }
 
   /**
-   * The connection is gone. What reads only is sent again on the next one. Of a write that was sent
-   * nobody knows what became, so its caller has to be told. And a write that did not leave waits
-   * for the next connection only if no write before it is in doubt: A and B were pipelined, A is
-   * lost, B is sent again, and B is there without the A that it was to follow. `wasResuming`: watches
-   * were being set again, and nothing else had been sent. Returns those that fail.
+   * Handles a lost connection, and returns the calls that fail. Reads are resent on the next one. A
+   * write that was sent fails with an unknown outcome. An unsent write waits for the next
+   * connection only if no earlier write is in doubt; otherwise B could be applied without the A
+   * that was pipelined before it. `wasResuming`: only setWatches requests had been sent.
    */
   connectionLost(wasResuming: boolean): readonly Call[] {
     let isSent = true;
@@ -141,7 +140,7 @@ export class Pipeline {
       const frame = isSent ? null : frames.take(call.xid);
       if (isSent) call.losses += 1;
       if (call.isSettled) {
-        // Nobody waits for it any more, but what it did is as open as that of any other.
+        // The caller has stopped waiting, but this write is in doubt like any other.
         if (isSent && !call.isRepeatable) isInDoubt = true;
         continue;
       }
@@ -162,8 +161,9 @@ export class Pipeline {
   }
 
   /**
-   * A lasting watch is set again with the others before its call is answered, and may be what kills
-   * the connections: then that call is given up, as if it had been sent. Returns those that fail.
+   * A persistent watch is part of setWatches before its own call is answered, and may be what
+   * breaks the connections. Its call then counts the losses as if sent. Returns the calls that
+   * fail.
    */
   private reviewWaiting(wasResuming: boolean): Call[] {
     const failed: Call[] = [];
@@ -179,7 +179,7 @@ export class Pipeline {
     return failed;
   }
 
-  /** Returns them. */
+  /** Fails and returns all calls. */
   failAll(code: number): readonly Call[] {
     const inFlight = this.inFlight.takeAll();
     const waiting = this.waiting.takeAll();
@@ -189,8 +189,8 @@ export class Pipeline {
   }
 
   /**
-   * A read with a watch is under way, and its watch is given up before it is answered: the server
-   * sets the watch and removes it, so the answer must not enter it in the table.
+   * For watches that are removed while their read is in flight. The server sets and then removes
+   * such a watch, so the reply must not add it to the table.
    */
   dropWatchers(path: string, kinds: readonly WatchKind[]): void {
     for (const list of [this.inFlight, this.waiting]) {
@@ -202,7 +202,7 @@ export class Pipeline {
     }
   }
 
-  /** Whether a call that is not answered yet sets a watch on the path. */
+  /** Whether an unanswered call sets a watch on the path. */
   hasWatcher(path: string): boolean {
     for (const list of [this.inFlight, this.waiting]) {
       for (let call = list.head; call !== null; call = call.next) {
@@ -212,7 +212,7 @@ export class Pipeline {
     return false;
   }
 
-  /** Calls whose time is over, here and in the other list. */
+  /** The calls past their deadline, in this pipeline and in `others`. */
   overdue(nowMs: number, others: CallList): Call[] {
     if (nowMs < this.earliestDeadlineMs) return [];
     this.earliestDeadlineMs = Number.POSITIVE_INFINITY;
@@ -233,8 +233,8 @@ export class Pipeline {
   }
 
   /**
-   * A server ends the connection at a frame that is too long, and all calls on it would be lost for
-   * the sake of one that can never succeed.
+   * Rejects an oversized request. The server would close the connection, and fail every other call
+   * on it for one that can never succeed.
    */
   private encode(writer: Writer, call: Call): boolean {
     const from = writer.at;
@@ -258,7 +258,7 @@ export class Pipeline {
     if (call.deadlineMs < this.earliestDeadlineMs) this.earliestDeadlineMs = call.deadlineMs;
   }
 
-  /** The caller's data has been copied. */
+  /** Drops the caller's data, which has been copied. */
   private release(call: Call): void {
     call.data = null;
     if (!call.isRepeatable) call.body = null;
@@ -274,7 +274,7 @@ class UnsentFrames {
     this.bytes = writer.written();
   }
 
-  /** A copy of the frame with this xid, which comes behind those that were taken. */
+  /** A copy of the frame with this xid. Frames must be taken in order. */
   take(xid: number): Uint8Array | null {
     const view = viewOf(this.bytes);
     while (this.at + 2 * LENGTH_BYTES <= this.bytes.length) {

@@ -13,7 +13,7 @@ import { absolutePath, appendFrame, encodeCall, relativePath } from './request.t
 const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 const data = utf8Encode('dätä');
 
-/** What each call is on the wire, by the table of records. */
+/** The expected record of each call, by the protocol's record table. */
 const cases: readonly (readonly [number, Partial<Call>, Body])[] = [
   [Op.create, { data: 'dätä', acl, argument: 1 }, { path: '/c/p', data, acl, flags: 1 }],
   [
@@ -50,14 +50,14 @@ function callOf(op: number, path: string, change: Partial<Call>): Call {
 }
 
 describe('a request', () => {
-  it.each(cases)('of operation %i is what the table of records says', (op, change, body) => {
+  it.each(cases)('of operation %i matches the protocol record table', (op, change, body) => {
     const [actual, expected] = [new Writer(), new Writer()];
     expect(encodeCall(actual, callOf(op, '/p', change), '/c')).toBe(true);
     encodeRequest(expected, { xid: 77, type: op, body });
     expect(actual.written()).toEqual(expected.written());
   });
 
-  it('that can not be made leaves nothing behind', () => {
+  it('that cannot be encoded appends nothing', () => {
     const writer = new Writer();
     writer.i32(5);
     expect(encodeCall(writer, callOf(Op.getData, 'relative', {}), '/c')).toBe(false);
@@ -66,13 +66,13 @@ describe('a request', () => {
     expect(writer.at).toBe(4);
   });
 
-  it('may end in a slash where a number is put behind it', () => {
+  it('may end in a slash if it is sequential', () => {
     const make = (argument: number): boolean =>
       encodeCall(new Writer(), callOf(Op.create, '/q/', { data: '', acl, argument }), '');
     expect([0, 1, 2, 3, 6].map(make)).toEqual([false, false, true, true, true]);
   });
 
-  it('that has waited gets another xid', () => {
+  it('that waited for a connection gets a new xid', () => {
     const [first, second] = [new Writer(), new Writer()];
     encodeCall(first, callOf(Op.getData, '/p', {}), '');
     appendFrame(second, first.written().slice(), 78);
@@ -81,11 +81,11 @@ describe('a request', () => {
 });
 
 describe('paths', () => {
-  it('beside the chroot are not in it', () => {
+  it('that only share a prefix with the chroot are outside it', () => {
     expect(relativePath('/app', '/apple')).toBe('/apple');
   });
 
-  it('go into the chroot and come out again', () => {
+  it('survive adding and removing the chroot', () => {
     const name = fc.stringMatching(/^[a-z]{1,5}$/);
     const path = fc.array(name).map((names) => `/${names.join('/')}`);
     const chroot = fc.array(name).map((names) => names.map((one) => `/${one}`).join(''));

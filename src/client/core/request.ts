@@ -9,8 +9,8 @@ const SLASH = 0x2f;
 const ONE = 0x31;
 
 /**
- * Appends the frame of a call, straight into what is about to be sent. False, and nothing appended:
- * no server could take the path, by the rules that official clients check too.
+ * Appends a call's frame to the output. Returns false and appends nothing if the path is invalid,
+ * by the rules that Apache's clients also check.
  */
 export function encodeCall(writer: Writer, call: Call, chroot: string): boolean {
   const at = beginFrame(writer);
@@ -22,20 +22,20 @@ export function encodeCall(writer: Writer, call: Call, chroot: string): boolean 
     isWhole = call.body !== null || encodeBody(writer, call, call.isAbsolute ? '' : chroot);
     return isWhole;
   } finally {
-    // Whoever calls from JavaScript may hand in anything. Half a frame would spoil all behind it.
+    // An argument of the wrong type can throw, and half a frame would corrupt all later ones.
     if (isWhole) endFrame(writer, at);
     else writer.at = at;
   }
 }
 
-/** The xid is given out when a frame is sent; one that has waited gets a new one. */
+/** Appends a frame that waited for a connection, with the xid that it gets on sending. */
 export function appendFrame(writer: Writer, frame: Uint8Array, xid: number): void {
   const at = writer.at;
   writer.raw(frame);
   writer.patchI32(at + 4, xid);
 }
 
-/** The record of a call, as it stands in a frame or in a multi. False as in `encodeCall`. */
+/** Appends a call's record, for a frame or a multi. Returns false like `encodeCall`. */
 export function encodeBody(writer: Writer, call: Call, chroot: string): boolean {
   switch (call.op) {
     case Op.whoAmI:
@@ -99,7 +99,7 @@ function isSequential(mode: number): boolean {
   );
 }
 
-/** A path that gets a number behind it has to be valid with the number: `/queue/` is. */
+/** A sequential path is validated with a digit appended, so `/queue/` is valid. */
 function encodePath(writer: Writer, chroot: string, path: string, getsNumber = false): boolean {
   const at = writer.at + 4;
   writer.ustring(absolutePath(chroot, path));
@@ -109,13 +109,13 @@ function encodePath(writer: Writer, chroot: string, path: string, getsNumber = f
   return isValidPath(writer.bytes, at, writer.at + 1) && path.charCodeAt(0) === SLASH;
 }
 
-/** The path as the server knows it. */
+/** Adds the chroot to a path. */
 export function absolutePath(chroot: string, path: string): string {
   if (chroot === '') return path;
   return path === '/' ? chroot : chroot + path;
 }
 
-/** The path as the caller knows it. */
+/** Removes the chroot from a path. */
 export function relativePath(chroot: string, path: string): string {
   if (chroot === '' || !path.startsWith(chroot)) return path;
   if (path.length === chroot.length) return '/';
@@ -123,7 +123,7 @@ export function relativePath(chroot: string, path: string): string {
   return path.charCodeAt(chroot.length) === SLASH ? path.slice(chroot.length) : path;
 }
 
-/** Text goes as UTF-8, without a copy in between. */
+/** Text is encoded as UTF-8 directly into the output. */
 function encodeData(writer: Writer, data: Uint8Array | string | null): void {
   if (typeof data === 'string') writer.ustring(data);
   else writer.buffer(data);

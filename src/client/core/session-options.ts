@@ -8,14 +8,14 @@ export interface SessionOptions {
   /** Empty, or a path. */
   readonly chroot: string;
   readonly prng: Prng;
-  /** What the server is asked for; it may grant another. */
+  /** The requested session timeout. The server may grant another. */
   readonly timeoutMs: number;
   readonly canBeReadOnly: boolean;
   readonly frameBytesMax: number;
-  /** The longest request that servers take, without its length. */
+  /** The size limit of a request, without its length prefix. */
   readonly requestBytesMax: number;
   readonly backOff: BackOff;
-  /** How long `close` waits for the server's word. */
+  /** How long `close` waits for the server's reply. */
   readonly closeWithinMs: number;
   readonly sasl: SaslMechanism | null;
 }

@@ -8,7 +8,7 @@ describe('the servers of a session', () => {
     { host: 'far', port: 1 },
   ];
 
-  it('become more, and those that are preferred are dialled first', () => {
+  it('include discovered ones, and preferred ones are dialled first', () => {
     const rig = Rig.attached();
     rig.session.learnHosts([near, far], [], rig.nowMs);
     expect(rig.isConnected).toBe(true);
@@ -23,7 +23,7 @@ describe('the servers of a session', () => {
     expect(hosts).toEqual(['a', 'b', 'c', 'far', 'near']);
   });
 
-  it('are left for a preferred one only while nothing is under way', () => {
+  it('are left for a preferred one when no call is in flight', () => {
     const rig = Rig.attached();
     rig.session.learnHosts([near], [near], rig.nowMs);
     rig.perform();

@@ -16,14 +16,14 @@ const PATHS = ['/a', '/b', '/c'] as const;
 interface Watched extends WatchTarget {
   readonly path: string;
   readonly isLasting: boolean;
-  /** Every change after this one has to be told; null: it is not set yet. */
+  /** Changes after this zxid must be reported. Null until the watch is set. */
   sinceZxid: number | null;
-  /** Of a lasting one: it has been told of all changes up to this one. */
+  /** For a persistent watch: all changes up to this zxid have been reported. */
   toldZxid: number;
   isTold: boolean;
 }
 
-/** A session, a model of a server, and a network between them that does its worst. */
+/** A session, a model server, and a faulty network between them. */
 class World {
   readonly prng: Prng;
   readonly session: Session;
@@ -31,14 +31,14 @@ class World {
   readonly writes = new Map<string, Call>();
   readonly watches: Watched[] = [];
   readonly settled = new Map<Call, number>();
-  /** For each write those that were made before it and open still. */
+  /** For each write, the earlier writes that were unsettled when it was made. */
   readonly ahead = new Map<string, readonly string[]>();
   calls = 0;
   nowMs = 0;
   private connection: ModelConnection | null = null;
   private isDialling = false;
   private spare = new Writer();
-  /** Written by the client, and not at the server yet. */
+  /** Bytes that the client has written and the server has not received. */
   private readonly underWay = new Writer();
   private delivered = 0;
 
@@ -75,7 +75,7 @@ class World {
     else this.pass(prng.magnitude(1, 4_000));
   }
 
-  /** Everything works from here on, until nothing is left to do. */
+  /** Runs without faults until every call has settled. */
   heal(): void {
     this.server.isFull = false;
     for (let round = 0; round < 2_000; round++) {
@@ -133,7 +133,7 @@ class World {
       isTold: false,
       onEvent: (event: WatchEvent) => {
         watched.isTold = true;
-        // Whoever reads now sees all changes up to here, and is told of those behind it.
+        // A read after `resync` sees all changes so far, and later ones are reported.
         const zxid = event.type === 'resync' ? this.server.zxid : (event.zxid ?? 0);
         watched.toldZxid = Math.max(watched.toldZxid, zxid);
       },
@@ -176,7 +176,7 @@ class World {
 
   private cut(): void {
     if (this.connection === null) return;
-    // Some of what was under way has arrived all the same; its answers have not.
+    // Some bytes in flight still reach the server, but their replies are lost.
     this.toServer(this.prng.below(300));
     this.session.lostConnection(this.nowMs);
     this.perform();
@@ -228,7 +228,7 @@ class World {
       this.settled.set(delivery, (this.settled.get(delivery) ?? 0) + 1);
       const watched = delivery.watcher as Watched | null;
       if (watched === null || delivery.failure !== null || delivery.err !== 0) return;
-      // The reply of getData: a buffer, czxid, mzxid. Of addWatch nothing was seen before.
+      // getData's reply is a buffer, czxid and mzxid. addWatch covers changes from now on.
       const { reader } = this.session;
       if (delivery.op === Op.getData) {
         reader.span();
@@ -248,18 +248,18 @@ function run(seed: number): World {
 
 function check(world: World): void {
   const { executed, znodes } = world.server;
-  // Each call ends, and ends once.
+  // Every call settles exactly once.
   expect(world.settled.size).toBe(world.calls);
   expect(Math.max(0, ...world.settled.values())).toBeLessThan(2);
-  // In the order in which they were made, none twice.
+  // Writes are applied in call order, and at most once.
   expect(executed).toEqual([...new Set(executed)].sort());
   for (const [name, call] of world.writes) {
     const isDone = executed.includes(name);
     if (call.failure === null) expect([name, call.err, isDone]).toEqual([name, 0, true]);
     if (call.failure === 'notSent') expect([name, isDone]).toEqual([name, false]);
     if (!isDone) continue;
-    // What was pipelined behind a write that got lost is not there without it. Deadlines are the
-    // caller's own choice: a write that it gave up does not hold up the others.
+    // A write is never applied without those pipelined before it. A write that its caller abandoned
+    // is exempt, because it must not block the others.
     for (const before of world.ahead.get(name) ?? []) {
       if (world.writes.get(before)?.err === -7) continue;
       expect([name, before, executed.includes(before)]).toEqual([name, before, true]);
@@ -269,14 +269,14 @@ function check(world: World): void {
     if (sinceZxid === null) continue;
     const { mzxid } = znodes.get(path) as { mzxid: number };
     if (mzxid <= sinceZxid) continue;
-    // No change goes untold, whatever became of connections and sessions meanwhile.
+    // Every change is reported, across connections and sessions.
     if (isLasting) expect(toldZxid).toBeGreaterThanOrEqual(mzxid);
     else expect(isTold).toBe(true);
   }
 }
 
-describe('whatever the network does', () => {
-  it(`calls end once and say the truth, and no change goes untold (${RUNS} runs)`, () => {
+describe('under random network faults', () => {
+  it(`calls settle once with a true outcome, and no watch misses a change (${RUNS} runs)`, () => {
     const seeds = Array.from({ length: RUNS }, (_, i) => i + 1);
     let inDoubt = 0;
     let notSent = 0;
@@ -292,7 +292,7 @@ describe('whatever the network does', () => {
         if (failure === 'notSent') notSent += 1;
       }
     }
-    // Runs in which nothing goes wrong would prove nothing.
+    // The runs must contain failures, or they prove nothing.
     expect(inDoubt).toBeGreaterThan(RUNS);
     expect(notSent).toBeGreaterThan(RUNS);
   });

@@ -20,11 +20,11 @@ import type { WatchEvent, WatchTarget } from './watch-table.ts';
 
 export const TIMEOUT_MS = 9_000;
 
-/** A session, a clock that stands still, and whatever server the test plays. */
+/** A session with a manual clock. The test plays the server. */
 export class Rig {
   readonly session: Session;
   readonly dialled: string[] = [];
-  /** What the caller has been told, as text. */
+  /** The session's deliveries, as text. */
   readonly told: string[] = [];
   nowMs = 1_000;
   isConnected = false;
@@ -59,7 +59,7 @@ export class Rig {
     return rig;
   }
 
-  /** It had a session, and has heard no server for so long that it gave that up. */
+  /** A client whose session has timed out locally. */
   static lost(options: Partial<SessionOptions> = {}): Rig {
     const rig = Rig.attached(options);
     rig.cut();
@@ -85,7 +85,7 @@ export class Rig {
     this.receive(writer.written());
   }
 
-  /** Time goes by until the next dial, which succeeds. */
+  /** Advances time to the next dial, which succeeds. */
   reconnect(): RecordOf<'ConnectRequest'> {
     const { length } = this.dialled;
     while (this.dialled.length === length) this.wake();
@@ -94,7 +94,7 @@ export class Rig {
     return request;
   }
 
-  /** To the moment at which the session wants to be asked again. */
+  /** Advances time to the session's next timer. */
   wake(): void {
     this.pass(Math.max(this.session.wakeAtMs - this.nowMs, 0));
   }
@@ -117,12 +117,12 @@ export class Rig {
     return call;
   }
 
-  /** What the client has written since; it has left by now. */
+  /** Takes the requests written since the last call, which then count as sent. */
   requests(): Request[] {
     return this.written().map(decodeRequest);
   }
 
-  /** The same as text: operations and paths. */
+  /** Like `requests`, as text: operations and paths. */
   sent(): string[] {
     return this.requests().map(({ type, body }) => {
       const path = (body as { readonly path?: string } | null)?.path;
@@ -131,7 +131,7 @@ export class Rig {
     });
   }
 
-  /** Answers a call, as far as the header goes. */
+  /** Replies to a call, by default with only a header. */
   reply(call: Call, err = 0, body: Uint8Array = new Uint8Array(0)): void {
     this.header(call.xid, ++this.zxid, err, body);
   }
@@ -160,7 +160,7 @@ export class Rig {
     this.perform();
   }
 
-  /** A watch that says what it is told. */
+  /** A watch target that records its events in `told`. */
   target(name: string): WatchTarget {
     return {
       onEvent: ({ type, path }: WatchEvent) => this.told.push(`${name}: ${type} ${path}`),

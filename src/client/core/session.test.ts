@@ -9,7 +9,7 @@ import { Rig, TIMEOUT_MS } from './session.test-helper.ts';
 const THIRD_MS = TIMEOUT_MS / 3;
 
 describe('a session', () => {
-  it('begins with the whole list, and asks for a new session', () => {
+  it('starts by requesting a new session', () => {
     const rig = new Rig();
     expect(rig.session.state).toBe('connecting');
     const request = rig.open();
@@ -19,7 +19,7 @@ describe('a session', () => {
     expect(rig.session.sessionId).toBe(0x1234n);
   });
 
-  it('tries every host before any host again, each time after a wait that may be longer', () => {
+  it('tries every host once per round, with growing backoff', () => {
     const rig = new Rig();
     const waitsMs: number[] = [];
     for (let attempt = 0; attempt < 30; attempt++) {
@@ -35,7 +35,7 @@ describe('a session', () => {
     expect(Math.max(...waitsMs.slice(20))).toBeGreaterThan(200);
   });
 
-  it('gives a dial and a greeting their share of the time-out, and no more', () => {
+  it('limits each connection attempt to its share of the session timeout', () => {
     const rig = new Rig();
     rig.pass(THIRD_MS);
     expect([rig.session.state, rig.isConnected]).toEqual(['connecting', false]);
@@ -46,7 +46,7 @@ describe('a session', () => {
     expect(rig.isConnected).toBe(false);
   });
 
-  it('comes back to its session on another server, with the last zxid that a reply has shown', () => {
+  it('resumes on another server, with the last zxid that a reply has shown', () => {
     const rig = Rig.attached();
     rig.reply(rig.submit(Op.exists, '/a'));
     rig.notify('nodeCreated', '/unknown');
@@ -59,7 +59,7 @@ describe('a session', () => {
     expect(rig.dialled[0]).not.toBe(rig.dialled[1]);
   });
 
-  it('that the server has closed is lost, and another begins', () => {
+  it('is lost when the server reports it expired, and another starts', () => {
     const rig = Rig.attached();
     rig.cut();
     rig.submit(Op.exists, '/waits');
@@ -74,7 +74,7 @@ describe('a session', () => {
     expect(rig.told.at(-1)).toBe('connected');
   });
 
-  it('that no server has heard of for 4/3 of its time-out is lost by the clock alone', () => {
+  it('is lost after 4/3 of its timeout without contact', () => {
     const rig = Rig.attached();
     rig.cut();
     const since = rig.nowMs;
@@ -85,7 +85,7 @@ describe('a session', () => {
     expect(rig.nowMs - since).toBe(4 * THIRD_MS);
   });
 
-  it('that was given up is not taken by a greeting that was under way', () => {
+  it('that timed out locally is not resumed by a handshake in flight', () => {
     const rig = Rig.attached();
     rig.cut();
     rig.pass(4 * THIRD_MS - 100);
@@ -100,14 +100,14 @@ describe('a session', () => {
     expect(rig.session.state).toBe('connected');
   });
 
-  it('that has expired by the word of a reply is lost', () => {
+  it('is lost when a reply has SessionExpired', () => {
     const rig = Rig.attached();
     rig.reply(rig.submit(Op.setData, '/a', { data: '' }), -112);
     expect(rig.told).toEqual(['connected', '/a: -112', 'suspended', 'lost']);
     expect(rig.reconnect().sessionId).toBe(0n);
   });
 
-  it('of a read-only server is no other server’s', () => {
+  it('of a read-only server is not resumed on another server', () => {
     const rig = new Rig({ canBeReadOnly: true });
     expect(rig.open().readOnly).toBe(true);
     rig.welcome(TIMEOUT_MS, true);
@@ -118,7 +118,7 @@ describe('a session', () => {
     expect(rig.told).toEqual(['connected', 'suspended', 'connected']);
   });
 
-  it('of a server with a high number comes back as well', () => {
+  it('resumes although its id has the sign bit set', () => {
     const rig = new Rig();
     rig.sessionId = 0xfe00_0000_0000_0001n;
     rig.open();
@@ -129,7 +129,7 @@ describe('a session', () => {
     expect(rig.session.state).toBe('connected');
   });
 
-  it('takes no session but its own', () => {
+  it('rejects a connect response for another session', () => {
     const rig = Rig.attached();
     rig.cut();
     rig.wake();
@@ -138,7 +138,7 @@ describe('a session', () => {
     expect(() => rig.welcome()).toThrow(DecodeError);
   });
 
-  it('leaves a server that answers a greeting with a bare header', () => {
+  it('leaves a server that answers the connect request with a bare header', () => {
     const rig = new Rig({ canBeReadOnly: true });
     rig.open();
     rig.header(0, 5, -119);
@@ -149,7 +149,7 @@ describe('a session', () => {
 });
 
 describe('liveness', () => {
-  it('pings when nothing has been sent for a third of the time-out', () => {
+  it('pings when nothing has been sent for a third of the timeout', () => {
     const rig = Rig.attached();
     rig.wake();
     expect(rig.nowMs).toBe(1_000 + THIRD_MS);
@@ -164,7 +164,7 @@ describe('liveness', () => {
     expect(rig.session.lastZxid).toBe(11);
   });
 
-  it('gives a connection up that has been silent for two thirds, after one more look', () => {
+  it('drops a connection that is silent for two thirds of the timeout, after a second check', () => {
     const rig = Rig.attached();
     rig.wake();
     rig.pass(THIRD_MS);
@@ -173,7 +173,7 @@ describe('liveness', () => {
     expect([rig.isConnected, rig.session.state]).toEqual([false, 'suspended']);
   });
 
-  it('does not, if the process was stopped and the answer waits in its socket', () => {
+  it('keeps the connection if the process was paused and the reply waits in its socket', () => {
     const rig = Rig.attached();
     rig.wake();
     rig.pass(60_000);
@@ -204,7 +204,7 @@ describe('liveness', () => {
 });
 
 describe('calls when the connection breaks', () => {
-  it('that only read are sent again, in their order', () => {
+  it('that only read are sent again, in order', () => {
     const rig = Rig.attached();
     rig.submit(Op.getData, '/a');
     rig.submit(Op.getChildren, '/b');
@@ -217,7 +217,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.told).toEqual(['connected', 'suspended', 'connected']);
   });
 
-  it('that write and have left are in doubt, and say so', () => {
+  it('that write and were sent fail with an unknown outcome', () => {
     const rig = Rig.attached();
     rig.submit(Op.setData, '/a', { data: '1' });
     rig.sent();
@@ -227,7 +227,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.sent()).toEqual([]);
   });
 
-  it('that write and have not left wait, as they are', () => {
+  it('that write and were not sent wait unchanged for the next connection', () => {
     const rig = Rig.attached();
     rig.submit(Op.exists, '/r');
     rig.submit(Op.create, '/a', { data: 'one', acl: [] });
@@ -251,7 +251,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.told).toEqual(['connected', 'suspended', 'connected']);
   });
 
-  it('that were pipelined behind a write in doubt are not sent: they may rely on it', () => {
+  it('that were pipelined after a write in doubt fail without being sent', () => {
     const rig = Rig.attached();
     rig.submit(Op.setData, '/a', { data: '1' });
     rig.sent();
@@ -263,7 +263,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.sent()).toEqual(['getData /c']);
   });
 
-  it('are not sent behind a write either that its caller has given up', () => {
+  it('that were pipelined after an abandoned write fail without being sent', () => {
     const rig = Rig.attached();
     const given = rig.submit(Op.setData, '/a', { data: '1' });
     rig.sent();
@@ -273,7 +273,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.told.filter((line) => line.startsWith('/b'))).toEqual(['/b: -4 notSent']);
   });
 
-  it('that remove a watch have done so: the server forgets them with the connection', () => {
+  it('that remove a watch succeed, because the server drops it with the connection', () => {
     const rig = Rig.attached();
     rig.submit(Op.removeWatches, '/a', { argument: 3 });
     rig.sent();
@@ -281,7 +281,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.told.slice(2)).toEqual(['/a: 0']);
   });
 
-  it('are not answered twice, and none is forgotten, when it breaks again and again', () => {
+  it('settle exactly once across repeated losses', () => {
     const rig = Rig.attached();
     const read = rig.submit(Op.getData, '/a');
     for (let i = 0; i < 4; i++) {
@@ -294,7 +294,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.session.pendingCalls).toBe(0);
   });
 
-  it('that take every connection down with them are given up', () => {
+  it('fail after five lost connections', () => {
     const rig = Rig.attached();
     rig.submit(Op.getData, '/poison');
     for (let i = 0; i < 5; i++) {
@@ -306,7 +306,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.told.filter((line) => line.startsWith('/'))).toEqual(['/poison: -4 unknown']);
   });
 
-  it('that set a lasting watch and are given up leave none behind', () => {
+  it('that set a persistent watch and fail leave no watch', () => {
     const rig = Rig.attached();
     rig.submit(Op.addWatch, '/poison', { watcher: rig.target('w') });
     for (let i = 0; i < 5; i++) {
@@ -317,7 +317,7 @@ describe('calls when the connection breaks', () => {
     expect(rig.session.watching.table.isEmpty).toBe(true);
   });
 
-  it('that were refused because the session has moved were not carried out', () => {
+  it('that get SessionMoved count as not applied, and reads are resent', () => {
     const rig = Rig.attached();
     const write = rig.submit(Op.setData, '/a', { data: '1' });
     const read = rig.submit(Op.sync, '/b');
@@ -332,7 +332,7 @@ describe('calls when the connection breaks', () => {
 });
 
 describe('deadlines', () => {
-  it('end a call that was sent, and its answer is nobody’s', () => {
+  it('fail a call that was sent, and its late reply is ignored', () => {
     const rig = Rig.attached();
     const call = rig.submit(Op.setData, '/a', { data: '', deadlineMs: 1_050 });
     rig.submit(Op.exists, '/b');
@@ -344,7 +344,7 @@ describe('deadlines', () => {
     expect(rig.session.pendingCalls).toBe(1);
   });
 
-  it('end a call that waits, which then is not sent', () => {
+  it('fail a waiting call, which is then never sent', () => {
     const rig = new Rig();
     rig.submit(Op.setData, '/a', { data: '', deadlineMs: 1_050 });
     rig.submit(Op.setData, '/b', { data: '', deadlineMs: 2_000 });
@@ -358,7 +358,7 @@ describe('deadlines', () => {
 });
 
 describe('watches', () => {
-  it('are set where the answer says that there is something to watch', () => {
+  it('are set according to the result of the read', () => {
     const rig = Rig.attached();
     const read = (op: number, path: string, err: number): void => {
       rig.reply(rig.submit(op, path, { argument: 1, watcher: rig.target(`${op}`) }), err);
@@ -375,7 +375,7 @@ describe('watches', () => {
     expect(rig.told).toEqual(['3: created /none', '12: childrenChanged /a', '3: dataChanged /a']);
   });
 
-  it('that no server has room for leave no write in doubt', () => {
+  it('that a server refuses to restore leave no write in doubt', () => {
     const rig = Rig.attached();
     rig.reply(rig.submit(Op.getData, '/a', { argument: 1, watcher: rig.target('w') }));
     rig.cut();
@@ -384,7 +384,7 @@ describe('watches', () => {
     const late = rig.submit(Op.setData, '/late');
     const removal = rig.submit(Op.removeWatches, '/b');
     rig.header(Xid.setWatches, 12, Err.throttledOp);
-    // No server has that watch any more.
+    // The removal succeeds, because the watch ended with the connection.
     expect([early, late, removal].map(({ isSettled }) => isSettled)).toEqual([false, false, true]);
     rig.sent();
     rig.reconnect();
@@ -395,7 +395,7 @@ describe('watches', () => {
     expect(rig.sent()).toEqual(['setData /next']);
   });
 
-  it('that are not set again yet do not hold up the end of the session', () => {
+  it('that are not restored yet do not delay close', () => {
     const rig = Rig.attached();
     rig.reply(rig.submit(Op.getData, '/a', { argument: 1, watcher: rig.target('w') }));
     rig.cut();
@@ -406,7 +406,7 @@ describe('watches', () => {
     expect(rig.sent()).toEqual(['setWatches', 'setData /b', 'closeSession']);
   });
 
-  it('are set again on a new connection, in front of everything else', () => {
+  it('are restored on a new connection before any call', () => {
     const rig = Rig.attached();
     const watch = (op: number, path: string, err = 0): void => {
       rig.reply(rig.submit(op, path, { argument: 1, watcher: rig.target('w') }), err);
@@ -431,7 +431,7 @@ describe('watches', () => {
     expect(rig.sent()).toEqual(['sync /']);
   });
 
-  it('that last are told to look again, once the server has set them', () => {
+  it('that are persistent get resync once the server has restored them', () => {
     const rig = Rig.attached({ chroot: '/root' });
     const add = (path: string, argument: number, name: string): void => {
       rig.reply(rig.submit(Op.addWatch, path, { argument, watcher: rig.target(name) }));
@@ -454,7 +454,7 @@ describe('watches', () => {
     expect(rig.told.slice(2)).toEqual(['r: dataChanged /a', 'p: dataChanged /a']);
   });
 
-  it('by the thousand are set again in frames that every server takes', () => {
+  it('are restored in batches below the frame limit', () => {
     const rig = Rig.attached({ frameBytesMax: 1_000_000 });
     const path = (i: number): string => `/${'long-'.repeat(40)}${i}`;
     for (let i = 0; i < 2_000; i++) {
@@ -476,7 +476,7 @@ describe('watches', () => {
     }
   });
 
-  it('that a server refuses to set again are set on another, which is not rushed at', () => {
+  it('that a server refuses to restore are retried on another, with backoff', () => {
     const rig = Rig.attached();
     rig.reply(rig.submit(Op.getData, '/a', { argument: 1, watcher: rig.target('w') }));
     const startMs = rig.nowMs;
@@ -492,7 +492,7 @@ describe('watches', () => {
     expect(rig.requests()[0]?.body).toMatchObject({ relativeZxid: 11, dataWatches: ['/a'] });
   });
 
-  it('survive their session: in the next one, whatever there is to tell is told', () => {
+  it('survive session expiry, and are restored from zxid 0', () => {
     const rig = Rig.attached();
     const watcher = rig.target('w');
     rig.reply(rig.submit(Op.getData, '/a', { argument: 1, watcher }));
@@ -517,7 +517,7 @@ describe('watches', () => {
   });
 });
 
-describe('signing in', () => {
+describe('authentication', () => {
   const credential = (name: string): Call => {
     const call = new Call(Op.auth, name, () => null);
     call.body = utf8Encode(`\0\0\0\0\0\0\0\x06digest\0\0\0\x01${name}`);
@@ -525,7 +525,7 @@ describe('signing in', () => {
     return call;
   };
 
-  it('happens on each connection, before anything else', () => {
+  it('is repeated on each connection, before any call', () => {
     const rig = new Rig();
     rig.session.credentials.preset(credential('p'));
     rig.submit(Op.exists, '/a');
@@ -541,7 +541,7 @@ describe('signing in', () => {
     expect(rig.sent()).toEqual(['auth', 'auth', 'exists /a']);
   });
 
-  it('that is refused at once concerns its caller alone', () => {
+  it('that is rejected at once fails only its own call', () => {
     const rig = Rig.attached();
     rig.session.submitCredential(credential('q'), rig.nowMs);
     rig.header(Xid.auth, 0, -115);
@@ -552,7 +552,7 @@ describe('signing in', () => {
     expect(rig.sent()).toEqual([]);
   });
 
-  it('that was good and is refused later ends the client', () => {
+  it('that was accepted and is rejected later closes the client', () => {
     const rig = Rig.attached();
     rig.session.submitCredential(credential('q'), rig.nowMs);
     rig.header(Xid.auth, 0);
@@ -581,7 +581,7 @@ describe('SASL', () => {
     return (request.body as RecordOf<'GetSASLRequest'>).token;
   };
 
-  it('comes before everything else, as many steps as it takes', () => {
+  it('runs all its steps before any call', () => {
     const rig = sasl(Uint8Array.of(2), 'proved');
     expect(token(rig)).toEqual(Uint8Array.of(1));
     rig.header(1, 0, 0, Uint8Array.of(0, 0, 0, 1, 9));
@@ -596,7 +596,7 @@ describe('SASL', () => {
     ['the server refuses', [], -115, []],
     ['the server does not know SASL', [], 0, [255, 255, 255, 255]],
     ['the server can not prove itself', ['refused'], 0, [0, 0, 0, 0]],
-  ] as const)('ends the client where %s', (_, answers, err, body) => {
+  ] as const)('closes the client if %s', (_, answers, err, body) => {
     const rig = sasl(...answers);
     rig.header(1, 0, err, Uint8Array.from(body));
     expect(rig.told).toEqual(['/a: -115 notSent', 'closed']);
@@ -611,7 +611,7 @@ describe('closing', () => {
     return call;
   };
 
-  it('waits for what was asked before', () => {
+  it('waits for earlier calls', () => {
     const rig = Rig.attached();
     const write = rig.submit(Op.setData, '/a', { data: '' });
     const call = close(rig);
@@ -637,14 +637,14 @@ describe('closing', () => {
     expect(rig.dialled).toHaveLength(1);
   });
 
-  it('does not wait for a server that says nothing', () => {
+  it('times out if the server does not reply', () => {
     const rig = Rig.attached();
     close(rig);
     rig.pass(2_000);
     expect(rig.told).toEqual(['connected', 'close: 0', 'closed']);
   });
 
-  it('ends at once where there is no connection', () => {
+  it('completes at once without a connection', () => {
     const rig = new Rig();
     rig.submit(Op.exists, '/a');
     close(rig);
@@ -662,7 +662,7 @@ describe('closing', () => {
 });
 
 describe('replies', () => {
-  it('that nobody waits for, or of another order, are not of this protocol', () => {
+  it('that are unexpected or out of order are protocol errors', () => {
     const rig = Rig.attached();
     expect(() => rig.header(1, 5)).toThrow(DecodeError);
     const other = Rig.attached();
@@ -671,7 +671,7 @@ describe('replies', () => {
     expect(() => other.reply(second)).toThrow(DecodeError);
   });
 
-  it('come in any pieces', () => {
+  it('may arrive in chunks of any size', () => {
     const rig = Rig.attached();
     const calls = [rig.submit(Op.exists, '/a'), rig.submit(Op.exists, '/b')];
     const bytes: number[] = [];

@@ -19,46 +19,45 @@ import type { WatchKind } from './watch-table.ts';
 import { Watching } from './watching.ts';
 
 type Phase =
-  /** For the time of the next attempt. */
+  /** Waiting for the next connection attempt. */
   | 'waiting'
   | 'dialling'
-  /** The connection stands, and the server has not said yet whether it takes the session. */
+  /** Connected, and waiting for the connect response. */
   | 'handshaking'
-  /** A session is being closed that nobody here has any more. */
+  /** Closing a session that this client has abandoned. */
   | 'closingFormer'
-  /** SASL: nothing else may be sent. */
+  /** In the SASL exchange, during which nothing else may be sent. */
   | 'authenticating'
   | 'attached'
   | 'closing'
   | 'closed';
 
-/** A connection that has lasted so long was good; one that ends sooner counts as an attempt. */
+/** A connection that lasts this long resets the backoff. A shorter one counts as a failure. */
 const GOOD_AFTER_MS = 1_000;
 
 /**
- * The session of one client, as a state machine: events in, obligations out. It knows no clock, no
- * socket and no promise. After each event its driver looks at `hangsUp`, `deliveries`, `dial`,
- * `hasOutput` and `wakeAtMs`, in this order, and does what they say.
+ * A client's session as a pure state machine, with no clock, socket or promise. After each event
+ * the driver acts on `hangsUp`, `deliveries`, `dial`, `hasOutput` and `wakeAtMs`, in this order.
  */
 export class Session {
   readonly options: SessionOptions;
   readonly credentials: Credentials = new Credentials();
-  /** What has to be told, oldest first; the driver empties it. */
+  /** Results, events and state changes, oldest first. The driver empties it. */
   readonly deliveries: Delivery[] = [];
-  /** The connection, or the attempt at one, has to end now. */
+  /** The driver must close the connection or cancel the attempt. */
   hangsUp = false;
-  /** Whom to dial. */
+  /** The server that the driver must dial. */
   dial: Peer | null = null;
-  /** When `tick` has to be called, at the latest. */
+  /** The latest time at which the driver must call `tick`. */
   wakeAtMs: number = Number.POSITIVE_INFINITY;
   state: SessionState = 'connecting';
-  /** Who is dialled, or has been. */
+  /** The server of the current connection or attempt. */
   server: Peer | null = null;
   readonly liveness: Liveness;
   readonly watching: Watching;
-  /** While a call is delivered, at the body of its reply, in place. */
+  /** Points at the body of a call's reply while that call is delivered. */
   readonly reader: Reader = new Reader();
-  /** Whom it may dial. */
+  /** The servers that it may dial. */
   readonly hosts: Hosts;
 
   private readonly input: FrameInput;
@@ -104,7 +103,7 @@ export class Session {
     return this.pipeline.outgoing.at > 0;
   }
 
-  /** Calls without an answer. */
+  /** The number of unanswered calls. */
   get pendingCalls(): number {
     return this.pipeline.length;
   }
@@ -114,12 +113,12 @@ export class Session {
     this.tick(nowMs);
   }
 
-  /** What has to be written, in a buffer that is the driver's until it is given as a spare. */
+  /** The bytes to write. The driver owns the buffer until it returns it as a spare. */
   takeOutput(spare: Writer): Writer {
     return this.pipeline.takeOutput(spare);
   }
 
-  /** The connection stands. */
+  /** The connection is established. */
   opened(nowMs: number): void {
     assert(this.phase === 'dialling', 'connection opened without a dial');
     this.phase = 'handshaking';
@@ -128,13 +127,13 @@ export class Session {
     this.handshake.sendRequest(this.lastZxid);
   }
 
-  /** Bytes have come; they stay where they are until `step` says that nothing is left. */
+  /** Adds received bytes, which must stay valid until `step` returns false. */
   arrived(bytes: Uint8Array, nowMs: number): void {
     if (this.isAttached()) this.liveness.heard(nowMs);
     this.input.push(bytes);
   }
 
-  /** Takes the next frame; false: there is none. Throws DecodeError at what is not ZooKeeper's. */
+  /** Handles the next frame, or returns false. Throws DecodeError on a protocol violation. */
   step(nowMs: number): boolean {
     if (this.hangsUp || !this.input.next(this.reader)) return false;
     if (this.isAttached()) this.receive(nowMs);
@@ -144,7 +143,7 @@ export class Session {
     return true;
   }
 
-  /** The connection has gone, or could not be made, or has to go. */
+  /** The connection was lost, could not be established, or must be dropped. */
   lostConnection(nowMs: number): void {
     if (this.phase === 'waiting' || this.phase === 'closed') return;
     const wasClosing = this.phase === 'closing';
@@ -163,16 +162,16 @@ export class Session {
       this.finish(0);
       return;
     }
-    // Sessions of a read-only server are its own: no other would know them.
+    // A session of a read-only server is local to that server.
     if (this.isReadOnly) this.forgetSession();
     this.dialAtMs = nowMs + this.hosts.delayMs();
     this.planDetached();
   }
 
   /**
-   * These are the servers beside those of the connect string, and the preferred ones are dialled
-   * first. If the present one is none of those it is left, unless calls are under way: writes would
-   * be in doubt, where there are any, which is not so on a read-only server.
+   * Sets the discovered servers; the preferred ones are dialled first. It leaves a server that is
+   * not preferred, unless calls are in flight, because writes would be left in doubt. A read-only
+   * server applies no writes, so it is left regardless.
    */
   learnHosts(members: readonly Peer[], preferred: readonly Peer[], nowMs: number): void {
     this.hosts.learn(members, preferred);
@@ -183,7 +182,7 @@ export class Session {
     this.dialAgain(nowMs);
   }
 
-  /** A call of the caller's. It is settled now or later, by a delivery. */
+  /** Submits a call. A delivery settles it, now or later. */
   submit(call: Call, nowMs: number): void {
     call.startedMs = nowMs;
     if (this.phase === 'closed' || this.phase === 'closing') {
@@ -201,7 +200,7 @@ export class Session {
     if (call.deadlineMs < this.wakeAtMs) this.wakeAtMs = call.deadlineMs;
   }
 
-  /** Signs in, on this connection and on all that follow. */
+  /** Authenticates this connection and every later one. */
   submitCredential(call: Call, nowMs: number): void {
     if (this.phase === 'closed' || this.phase === 'closing') {
       this.pipeline.fail(call, ERR_CLOSING, 'notSent');
@@ -216,19 +215,19 @@ export class Session {
     this.liveness.sentMs = nowMs;
   }
 
-  /** Ends watches of these kinds on a path; those whose request is under way will not be set. */
+  /** Removes the watches of these kinds on a path, including those whose request is in flight. */
   dropWatches(path: string, kinds: readonly WatchKind[]): void {
     this.pipeline.dropWatchers(path, kinds);
     this.watching.drop(path, kinds);
   }
 
-  /** Whether anybody watches the path, or has asked to. */
+  /** Whether the path has a watch, or an unanswered request for one. */
   isWatched(path: string): boolean {
     const tables = Object.values(this.watching.table.tables);
     return tables.some((table) => table.has(path)) || this.pipeline.hasWatcher(path);
   }
 
-  /** Its caller does not wait any more. What was sent may be carried out all the same. */
+  /** The caller has stopped waiting. A request that was sent may still be applied. */
   abandon(call: Call, code: number): void {
     if (call.isSettled) return;
     this.credentials.fresh.remove(call);
@@ -236,7 +235,7 @@ export class Session {
     this.watching.failed(call);
   }
 
-  /** Ends the session; `call` is settled when it has ended, as far as anybody can tell. */
+  /** Closes the session. `call` settles when a server confirms that, or none can be reached. */
   close(call: Call, nowMs: number): void {
     if (this.phase === 'closed' || this.phase === 'closing') {
       this.pipeline.answer(call);
@@ -261,7 +260,7 @@ export class Session {
     this.wakeAtMs = nowMs;
   }
 
-  /** Time has passed. */
+  /** Handles timeouts, pings and reconnection. */
   tick(nowMs: number): void {
     if (this.phase === 'closed') return;
     for (const call of this.pipeline.overdue(nowMs, this.credentials.fresh)) {
@@ -296,8 +295,8 @@ export class Session {
       this.handshake.abandonSession();
       this.loseSession(nowMs);
     }
-    // A greeting that is under way names the session that was given up. Were it to succeed, the
-    // ephemerals that nobody here knows any more would live as long as this client does.
+    // A handshake in flight resumes the abandoned session. If it succeeded, that session's
+    // forgotten ephemerals would last as long as this client.
     if (isLost || (this.phase !== 'waiting' && nowMs >= this.attemptUntilMs)) {
       this.lostConnection(nowMs);
     }
@@ -337,7 +336,7 @@ export class Session {
 
   private attach(nowMs: number): void {
     this.liveness.timeoutMs = this.handshake.grantedTimeoutMs;
-    // The greeting was sent last of all.
+    // The connect request was the last one sent.
     this.liveness.answered(this.liveness.sentMs);
     this.liveness.connected(nowMs);
     this.attachedMs = nowMs;
@@ -347,9 +346,9 @@ export class Session {
   }
 
   /**
-   * Identities first, then watches, then what waits: so every request finds what it relies on. A
-   * server that refuses the watches is left, and writes would be in doubt there: so they wait until
-   * it has set them.
+   * Sends credentials, then watches, then waiting calls, so that each finds what it relies on.
+   * Calls wait for the setWatches replies: the client leaves a server that refuses its watches,
+   * which would leave writes in doubt.
    */
   private resume(nowMs: number): void {
     this.phase = 'attached';
@@ -380,11 +379,11 @@ export class Session {
     this.planDetached();
   }
 
-  /** The session has expired, by the server's word or by the clock. */
+  /** The session has expired, as reported by a server or by the local clock. */
   private loseSession(nowMs: number): void {
     this.forgetSession();
-    // Nothing is promised from one session to the next: an ensemble whose data was replaced by an
-    // older state would never take in a client that has seen more.
+    // There is no ordering guarantee between sessions. An ensemble that was restored to an older
+    // state would never accept a client that has seen a newer one.
     this.replies.lastZxid = 0;
     this.enter('lost', Err.sessionExpired);
     this.dialAtMs = nowMs;
@@ -402,7 +401,7 @@ export class Session {
     this.deliveries.push(new StateChange(state, this.sessionId, code));
   }
 
-  /** The end, for good; 0: the caller's wish. */
+  /** Closes the client permanently. `code` is 0 if the caller asked for it. */
   private finish(code: number): void {
     this.phase = 'closed';
     this.hangsUp = true;

@@ -7,10 +7,10 @@ const LENGTH_BYTES = 4;
 
 const KINDS: readonly WatchKind[] = ['data', 'exist', 'child', 'persistent', 'recursive'];
 
-/** The paths of one request that sets watches again, by kind, as the server names them. */
+/** The absolute paths of one setWatches request, by kind. */
 export type WatchBatch = Readonly<Record<WatchKind, readonly string[]>>;
 
-/** All watches of the table, in batches of which each fits a frame. */
+/** All watches of the table, in batches that each fit in one frame. */
 export function watchBatches(table: WatchTable, chroot: string): WatchBatch[] {
   const batches: Record<WatchKind, string[]>[] = [];
   let room = 0;
@@ -29,7 +29,7 @@ export function watchBatches(table: WatchTable, chroot: string): WatchBatch[] {
   return batches;
 }
 
-/** Servers before 3.6 do not know the request that has lasting watches in it. */
+/** Whether the batch has persistent watches. They need setWatches2, which came in ZooKeeper 3.6. */
 export function isLasting(batch: WatchBatch): boolean {
   return batch.persistent.length + batch.recursive.length > 0;
 }

@@ -6,41 +6,41 @@ import { type Call, CallList } from './call.ts';
 export interface SaslExchange {
   /** The first token; it may be empty. */
   start(): Uint8Array;
-  /** The next token, or the end: the server has proved itself, or has failed to. */
+  /** Returns the next token, or whether the server has proved its identity. */
   step(challenge: Uint8Array): Uint8Array | 'proved' | 'refused';
 }
 
 /** A new exchange for each connection. */
 export type SaslMechanism = () => SaslExchange;
 
-/** What the exchange makes of the server's answer, at which the reader stands. */
+/** Passes the server's reply, which `reader` points at, to the exchange. */
 export function judge(exchange: SaslExchange, reader: Reader): ReturnType<SaslExchange['step']> {
   if (decodeRecord(reader, 'ReplyHeader').err !== 0) return 'refused';
   const { token } = decodeRecord(reader, 'SetSASLResponse');
-  // Without a token the server knows no SASL at all.
+  // A server without SASL replies with no token.
   return token === null ? 'refused' : exchange.step(token);
 }
 
-/** What auth packets a client sends on each connection: the server forgets them with it. */
+/** The auth packets to send on each connection, because a server keeps them only for that one. */
 export class Credentials {
-  /** Accepted, or given from the start: sent on each connection. */
+  /** The accepted and the configured credentials. */
   private readonly known = new Set<Call>();
   /** Sent on this connection and not answered yet. */
   private readonly sent: Call[] = [];
-  /** Nobody has judged these yet. */
+  /** The credentials that no server has accepted or rejected yet. */
   readonly fresh: CallList = new CallList();
 
-  /** One that its caller waits for. */
+  /** Adds a credential whose caller waits for the reply. */
   add(call: Call): void {
     this.fresh.push(call);
   }
 
-  /** One that every connection begins with; it counts as known, so its refusal is final. */
+  /** Adds a configured credential. It counts as known, so its rejection closes the client. */
   preset(call: Call): void {
     this.known.add(call);
   }
 
-  /** All that a new connection has to be told, in the order in which they were given. */
+  /** All credentials to send on a new connection, in the order in which they were added. */
   forNewConnection(): readonly Call[] {
     this.sent.length = 0;
     const all = [...this.known];
@@ -53,7 +53,7 @@ export class Credentials {
     this.sent.push(call);
   }
 
-  /** Whom the next answer concerns; null: nobody. */
+  /** Matches an auth reply with its request. Null if none is outstanding. */
   answered(isAccepted: boolean): { readonly call: Call; readonly wasKnown: boolean } | null {
     const call = this.sent.shift();
     if (call === undefined) return null;

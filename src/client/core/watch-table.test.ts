@@ -4,7 +4,7 @@ import { WatchTable } from './watch-table.ts';
 
 const KINDS: readonly WatchKind[] = ['data', 'exist', 'child', 'persistent', 'recursive'];
 
-/** A table with one watch of each kind on the path, and what was told to whom. */
+/** A table with one watch of each kind on the path. */
 function table(path: string): {
   table: WatchTable;
   fire: WatchTable['fire'];
@@ -36,7 +36,7 @@ describe('an event', () => {
     ['dataChanged', ['data', 'exist', 'persistent', 'recursive'], ['child']],
     ['deleted', ['data', 'exist', 'child', 'persistent', 'recursive'], []],
     ['childrenChanged', ['child', 'persistent'], ['data', 'exist']],
-  ] as const)('%s is told to %j, and ends those that are one-shot', (type, told, oneShot) => {
+  ] as const)('%s triggers %j, and removes one-shot watches', (type, told, oneShot) => {
     const { fire, left } = table('/a');
     expect(names(fire(type, '/a'))).toEqual(told);
     expect(left()).toEqual([
@@ -46,7 +46,7 @@ describe('an event', () => {
     ]);
   });
 
-  it('below a path is told to recursive watches alone', () => {
+  it('below a path triggers only recursive watches', () => {
     for (const root of ['/a', '/']) {
       const { fire } = table(root);
       expect(names(fire('created', '/a/b/c'))).toEqual(['recursive']);
@@ -55,7 +55,7 @@ describe('an event', () => {
     expect(names(table('/a').fire('created', '/ab'))).toEqual([]);
   });
 
-  it('is told once to whoever watches in several ways', () => {
+  it('is delivered once to a target with several watches', () => {
     const made = new WatchTable();
     for (const kind of KINDS) made.add(kind, '/a', targetOf('one'));
     made.add('recursive', '/', targetOf('one'));
@@ -64,7 +64,7 @@ describe('an event', () => {
 });
 
 describe('a watch', () => {
-  it('is the last of its kind on its path, or is not', () => {
+  it('reports on removal whether it was the last of its kind on its path', () => {
     const made = new WatchTable();
     made.add('persistent', '/a', targetOf('one'));
     made.add('persistent', '/a', targetOf('two'));

@@ -1,6 +1,6 @@
 import { Event } from '../../protocol/constants.ts';
 
-/** What a watch looks at. The first three are one-shot. */
+/** The kinds of watches. The first three are one-shot. */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
 
 export type WatchEventType =
@@ -9,20 +9,20 @@ export type WatchEventType =
   | 'dataChanged'
   | 'childrenChanged'
   /**
-   * Changes may have gone untold: the connection was away while a persistent watch was set, or
-   * events came faster than they were taken. Read again what you keep.
+   * Changes may have been missed: the client was disconnected while it had a persistent watch, or
+   * an event queue overflowed. Read the state that you keep again.
    */
   | 'resync';
 
 export interface WatchEvent {
   readonly type: WatchEventType;
-  /** The znode it happened to; for `resync`, the path of the watch. */
+  /** The znode that changed; for `resync`, the path of the watch. */
   readonly path: string;
-  /** The transaction that did it; null where the server does not say (before 3.9, and later). */
+  /** The zxid of the change. Null before ZooKeeper 3.9, and if the server does not report it. */
   readonly zxid: number | null;
 }
 
-/** Who is told. `ended`: it will not be told anything any more. */
+/** The recipient of a watch's events. No event follows `onEnd`. */
 export interface WatchTarget {
   onEvent(event: WatchEvent): void;
   onEnd(): void;
@@ -42,7 +42,7 @@ export function eventTypeOf(type: number): WatchEventType | null {
   return TYPES[type] ?? null;
 }
 
-/** The watches of a client, by path as its caller names it. They outlive any connection. */
+/** A client's watches, by path relative to the chroot. They outlive connections. */
 export class WatchTable {
   readonly tables: Readonly<Record<WatchKind, Table>> = {
     data: new Map(),
@@ -63,14 +63,14 @@ export class WatchTable {
     else targets.add(target);
   }
 
-  /** True if that was the last one of this kind there. */
+  /** Returns true if it removed the last watch of this kind on the path. */
   remove(kind: WatchKind, path: string, target: WatchTarget): boolean {
     const targets = this.tables[kind].get(path);
     if (targets?.delete(target) !== true || targets.size > 0) return false;
     return this.tables[kind].delete(path);
   }
 
-  /** All of a kind at a path. */
+  /** Removes and returns all watches of one kind on a path. */
   take(kind: WatchKind, path: string): readonly WatchTarget[] {
     const targets = this.tables[kind].get(path);
     if (targets === undefined) return [];
@@ -78,7 +78,7 @@ export class WatchTable {
     return [...targets];
   }
 
-  /** Whom an event concerns; those with a one-shot watch have none from now on. */
+  /** Returns the targets of an event, and removes the one-shot watches that it triggers. */
   fire(type: WatchEventType, path: string): ReadonlySet<WatchTarget> {
     const told = new Set<WatchTarget>();
     if (type === 'childrenChanged') {
@@ -93,7 +93,7 @@ export class WatchTable {
     return told;
   }
 
-  /** Everybody, once each; the table is empty then. */
+  /** Empties the table, and returns each target once. */
   takeAll(): ReadonlySet<WatchTarget> {
     const all = new Set<WatchTarget>();
     for (const table of Object.values(this.tables)) {

@@ -9,7 +9,7 @@ import { absolutePath, relativePath } from './request.ts';
 import { isLasting, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
 import { eventTypeOf, type WatchEventType, type WatchKind, WatchTable } from './watch-table.ts';
 
-/** Keeps the watches of a session in step with the server that has them. */
+/** Keeps a session's watches consistent with those on its server. */
 export class Watching {
   readonly table: WatchTable = new WatchTable();
   /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
@@ -18,7 +18,7 @@ export class Watching {
   private recursiveOnServer = new Set<string>();
   private readonly chroot: string;
   private readonly deliveries: Delivery[];
-  /** What each unanswered setWatches sets again. */
+  /** The batch of each unanswered setWatches request. */
   private resets: WatchBatch[] = [];
 
   constructor(chroot: string, deliveries: Delivery[]) {
@@ -26,14 +26,14 @@ export class Watching {
     this.deliveries = deliveries;
   }
 
-  /** Whether the server has not set all of them again yet. */
+  /** Whether a setWatches request is still unanswered. */
   get isResuming(): boolean {
     return this.resets.length > 0;
   }
 
   /**
-   * A lasting watch counts from here on, not from its answer: if another one on the path is given
-   * up meanwhile, the table must show that the server's is still wanted.
+   * A persistent watch enters the table now, not at its reply. If another watch on the path is
+   * removed meanwhile, the table must show that the server's watch is still needed.
    */
   submitted(call: Call): void {
     if (call.op === Op.addWatch && call.watcher !== null) {
@@ -41,7 +41,7 @@ export class Watching {
     }
   }
 
-  /** The call has not been carried out, or nobody waits for it. */
+  /** The call has failed or was abandoned. */
   failed(call: Call): void {
     if (call.op === Op.addWatch && call.watcher !== null) {
       this.table.remove(lastingKind(call), call.path, call.watcher);
@@ -66,7 +66,7 @@ export class Watching {
     }
   }
 
-  /** A notification. */
+  /** Handles a watch notification. */
   receive(reader: Reader, zxid: number): void {
     const event = decodeRecord(reader, 'WatcherEvent');
     const type = eventTypeOf(event.type);
@@ -105,8 +105,8 @@ export class Watching {
   }
 
   /**
-   * Sets them again on a new connection. All batches name the same zxid, the last that was seen on
-   * the old one: what the server answers meanwhile says nothing about paths of later batches.
+   * Restores the watches on a new connection. All batches carry the last zxid of the old one,
+   * because a reply to one batch says nothing about the paths of later batches.
    */
   resume(writer: Writer, relativeZxid: number): void {
     this.recursiveOnServer = new Set(this.table.tables.recursive.keys());
@@ -118,7 +118,7 @@ export class Watching {
     }
   }
 
-  /** The oldest unanswered setWatches has been carried out. */
+  /** The oldest unanswered setWatches request has succeeded. */
   resumed(): void {
     const batch = this.resets.shift();
     if (batch === undefined) return;
@@ -126,7 +126,7 @@ export class Watching {
     this.tellToLookAgain('recursive', batch.recursive);
   }
 
-  /** The server tells of one-shot watches what they have missed; of lasting ones it does not. */
+  /** The server reports missed changes for one-shot watches, but not for persistent ones. */
   private tellToLookAgain(kind: WatchKind, paths: readonly string[]): void {
     for (const absolute of paths) {
       const path = relativePath(this.chroot, absolute);
