@@ -11,7 +11,7 @@ import { LATCH_NAMES, LeaderLatch } from './leader-latch.ts';
 import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 import type { Subscription } from './subscription.ts';
-import { acrossSessions } from './waiting.ts';
+import { acrossSessions, UNLIMITED } from './waiting.ts';
 
 export interface JoinOptions extends CallOptions {
   /** Whether the member is a candidate for leader. Default: true. */
@@ -111,7 +111,9 @@ class Candidates extends FollowedMap<NodeData<string>> {
   /** Waits until the map has every candidate that this client has created. */
   async refresh(limits: CallOptions): Promise<void> {
     if (this.state === 'unstarted') return;
-    const paths = await acrossSessions(() => this.zk.getEphemerals(`${this.path}/`, limits));
+    const paths = await acrossSessions(() =>
+      this.zk.getEphemerals(`${this.path}/`, { ...UNLIMITED, ...limits }),
+    );
     await Promise.all(paths.map((path) => this.subscription.caughtUp(path, 0, limits)));
   }
 

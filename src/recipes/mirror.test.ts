@@ -88,7 +88,7 @@ class SlowClient {
 async function follow(
   reach: 'node' | 'tree',
   zk: SlowClient = new SlowClient(),
-): Promise<{ zk: SlowClient; told: string[] }> {
+): Promise<{ zk: SlowClient; told: string[]; mirror: Mirror }> {
   const told: string[] = [];
   const mirror = new Mirror(zk as unknown as Client, '/a', reach, {
     seen: (path, { data }: NodeData<unknown>) => told.push(`${path} is ${data}`),
@@ -98,7 +98,7 @@ async function follow(
   });
   void mirror.start().then(() => told.push('complete'));
   await new Promise(setImmediate);
-  return { zk, told };
+  return { zk, told, mirror };
 }
 
 describe('a mirror', () => {
@@ -173,6 +173,15 @@ describe('a mirror', () => {
     zk.event('resync', '/a');
     await zk.answer([1, 'a']);
     expect(zk.asked.slice(4)).toEqual(['sync', 'exists /a']);
+  });
+
+  it('keeps a writer waiting when the read that should show its write fails', async () => {
+    const { zk, told, mirror } = await follow('node');
+    await zk.answer([1, 'old']);
+    void mirror.caughtUp('/a', 2).then(() => told.push('caught up'));
+    await zk.answer(SessionExpiredError);
+    await zk.answer([2, 'new']);
+    expect(told.slice(2)).toEqual(['/a is new', 'caught up']);
   });
 
   it('reloads a znode that a rebuilt server wrote with the same zxid', async () => {
