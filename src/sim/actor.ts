@@ -10,7 +10,7 @@ const OPEN_ACL = [{ perms: Perm.all, id: { scheme: 'world', id: 'anyone' } }];
 
 const READABLE = { perms: Perm.read | Perm.admin, id: { scheme: 'world', id: 'anyone' } };
 
-/** A client with the verbs that workloads are made of. */
+/** A client with one method for each operation that workloads use. */
 export class Actor {
   readonly client: SimClient;
   readonly prng: Prng;
@@ -21,7 +21,7 @@ export class Actor {
     this.prng = prng;
   }
 
-  /** Never the same twice, whoever writes it. */
+  /** A value that no other write of any client has. */
   freshValue(): string {
     return `${this.client.name}-${++this.values}`;
   }
@@ -30,13 +30,13 @@ export class Actor {
     return this.client.call(Op.create2, createRequest(path, data, flags));
   }
 
-  /** A znode that is gone a while after it was last written, unless somebody needs it. */
+  /** Creates a TTL znode. */
   createOutlived(path: string, ttl: number): Promise<Call> {
     const request = createRequest(path, '', CreateMode.persistentWithTTL);
     return this.client.call(Op.createTTL, { ...request, ttl });
   }
 
-  /** From now on nobody creates or deletes below it, unless ACLs are not looked at. */
+  /** Sets an ACL that forbids creating and deleting children, unless the leader has `skipACL`. */
   restrict(path: string): Promise<Call> {
     const acl = [{ ...READABLE }];
     return this.client.call(Op.setACL, { path, acl, version: -1 });

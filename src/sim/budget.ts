@@ -6,9 +6,9 @@ import { commandsOf } from './commands.ts';
 import type { DecidedLog } from './decided.ts';
 
 /**
- * Whether an ensemble bears it that nothing counts which the disks of `unsound` hold: the other
- * voters can elect a leader and decide without them. Then whatever was chosen is with one of those
- * who elect, because every quorum that chose it shares a voter with theirs.
+ * True if the ensemble tolerates losing the disks of `unsound`: the other voters can elect a leader
+ * and decide without them. They then have every decided entry, because each write quorum intersects
+ * their election quorum.
  */
 export function bears(configuration: Configuration, unsound: ReadonlySet<number>): boolean {
   const { voters } = configuration.quorums;

@@ -18,23 +18,23 @@ import type { DecidedLog } from './decided.ts';
 import { replayed } from './evidence.ts';
 import type { History } from './history.ts';
 
-/** How long a server that hears the others may lag behind what is decided. */
+/** How far a connected server may lag behind the decided log. */
 const LAG_US = 400_000;
 
-/** What the checkers have to know of a run. */
+/** The facts about a run that the checkers need. */
 export interface Terms {
-  /** There is one server, which no read can find lagging. */
+  /** The run has one server, so no read can be stale. */
   readonly isAlone: boolean;
   readonly nearWraps: boolean;
   readonly standings: readonly Bootstrap[];
-  /** Of the versions that run, and have run together for long enough; empty if they have not. */
+  /** The feature levels of the running servers; empty unless they have all run for long enough. */
   readonly runningLevels: readonly number[];
-  /** When it ended, and for how long nothing had been wrong any more. */
+  /** When the run ended, and how long it had been free of faults by then. */
   readonly endUs: number;
   readonly quietUs: number;
 }
 
-/** Everything that is wrong with what clients saw, given what was agreed. */
+/** Checks the clients' history against the decided log, and returns all violations. */
 export function check(history: History, decided: DecidedLog, terms: Terms): string[] {
   const { endUs, quietUs } = terms;
   const reads = new ReadReplies(history);
@@ -65,12 +65,12 @@ export function check(history: History, decided: DecidedLog, terms: Terms): stri
   ];
 }
 
-/** So that a report says which checker has found it. */
+/** Prefixes each violation with the name of its checker. */
 function named(checker: string, breaches: readonly string[]): string[] {
   return breaches.map((breach) => `${checker}: ${breach}`);
 }
 
-/** By the text that every client can read. */
+/** The members according to /zookeeper/config. */
 function membersIn(model: Model | null): Set<number> {
   const text = model?.nodes.get('/zookeeper/config')?.data ?? '';
   return new Set([...text.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id)));

@@ -8,7 +8,7 @@ const bytes = fc.uint8Array({ maxLength: 200 });
 const hex = (digest: Uint8Array): string => Buffer.from(digest).toString('hex');
 
 describe("the simulator's hash", () => {
-  it('is the same for two parts as for both joined, and looks at nothing else', () => {
+  it('hashes two parts like their concatenation, and reads nothing outside them', () => {
     fc.assert(
       fc.property(bytes, bytes, (head, tail) => {
         const joined = new Uint8Array([9, ...head, ...tail, 9]);

@@ -3,13 +3,12 @@ import type { Checksums } from '../io/checksums.ts';
 
 const LANES = 8;
 
-/** A digest with a buffer of its own would take longer than the digest. */
+/** Allocating a buffer for each digest would cost more than computing it. */
 const digests = new Slab();
 
 /**
- * CRC-32 is the platform's. What SHA-256 is there for, telling histories apart, takes no
- * cryptography where nobody attacks: eight lanes of multiplying and mixing find every flipped bit
- * just as well, in a tenth of the time.
+ * The platform's CRC-32, and a cheap substitute for SHA-256. Without an attacker, the hash only has
+ * to tell histories apart. Eight lanes of multiplication and mixing do that in a tenth of the time.
  */
 export class SimChecksums implements Checksums {
   private readonly platform: Checksums;
@@ -37,7 +36,7 @@ export class SimChecksums implements Checksums {
     for (let lane = 0; lane < LANES; lane++) this.lanes[lane] = 0x9e3779b9 * (lane + 1);
   }
 
-  /** Each byte goes into one lane and, through it, into the next; `count` came before. */
+  /** Mixes each byte into one lane and the next. `count` is the number of bytes mixed so far. */
   private mix(bytes: Uint8Array, from: number, to: number, count: number): number {
     const { lanes } = this;
     let lane = count & (LANES - 1);
@@ -55,7 +54,7 @@ export class SimChecksums implements Checksums {
     const { lanes } = this;
     const digest = digests.take(4 * LANES);
     let carry = count;
-    // Twice round, so that every lane has seen every other.
+    // Two rounds, so that every lane depends on every other.
     for (let i = 0; i < 2 * LANES; i++) {
       const lane = i & (LANES - 1);
       carry = Math.imul((lanes[lane] as number) ^ carry, 0x85ebca6b);

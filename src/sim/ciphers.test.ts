@@ -8,7 +8,7 @@ const bytes = (length: number, byte: number): Uint8Array => new Uint8Array(lengt
 it.each([
   ['of Node.js', new NodeCiphers()],
   ['of the simulator', new SimCiphers(new NodeChecksums())],
-])('ciphers %s open only what was sealed with the same', (_, ciphers) => {
+])('ciphers %s decrypt only with the same key, nonce and associated data', (_, ciphers) => {
   const key = ciphers.deriveKey(bytes(32, 1), bytes(9, 2));
   const rest = [bytes(12, 3), bytes(4, 4)] as const;
   const [encrypted, tag] = ciphers.seal(key, ...rest, bytes(50, 5));

@@ -5,12 +5,12 @@ import { CIPHER_TAG_BYTES, type Ciphers } from '../io/ciphers.ts';
 
 const VEIL = 0xa5;
 
-/** What goes through the ciphers is copied soon after. */
+/** Callers copy the ciphers' output soon, so it can come from a slab. */
 const passing = new Slab();
 
 /**
- * Encryption where nobody attacks: nothing sealed can be taken for something plain, and only the
- * same key, nonce and associated bytes open it. That takes a twentieth of the time of AES.
+ * A substitute for AES that is twenty times faster and not secure. Its ciphertext differs from the
+ * plaintext, and decrypts only with the same key, nonce and associated data.
  */
 export class SimCiphers implements Ciphers {
   private readonly checksums: Checksums;

@@ -2,7 +2,7 @@ import { AddWatchMode, Err, Event, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import type { Call, History, Watch, WatchKind } from './history.ts';
 
-/** Kinds that an event of each type ends or tells, as the Java client has it (protocol 9.6). */
+/** The kinds of watch that each event type triggers, as in the Java client. */
 const TOLD_BY: Readonly<Record<number, readonly WatchKind[]>> = {
   [Event.nodeCreated]: ['data', 'exist', 'persistent', 'recursive'],
   [Event.nodeDataChanged]: ['data', 'exist', 'persistent', 'recursive'],
@@ -15,7 +15,7 @@ export class ClientWatches {
   private readonly history: History;
   private readonly client: string;
   private watches: Watch[] = [];
-  /** Lasting ones of connections that have ended, to be set again. */
+  /** Persistent watches from closed connections, to be set again. */
   private lasting: Watch[] = [];
 
   constructor(history: History, client: string) {
@@ -29,7 +29,7 @@ export class ClientWatches {
 
   add(kind: WatchKind, path: string, session: bigint, zxid: number, connection: number): void {
     const known = this.watches.some((watch) => watch.kind === kind && watch.path === path);
-    // Two of one kind on one path are one: the older one has seen more.
+    // Two watches of one kind on one path are merged. The older one covers more changes.
     if (known) return;
     const watch: Watch = {
       client: this.client,
@@ -46,12 +46,12 @@ export class ClientWatches {
     this.history.watches.push(watch);
   }
 
-  /** The client has got a reply that shows the state at `zxid`. */
+  /** The client has received a reply that reflects the state at `zxid`. */
   saw(zxid: number): void {
     for (const watch of this.watches) watch.seenZxid = Math.max(watch.seenZxid, zxid);
   }
 
-  /** False: nobody has asked for this event. */
+  /** Returns false if no watch asked for this event. */
   fire(type: number, path: string, zxid: number): boolean {
     const kinds = TOLD_BY[type] ?? [];
     const told = this.watches.filter(
@@ -59,7 +59,7 @@ export class ClientWatches {
     );
     for (const watch of told) {
       watch.fired.push({ type, path, zxid });
-      // Others of the same zxid may follow, or be lost with the connection.
+      // More events with this zxid may follow, or be lost with the connection.
       watch.seenZxid = Math.max(watch.seenZxid, zxid - 1);
       if (!isLasting(watch.kind)) watch.isOver = true;
     }
@@ -87,10 +87,10 @@ export class ClientWatches {
     };
   }
 
-  /** The server has set them, in the state at `zxid`; lasting ones begin a new life there. */
+  /** The server has set the watches at `zxid`. Persistent watches start again from there. */
   resetDone(zxid: number, connection: number): void {
     for (const watch of this.watches) {
-      // A znode that came and went meanwhile leaves no trace: the protocol has no way to tell.
+      // The protocol cannot report a znode that was created and deleted between two connections.
       if (watch.kind === 'exist' && watch.connection < connection) watch.setZxid = zxid;
     }
     for (const { kind, path, session } of this.lasting.splice(0)) {
@@ -98,7 +98,7 @@ export class ClientWatches {
     }
   }
 
-  /** The session is over, and they with it. */
+  /** The session has ended, and its watches with it. */
   clear(): void {
     for (const watch of this.watches) watch.isOver = true;
     this.watches = [];

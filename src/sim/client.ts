@@ -21,15 +21,15 @@ export interface ClientOptions {
   readonly servers: readonly Peer[];
   readonly timeoutMs: number;
   readonly history: History;
-  /** Its clock can't be trusted, so what it holds proves nothing. */
+  /** Its clock is too slow, so the lock checker ignores what it holds. */
   readonly isCareless: boolean;
-  /** The session that it begins with, without a password; 0: a new one. */
+  /** The id of an existing session with an all-zero password, or 0 for a new session. */
   readonly firstSession?: bigint;
-  /** What it signs in with on each connection, as digest:user:password; null: nobody. */
+  /** Digest credentials, `user:password`, sent on each connection. */
   readonly auth: string | null;
-  /** The true time, which only the checkers may know. */
+  /** The world's time. Only the checkers use it. */
   readonly nowUs: () => number;
-  /** The same for how far a server is, by its name. */
+  /** The last slot that a server has applied. Only the checkers use it. */
   readonly appliedSlotOf: (host: string) => number;
 }
 
@@ -45,9 +45,9 @@ interface Waiting {
 }
 
 /**
- * A client of the wire protocol with a session, as ZooKeeper's are: it pings after a third of the
- * time-out, leaves a server that it has not heard of for two thirds, goes to the next, sets its
- * watches there again, and sends nothing twice.
+ * A client of the wire protocol that behaves like ZooKeeper's. It pings after a third of the
+ * session timeout, and moves to the next server after two thirds without a reply. It sets its
+ * watches again there, and never resends a request.
  */
 export class SimClient implements StreamHandler {
   readonly name: string;
@@ -74,7 +74,7 @@ export class SimClient implements StreamHandler {
   private readonly writer = new Writer();
   private sentMs = 0;
   private heardMs = 0;
-  /** When the newest request was sent that the server has answered: it knew of us after that. */
+  /** When the newest answered request was sent. The server saw the session alive after that. */
   private provenMs = Number.NEGATIVE_INFINITY;
   private readonly ghosts = new Map<Stream, Ghost>();
   private wakers: (() => void)[] = [];
@@ -99,13 +99,13 @@ export class SimClient implements StreamHandler {
     while (!this.isReady) await new Promise<void>((resolve) => this.wakers.push(resolve));
   }
 
-  /** True while no server can have closed the session, as far as this client's clock goes. */
+  /** True while, by this client's clock, the session cannot have expired. */
   get trustsSession(): boolean {
     if (!this.isReady || this.options.isCareless) return false;
     return this.clock.monotonicMs() - this.provenMs < (this.timeoutMs * 2) / 3;
   }
 
-  /** The lock whose znode this is is mine: now, by all that I know. */
+  /** Records that this client believes that it holds the lock through `node`. */
   noteHolding(node: string): void {
     this.history.holds.push({ client: this.name, node, atUs: this.options.nowUs() });
   }
@@ -157,14 +157,14 @@ export class SimClient implements StreamHandler {
     this.drop();
   }
 
-  /** Ends the session, and never comes back. */
+  /** Closes the session and stops the client. */
   async leave(): Promise<void> {
     await this.call(Op.closeSession, null);
     this.hasLeft = true;
     this.drop();
   }
 
-  /** The program has died, and another one begins with a session of its own. */
+  /** Acts like a program that crashes and restarts: forgets the session without closing it. */
   async abandonSession(): Promise<void> {
     await this.ready();
     this.history.abandoned.set(this.session, this.options.nowUs());
@@ -172,7 +172,7 @@ export class SimClient implements StreamHandler {
     this.drop();
   }
 
-  /** Goes on on another connection, and leaves the one it has open. */
+  /** Moves the session to a new connection, and leaves the old one open. */
   async move(): Promise<void> {
     await this.ready();
     const { stream, input, session, history, host } = this;
@@ -219,7 +219,7 @@ export class SimClient implements StreamHandler {
       (stream) => {
         this.stream = stream;
         this.greet(stream);
-        // A stream that was left may still end: that is not the end of the next one.
+        // An old stream may close late. That must not close the current one.
         const isCurrent = (): boolean => this.connection === connection;
         return {
           onData: (bytes) =>
@@ -284,7 +284,7 @@ export class SimClient implements StreamHandler {
     const { type, path } = decodeReply(frame, 0).body as RecordOf<'WatcherEvent'>;
     if (zxid > 0) this.arrived('event', zxid);
     const isAwaited = this.watches.fire(type, path ?? '', zxid);
-    // Who watches the data and the children of a znode that went meanwhile is told so twice.
+    // After a reconnect, a znode with a data and a child watch may report its deletion twice.
     if (!isAwaited && zxid > 0) {
       this.history.breaches.push(`${this.name} got an event of ${path} that it never asked for`);
     }
@@ -353,7 +353,7 @@ export class SimClient implements StreamHandler {
     }
   }
 
-  /** Leaves this connection; what is unanswered is unknown from now on. */
+  /** Closes the connection. The outcome of unanswered calls becomes unknown. */
   private drop(): void {
     const connection = ++this.connection;
     this.isReady = false;

@@ -6,24 +6,24 @@ import { DecidedLog } from './decided.ts';
 import { type ServerOptions, type ServerSetup, SimServer, type Surroundings } from './server.ts';
 
 export interface ClusterOptions {
-  /** Servers that found the ensemble; the last ones are observers. */
+  /** The number of initial members. The last ones are the observers. */
   readonly size: number;
   readonly observers: number;
-  /** Servers that no file names, off until they are to join. */
+  /** Servers that stay stopped until they are added. */
   readonly spares: number;
-  /** Observers that no file names, and no configuration either: they join by themselves. */
+  /** Dynamic observers. */
   readonly joined?: number;
   /** Lines of zoo.cfg beside those that every simulated server has. */
   readonly lines: readonly string[];
-  /** What only the file of one server says, and may say otherwise than the others'. */
+  /** Additional lines for each server's file. */
   readonly ownLines: readonly (readonly string[])[];
   readonly setup: ServerSetup;
-  /** How much faster than true time each server's clock runs. */
+  /** Each server's clock speed, relative to the world's time. */
   readonly clockRates: readonly number[];
   readonly forgetfulDisks: boolean;
-  /** Servers tell each other who is there. Nothing that is checked may depend on it. */
+  /** Enables gossip. No checked property may depend on it. */
   readonly gossip: boolean;
-  /** What they tell is encrypted, and must be. */
+  /** Encrypts all traffic between servers. */
   readonly sealed?: boolean;
   /** The feature level of the version that is installed first; absent: 1. */
   readonly level?: number;
@@ -33,7 +33,7 @@ export interface ClusterOptions {
 export interface Failure {
   readonly server: SimServer;
   readonly error: unknown;
-  /** There was nothing on its disk yet that it could have served. */
+  /** The server had never served from this disk. */
   readonly wasBlank: boolean;
 }
 
@@ -46,31 +46,31 @@ export interface Outsider
 /** Lines that are valid only together with the ensemble's original server lines. */
 const QUORUM_LINE = /^(quoll\.\w+QuorumSize|group\.|weight\.)/;
 
-/** How long systemd, or whoever starts processes again, waits. */
+/** The restart delay of a supervisor such as systemd. */
 const RESTART_US = 100_000;
 
-/** Ids of observers that join: above those of members. They are the simulator's, nobody else's. */
+/** Dynamic observers are numbered from here. Only the simulator uses these numbers. */
 const JOINED_ABOVE = 300;
 
 /** The servers of one ensemble, and what they agree on. */
 export class Cluster {
-  /** Those that were ever part of it. */
+  /** The initial members, and the spares that were started. */
   readonly servers: SimServer[];
-  /** Those that only observe it. */
+  /** Dynamic observers. */
   readonly joined: SimServer[];
   readonly spares: SimServer[];
   readonly decided: DecidedLog = new DecidedLog();
   readonly histories: ServingHistories = new ServingHistories();
-  /** Processes that ended with an error which nothing that was done to them explains. */
+  /** Processes that ended with an error that no injected fault explains. */
   readonly failures: Failure[] = [];
-  /** Whether an end with an error is what it should be. */
+  /** Returns true if an injected fault explains the failure. */
   mayEnd: (failure: Failure) => boolean = () => false;
   /** The last one that was elected. */
   leader: SimServer | null = null;
   private readonly awaiting = new Set<() => void>();
   private formed = false;
   private readonly options: ClusterOptions;
-  /** What the files of all servers say. */
+  /** The lines that all servers' files share. */
   private readonly lines: readonly string[];
   private impostor: SimServer | null = null;
   private readonly surroundings: Surroundings;
@@ -105,7 +105,7 @@ export class Cluster {
       });
     const all: SimServer[] = Array.from({ length: size + spares }, (_, i) => {
       const id = i + 1;
-      // Who is to join has a file with all founders and itself, as ZooKeeper's guide has it.
+      // A spare's file lists the initial members and itself, as ZooKeeper's guide advises.
       const roles = new Map<number, Role>([...founders, [id, founders.get(id) ?? 'participant']]);
       const named = [...roles].map(([other, role]) => `server.${other}=${serverLine(other, role)}`);
       this.serverLines.set(id, named);
@@ -127,7 +127,7 @@ export class Cluster {
     return [...this.servers, ...this.joined];
   }
 
-  /** What clients are told to connect to: a server may join later, and an address be no one's. */
+  /** The clients' server list. It includes spares, which may not be running. */
   get peers(): { host: string; port: number }[] {
     return [...this.everyone, ...this.spares].map(({ name }) => ({
       host: name,
@@ -140,13 +140,13 @@ export class Cluster {
     return server === undefined ? 0 : this.decided.reachedBy(server.id);
   }
 
-  /** Every founder has the first entry: from then on a disk that is lost is missed. */
+  /** True once every initial member has slot 1. From then on, its peers notice a lost disk. */
   get hasFormed(): boolean {
     this.formed ||= this.servers.every(({ id }) => this.decided.reachedBy(id) > 0);
     return this.formed;
   }
 
-  /** Starts a spare, which follows without a vote until somebody makes it a member. */
+  /** Starts a spare. It follows as a learner until it is added. */
   enlist(server: SimServer): void {
     const at = this.spares.indexOf(server);
     if (at < 0) return;
@@ -217,13 +217,13 @@ export class Cluster {
     this.impostor.start();
   }
 
-  /** Those that are started from now on are of the next version; an upgrade leaves none behind. */
+  /** Installs the newest version on every machine, for the next start. */
   finishUpgrade(): void {
     const level = this.newestLevel;
     for (const server of [...this.everyone, ...this.spares]) {
       server.level = level;
       const isOutdated = server.process !== null && server.runningLevel < level;
-      // The others refuse an observer that is too old for them; it says so, and goes on to ask.
+      // Members reject an observer that is too old, and it retries forever.
       if (isOutdated && !this.decided.votes(server.id)) server.crashAndRestart();
     }
   }
@@ -255,19 +255,19 @@ export class Cluster {
     if (error !== null) {
       const failure = { server, error, wasBlank: !server.hasServed };
       if (!this.mayEnd(failure)) this.failures.push(failure);
-      // It says that the next version has to be installed, so that is done.
+      // The error asks for an upgrade, so install the newest version.
       if (error instanceof BehaviourLevelError) server.level = this.newestLevel;
     }
     this.startLater(server);
   }
 
-  /** Calls back once, as soon as another one leads; the result calls it off. */
+  /** Calls `task` once, at the next election. The result cancels that. */
   whenSomebodyLeads(task: () => void): () => void {
     this.awaiting.add(task);
     return () => this.awaiting.delete(task);
   }
 
-  /** It has its quorum's promises; whether the others know of it yet is another matter. */
+  /** The server has a quorum's promises. Its peers may not know that yet. */
   private leads(id: number): void {
     this.leader = this.servers.find((server) => server.id === id) ?? null;
     const tasks = [...this.awaiting];
@@ -293,7 +293,7 @@ export class Cluster {
         world.trace.mix(low);
         this.decided.applied(id, slot, high, low);
       },
-      // What others have heard of who leads is old news.
+      // Only a server's own report counts: what it knows of other leaders may be stale.
       onLeader: (leaderId) => {
         if (leaderId === id) this.leads(id);
       },

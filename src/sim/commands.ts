@@ -17,21 +17,21 @@ import type { DecidedEntry } from './decided.ts';
 export interface LoggedCommand extends PlainCommand {
   readonly slot: number;
   readonly decidedUs: number;
-  /** That the command's slot brings into force; most do not. */
+  /** Set if the command's entry is a stop-sign. */
   readonly configuration?: Configuration;
   /** The client's xid. */
   readonly cxid: number;
   readonly session: bigint;
-  /** Of genesis and setMembership. */
+  /** For genesis and setMembership. */
   readonly membership?: Membership;
-  /** With the identities that the leader has put behind it. */
+  /** For reconfig: the request, and the identities that the leader has appended. */
   readonly reconfig?: {
     readonly request: ReconfigRequest;
     readonly identities: ReadonlyMap<number, Uint8Array>;
   };
-  /** Of openEpoch: the behaviour level from here on; 0: as it was. */
+  /** For openEpoch: the new feature level, or 0 if it is unchanged. */
   readonly level?: number;
-  /** Of sessionAges: who had been silent for how many quarters of its time-out. */
+  /** For sessionAges: how long each session has been idle, in quarters of its timeout. */
   readonly ages?: readonly { readonly session: bigint; readonly age: number }[];
 }
 
@@ -158,7 +158,7 @@ function writeOf(opcode: number, reader: Reader): PlainWrite {
   return plain(opcode, decodeRecord(reader, shape));
 }
 
-/** The model keeps data as texts: workloads write ASCII. */
+/** The model stores data as strings, because workloads write ASCII. */
 function plain(opcode: number, record: unknown): PlainWrite {
   const fields = record as Record<string, unknown> & { data?: Uint8Array | null; acl?: ACL[] };
   const { data, acl, ...rest } = fields;

@@ -9,20 +9,20 @@ export const CLIENT_PORT = 2181;
 const SUPER_DIGEST = 'super:vBWdaCsaPaZaAnA1zvRY/Mnjqr8=';
 export const SUPER_AUTH = 'super:quoll';
 
-/** Where operators keep gossip's keys: beside the data, not among it. */
+/** The gossip key file, outside the data directory as in production. */
 export const KEY_FILE = '/etc/quoll/gossip.keys';
 export const KEY_LINES: string = `${'quoll'.repeat(9).slice(0, 42)}A=\n`;
 
 export type Role = 'participant' | 'observer';
 
-/** What stands behind `server.N=`. */
+/** The value of `server.N`. */
 export function serverLine(id: number, role: Role): string {
   return `s${id}:2888:3888:${role};${CLIENT_PORT}`;
 }
 
 /**
- * What an operator's file would make of these lines; what the lines don't say is as usual. `roles`
- * are those of the servers that the file names, by id; a server alone names none.
+ * Parses `lines` as a zoo.cfg, together with the simulator's defaults. `roles` adds a server line
+ * for each id, unless there is only one.
  */
 export function simulatedConfig(
   lines: readonly string[],

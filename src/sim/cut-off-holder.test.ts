@@ -6,7 +6,7 @@ const SESSION = { sessionTimeoutMs: 10_000 };
 const LINES = ['tickTime=200'];
 
 it.each([5_000, 5_400, 5_800, 6_200])(
-  'who is cut off with its server, after %d ms, gives up a lock before another one gets it',
+  'a holder partitioned with its server after %d ms loses the lock before the next one gets it',
   async (heldMs) => {
     const ensemble = new SimulatedEnsemble(1, { lines: LINES, ownLines: [] });
     const { cluster, world, network } = ensemble;
@@ -23,7 +23,7 @@ it.each([5_000, 5_400, 5_800, 6_200])(
     };
     const holder = clientAt('holder', others);
     const lock = await ensemble.until(new Mutex(holder, '/lock').acquire());
-    // The leader hears of them in reports that say nothing of the holder.
+    // The leader receives reports about these sessions that omit the holder's.
     for (let i = 0; i < 5; i++) {
       clientAt(`neighbour${i}`, others);
       await ensemble.pass(200);

@@ -2,7 +2,7 @@ import { equalBytes } from '../base/bytes.ts';
 import { type Configuration, configurationIn, isVoter } from '../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../paxos/entry.ts';
 
-/** An entry of the agreed log, and when the first replica took it for decided. */
+/** An entry of the decided log, and the time at which the first replica learned it. */
 export interface DecidedEntry extends Entry {
   readonly atUs: number;
 }
@@ -14,21 +14,21 @@ interface Digest {
 }
 
 /**
- * The log that all replicas agree on, gathered from what each calls decided. It is checked as it
- * grows, so that a run ends where the disagreement begins:
- * - one value per slot (agreement, "Paxos Made Simple", 2.1: only a single value is chosen);
- * - log prefix: replicas pass slots in order, without a gap, and each hash covers all
- *   before it, so that equal hashes mean equal logs;
- * - equal digests of the state at equal slots.
+ * The decided log, assembled from what each replica reports. It is checked as it grows, so a run
+ * stops at the first disagreement:
+ * - one value per slot ("Paxos Made Simple", 2.1);
+ * - no gaps: replicas report slots in order. Each hash covers all earlier entries, so equal hashes
+ *   mean equal logs;
+ * - equal state digests at equal slots.
  */
 export class DecidedLog {
   readonly entries: DecidedEntry[] = [];
   readonly breaches: string[] = [];
   private readonly digests: Digest[] = [];
-  /** Those that were decided behind the first one. */
+  /** The configurations of all decided stop-signs. */
   private readonly configurations: Configuration[] = [];
   private configurationSlot = 0;
-  /** The last slot that each server has called decided since it began anew. */
+  /** The last slot that each server has reported since its last recovery. */
   private readonly reached = new Map<number, number>();
 
   get lastSlot(): number {
@@ -36,30 +36,30 @@ export class DecidedLog {
   }
 
   /**
-   * The configuration in force, once its own voters have decided something: from then on a quorum
-   * of them has all that those of the one before had decided. Null on a server alone.
+   * The current configuration, once its voters have decided an entry: a quorum of them then has
+   * everything that earlier configurations decided. Null before that, and for a standalone server.
    */
   get settledConfiguration(): Configuration | null {
     return this.lastSlot > this.configurationSlot ? (this.configurations.at(-1) ?? null) : null;
   }
 
-  /** By the last configuration that was decided. */
+  /** True if the server is a voter of the latest configuration. */
   votes(server: number): boolean {
     const last = this.configurations.at(-1);
     return last === undefined || isVoter(last, server);
   }
 
-  /** No configuration has been without its vote. */
+  /** True if the server was a voter in every configuration. */
   hasAlwaysVoted(server: number): boolean {
     return this.configurations.every((each) => isVoter(each, server));
   }
 
-  /** The last slot that this server has applied since it began anew. */
+  /** The last slot that the server has applied since its last recovery. */
   reachedBy(server: number): number {
     return this.reached.get(server) ?? 0;
   }
 
-  /** A server begins anew behind a snapshot, its own or one that it got from another. */
+  /** The server recovers from a snapshot at `slot`, its own or a peer's. */
   recovering(server: number, slot: number): void {
     this.reached.set(server, slot);
   }

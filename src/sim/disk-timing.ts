@@ -2,7 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import type { Operation, Schedule } from '../io/memory/disk.ts';
 import type { SimProcess } from '../io/memory/process.ts';
 
-/** Microseconds that an operation takes on a good disk, besides its bytes. */
+/** The fixed cost of each operation on a healthy disk, in microseconds. */
 const BASE_US: Readonly<Record<Operation, number>> = {
   open: 20,
   list: 20,
@@ -25,7 +25,7 @@ export interface DiskSpeed {
   slowness: number;
 }
 
-/** Outcomes come to `process` after the time that the operation takes. */
+/** Completes each disk operation in `process`, after a random latency. */
 export function timedBy(process: SimProcess, prng: Prng, speed: DiskSpeed): Schedule {
   return (task, operation, bytes) => {
     const meanUs = (BASE_US[operation] + bytes / BYTES_PER_US) * speed.slowness;

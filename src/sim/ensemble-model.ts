@@ -8,15 +8,15 @@ import { ensure, type ModelOutcome } from '../state/testing/model-parts.ts';
 import type { LoggedCommand } from './commands.ts';
 
 /**
- * The naive model of an ensemble whose members come and go. What a reconfig asks for is judged by
- * the rules under test, which `state/reconfig.test.ts` compares with ZooKeeper's; when it is judged,
- * by which flags and in which state, is the log's affair, and that is checked here.
+ * The reference model, with membership changes. It evaluates a reconfig with the production code,
+ * which `state/reconfig.test.ts` compares with ZooKeeper. What it checks independently is the state
+ * and the flags that the evaluation gets at each position in the log.
  */
 export class EnsembleModel extends Model {
   private membership: Membership | null = null;
   private level = 1;
 
-  /** Who belongs to the ensemble; null before it is founded, and for a lone server. */
+  /** Null before bootstrap, and for a standalone server. */
   get members(): Membership | null {
     return this.membership;
   }

@@ -7,20 +7,20 @@ import { EnsembleModel } from './ensemble-model.ts';
 import type { Call, History } from './history.ts';
 import { moveModelNearWraps } from './near-wraps.ts';
 
-/** A command of the agreed log, and what a naive model makes of it there. */
+/** A decided command, and its outcome in the reference model. */
 export interface AppliedCommand extends LoggedCommand {
   readonly outcome: ModelOutcome;
-  /** The ensemble behind it. */
+  /** The membership after the command. */
   readonly members: Membership | null;
 }
 
-/** What the checkers go by: what clients saw, and what was agreed. */
+/** The checkers' input: the clients' history and the decided log. */
 export interface Evidence {
   readonly history: History;
   readonly log: readonly AppliedCommand[];
 }
 
-/** Replays the log on the model, and shows the model's state behind each command. */
+/** Replays the log on the model, and calls `show` at the start and after each command. */
 export function replayed(
   entries: readonly DecidedEntry[],
   show: (model: Model) => void,

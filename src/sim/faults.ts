@@ -7,11 +7,11 @@ import type { Victims } from './victims.ts';
 /** Begins a fault; the result ends it. */
 type Fault = (victims: Victims) => () => void;
 
-/** A disk is lost for good: no fault that ends by itself. */
+/** Destroys a disk. Unlike the other faults, it has no end. */
 export const WIPE = 'wipe';
 const ROLLING_LOOK_US = 50_000;
 const CROWD_MAX = 40;
-/** Of a version that knows more than the one that runs at first. */
+/** The feature level of the version that `upgrade` installs. */
 const LEVEL_NEXT = 2;
 
 const servers = ({ cluster }: Victims): string[] => cluster.everyone.map(({ name }) => name);
@@ -27,7 +27,7 @@ function stopping(stop: (server: SimServer, victims: Victims) => void): Fault {
   };
 }
 
-/** The two sides of a cut: some hosts, and all others. */
+/** Splits all hosts into two random groups. */
 function sides(victims: Victims): [string[], string[]] {
   const hosts = victims.prng.shuffled(everybody(victims));
   const count = victims.prng.between(1, Math.max(1, hosts.length - 1));
@@ -40,14 +40,14 @@ function partition(victims: Victims, change: (one: string[], other: string[]) =>
   return () => victims.network.links.heal();
 }
 
-/** Two servers hear each other only through a third (Cloudflare 2020; OmniPaxos, section 2). */
+/** Two servers reach each other only through a third (Cloudflare 2020; OmniPaxos, section 2). */
 function chained(victims: Victims): () => void {
   const [first, , ...rest] = victims.prng.shuffled(servers(victims));
   if (first !== undefined) victims.network.links.split([first], rest.slice(0, 1));
   return () => victims.network.links.heal();
 }
 
-/** Every server hears one, and no other: that one alone can gather a quorum. */
+/** All servers reach one server and no other, so only that one can gather a quorum. */
 function quorumLoss(victims: Victims): () => void {
   const [, ...others] = victims.prng.shuffled(servers(victims));
   for (const server of others) {
@@ -57,7 +57,7 @@ function quorumLoss(victims: Victims): () => void {
   return () => victims.network.links.heal();
 }
 
-/** The link goes up and down, faster than anybody's time-out. */
+/** Links go up and down, faster than any timeout. */
 function flapping(victims: Victims): () => void {
   const { network, prng } = victims;
   const [one, other] = sides(victims);
@@ -75,7 +75,7 @@ function flapping(victims: Victims): () => void {
   };
 }
 
-/** One server hears clients and no server: it is behind by more than the others keep. */
+/** Partitions one server from its peers but not from clients, so it may need a snapshot. */
 function leftBehind(victims: Victims): () => void {
   const [first, ...others] = victims.prng.shuffled(servers(victims));
   victims.network.links.split([first as string], others);
@@ -104,7 +104,7 @@ function rollingRestart({ cluster, network: { world }, prng }: Victims): () => v
   };
 }
 
-/** No client reaches a server; then all come at once, and many more with them. */
+/** Partitions all clients from the servers. Then they reconnect at once, with many new ones. */
 function stampede(victims: Victims): () => void {
   const { network, prng, addVisitors } = victims;
   addVisitors(prng.between(5, CROWD_MAX));
@@ -115,8 +115,8 @@ function stampede(victims: Victims): () => void {
 }
 
 /**
- * The next version is installed on one server, and on all that join from now on. An observer that
- * is forgotten ends when the log says that all behave as that version does, and gets it then.
+ * Installs the next version on one server and on all spares. An observer that still has the old
+ * version exits when the feature level rises, and is upgraded then.
  */
 function upgrade(victims: Victims): () => void {
   const { servers: all, spares } = victims.cluster;
@@ -135,7 +135,7 @@ function slowDisk(victims: Victims): () => void {
   };
 }
 
-/** Leaves less room than the next segment takes, or none at all. */
+/** Leaves less disk space than the next segment needs, or none. */
 function fullDisk(victims: Victims): () => void {
   const server = oneOf(victims);
   server.disk.capacityBytes = server.disk.usedBytes() + victims.prng.pick([0, 1_000, 20_000]);
@@ -144,7 +144,7 @@ function fullDisk(victims: Victims): () => void {
   };
 }
 
-/** One operation fails with EIO: the process must end, and trust the disk over its memory. */
+/** Fails one operation with EIO. The process must exit, and recover from its disk. */
 function diskError(victims: Victims): () => void {
   const server = oneOf(victims);
   const doomed = victims.prng.pick(['write', 'sync', 'syncDirectory', 'rename', 'remove']);
@@ -165,7 +165,7 @@ function clockStep(victims: Victims): () => void {
   return () => {};
 }
 
-/** Every event takes its process so long that it never quite keeps up. */
+/** Makes every event of one process so slow that it falls behind. */
 function slowProcess(victims: Victims): () => void {
   const { process } = oneOf(victims);
   if (process !== null) process.eventCostUs = victims.prng.magnitude(100, 3_000);
@@ -180,14 +180,14 @@ function pause(victims: Victims): () => void {
   return () => server.resume();
 }
 
-/** A client that is stopped may wake up as a holder of what others hold by then. */
+/** A paused client may resume in the belief that it holds a lock that has moved on. */
 function pauseClient({ clients, prng }: Victims): () => void {
   const client = prng.pick(clients);
   client.pause();
   return () => client.resume();
 }
 
-/** Faults that a lone server survives, too. */
+/** Faults that also apply to a standalone server. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   kill: stopping((server) => server.kill()),
   powerOff: stopping((server) => server.powerOff()),
@@ -229,13 +229,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   stampede,
 };
 
-/** Faults between servers, which take several. */
+/** Faults that need several servers. */
 export const ENSEMBLE_FAULTS: Readonly<Record<string, Fault>> = {
   chained,
   quorumLoss,
   leftBehind,
   takingTurns,
-  /** Somebody joins, leaves, gets or loses a vote, whatever else is going on. */
+  /** Adds or removes a server, or changes its role. */
   reconfigure: ({ operator }) => {
     void operator.change();
     return () => {};
@@ -257,8 +257,8 @@ export const DEPLOYMENT_FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Disks that lie. At most a minority of servers may have one, counted until it is repaired: beyond
- * that nothing can be promised but that the lie is found.
+ * Silent disk corruption. It is limited to a minority of the servers (see `budget.ts`). Beyond
+ * that, the only guarantee is that it is detected.
  */
 export const LIES: Readonly<Record<string, (server: SimServer, prng: Prng) => void>> = {
   flippedBit: ({ disk }, prng) => {
@@ -278,7 +278,7 @@ export const LIES: Readonly<Record<string, (server: SimServer, prng: Prng) => vo
     disk.misdirect(path, place(), place(), SECTOR_BYTES * prng.between(1, 4));
   },
   lostEntry: ({ disk }, prng) => disk.loseEntry(prng.pick(disk.paths())),
-  /** Found at once, because the log is read again at once. */
+  /** Restarts the server, so that it reads the corrupt log immediately. */
   damagedLog: (server, prng) => {
     const segments = server.disk.paths().filter((path) => path.includes('/log/'));
     const path = prng.pick(segments.length > 0 ? segments : server.disk.paths());

@@ -10,7 +10,7 @@ export class FrameBuffer {
 
   append(more: Uint8Array): void {
     const rest = this.bytes.length - this.at;
-    // Lent for the call, frames are kept: a copy in any case.
+    // Always copy: the input is valid only during the call, and callers keep the frames.
     const joined = frames.take(rest + more.length);
     if (rest > 0) joined.set(this.bytes.subarray(this.at));
     joined.set(more, rest);
@@ -18,7 +18,7 @@ export class FrameBuffer {
     this.at = 0;
   }
 
-  /** The payload of the next frame, which is its taker's; null if it has not come as a whole. */
+  /** The next frame's payload, which the caller may keep; null if it is incomplete. */
   next(): Uint8Array | null {
     const { bytes, at } = this;
     if (bytes.length - at < 4) return null;

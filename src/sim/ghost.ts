@@ -8,13 +8,13 @@ import { encodeRequest } from '../protocol/frames.ts';
 import type { FrameBuffer } from './frame-buffer.ts';
 import type { History } from './history.ts';
 
-/** Behind all that a server may still answer. */
+/** Later than the last moment at which a server may still answer. */
 const PING_AGAIN_MS = 500;
 const LEAVE_MS = 1_000;
 
 /**
- * The connection that a client has left for a newer one without closing it, as behind a proxy: it
- * goes on pinging there, and notes which pings are still answered.
+ * A connection that a client has left without closing it, as happens behind a proxy. It keeps
+ * sending pings, and records which are still answered.
  */
 export class Ghost {
   private readonly stream: Stream;
@@ -23,9 +23,9 @@ export class Ghost {
   private readonly history: History;
   private readonly nowUs: () => number;
   private readonly appliedSlot: () => number;
-  /** What its server had applied as each ping without an answer was sent. */
+  /** For each unanswered ping, the slot that the server had applied when it was sent. */
   private readonly slots: number[];
-  /** When each ping without an answer was sent; 0 for those of the client's before. */
+  /** When each unanswered ping was sent; 0 if the client sent it before the move. */
   private readonly pingsUs: number[];
   private movedUs = 0;
   private isSameServer = false;

@@ -10,8 +10,8 @@ export interface Call {
   readonly request: Body;
   readonly invokedUs: number;
   /**
-   * `unknown`: the connection broke first, so it took place once or never, possibly long after.
-   * Never "failed": what is unanswered may still come into effect.
+   * `unknown`: the connection closed first. The call takes effect once or never, possibly much
+   * later, so it never counts as failed.
    */
   outcome: 'pending' | 'answered' | 'unknown';
   /** Infinity unless it was answered. */
@@ -19,7 +19,7 @@ export interface Call {
   err: number;
   zxid: number;
   reply: Body;
-  /** The bytes behind the reply's header. */
+  /** The reply without its header. */
   replyBytes: Uint8Array;
 }
 
@@ -28,7 +28,7 @@ export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
 export interface Fired {
   readonly type: number;
   readonly path: string;
-  /** -1 for what setWatches had to catch up with. */
+  /** -1 for an event that setWatches triggered. */
   readonly zxid: number;
 }
 
@@ -38,19 +38,19 @@ export interface Watch {
   readonly session: bigint;
   readonly kind: WatchKind;
   readonly path: string;
-  /** It sees the changes behind this zxid. */
+  /** The watch covers changes after this zxid. */
   setZxid: number;
-  /** The connection it was set on: what happens between two, persistent watches don't tell. */
+  /** The connection that set it. Persistent watches miss changes between two connections. */
   readonly connection: number;
   /** The events, in order; at most one for a kind that fires once. */
   readonly fired: Fired[];
-  /** The client has heard of the state at this zxid while the watch was set, whole. */
+  /** The client has received every event up to this zxid. */
   seenZxid: number;
-  /** Gone by an event, by the end of its session, or (persistent) of its connection. */
+  /** It has fired, its session has ended, or, if it is persistent, its connection has closed. */
   isOver: boolean;
 }
 
-/** Something that a client got from its connection, in the order in which it came. */
+/** A reply or event. `History.arrivals` has them in the order of arrival. */
 export interface Arrival {
   readonly client: string;
   readonly session: bigint;
@@ -91,13 +91,13 @@ export class History {
   readonly pings: Ping[] = [];
   readonly ghostPings: GhostPing[] = [];
   readonly holds: Hold[] = [];
-  /** What no client of this protocol may get, found as it came. */
+  /** Protocol violations that a client noticed by itself. */
   readonly breaches: string[] = [];
   /** Sessions whose client has gone without closing them, and when (µs). */
   readonly abandoned: Map<bigint, number> = new Map();
   /** Clients that may take long to notice that a connection is broken. */
   readonly careless: Set<string> = new Set();
-  /** Sessions that a server has told the client are gone. */
+  /** Sessions that a server has reported to their client as expired. */
   readonly expired: bigint[] = [];
 
   /** Calls that were answered. */

@@ -7,8 +7,8 @@ import { SimulatedEnsemble } from './real-clients.test-helper.ts';
 const FAR = { latencyUs: 250_000 };
 
 /**
- * A follower takes what `write` sends, and can't pass it on before the others are back. By then its
- * client has given up the session, and is connected to them; the follower is still cut off.
+ * A partitioned follower receives the request of `write`, and cannot forward it yet. The client
+ * gives up its session and connects to the other servers, while the follower is still partitioned.
  */
 async function outage<T>(write: (zk: Client) => Promise<T>) {
   const ensemble = new SimulatedEnsemble(1, { lines: ['tickTime=200'], ownLines: [] });
@@ -39,7 +39,7 @@ async function outage<T>(write: (zk: Client) => Promise<T>) {
 }
 
 it.each([0, 300, 600, 900])(
-  'what a client has counted in a session that it gave up counts once, if its server is back %d ms later',
+  'an increment from an abandoned session counts once if its server returns %d ms later',
   async (laterMs) => {
     const { ensemble, zk, written, heal } = await outage((client) =>
       new Counter(client, '/count').increment(),
@@ -53,7 +53,7 @@ it.each([0, 300, 600, 900])(
   },
 );
 
-it('a barrier that was set in a session that its client gave up, and is removed, stays so', async () => {
+it('a removed barrier is not set again by a late write from an abandoned session', async () => {
   const { ensemble, zk, written, heal } = await outage((client) =>
     new Barrier(client, '/barrier').set({ timeoutMs: Number.POSITIVE_INFINITY }),
   );

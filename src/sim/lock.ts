@@ -7,14 +7,14 @@ const TURNS_MAX = 20;
 const HOLDING_STEPS = 4;
 
 /**
- * The lock of ZooKeeper's recipes: ephemeral sequential znodes, the lowest holds, each waits for
- * the one before it. While a client holds it and trusts its session, it says so again and again.
+ * ZooKeeper's lock recipe: the lowest ephemeral sequential znode holds the lock, and each waiter
+ * watches its predecessor. The holder records that repeatedly, as long as it trusts its session.
  */
 export async function lockOnce(actor: Actor): Promise<void> {
   const { client, prng } = actor;
   const created = await actor.create(`${LOCKS}/n-`, '', CreateMode.ephemeralSequential);
   if (created.outcome === 'unknown') {
-    // Whether there is a znode of ours nobody knows; with the session it goes.
+    // The znode may or may not exist. Closing the session removes it.
     await client.closeSession();
     return;
   }
@@ -38,7 +38,7 @@ export async function lockOnce(actor: Actor): Promise<void> {
   await actor.delete(node);
 }
 
-/** The znode to wait for; null: none, the lock is held; gone: our own does not exist any more. */
+/** The znode to wait for, null if `node` holds the lock, or 'gone' if `node` was deleted. */
 async function predecessorOf(
   actor: Actor,
   node: string,

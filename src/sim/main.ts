@@ -70,14 +70,14 @@ function parsedValue(name: string, text: string): unknown {
   return text === 'true' || text === 'false' ? text === 'true' : Number(text);
 }
 
-/** For errors that no run is there to be told of. */
+/** The current seed, for reporting unhandled rejections. */
 let running = 0;
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Speeds are virtual time by true time, and by the time that processors have spent on it. */
+/** Speeds are virtual time divided by real time, and by CPU time. */
 function summary(
   runs: number,
   { virtualMs, events, calls, slots }: Totals,
@@ -111,7 +111,7 @@ async function main(): Promise<number> {
     say(USAGE);
     return 2;
   }
-  // Errors are daily bread here, and their stacks are a tenth of the time.
+  // Faults cause many errors, and capturing their stacks takes a tenth of the time.
   if (!trace) Error.stackTraceLimit = 1;
   const totals: Totals = { virtualMs: 0, events: 0, calls: 0, slots: 0 };
   const traces = new Trace();
@@ -145,6 +145,6 @@ process.on('unhandledRejection', (error) => {
   );
   process.exit(Verdict.crash);
 });
-// Whoever reads may have seen enough (`| head`).
+// The reader may close the pipe early (`| head`).
 process.stdout.on('error', () => process.exit(Verdict.ok));
 process.exitCode = await main();

@@ -5,7 +5,7 @@ import { SimulatedEnsemble } from './real-clients.test-helper.ts';
 const BYTES_PER_MS = 6_250;
 const WRITES = 12;
 
-it('two of three servers elect one that stays, though both have much to send on narrow links', async () => {
+it('two of three servers elect a stable leader despite large backlogs on narrow links', async () => {
   const ensemble = new SimulatedEnsemble(1, { lines: [], ownLines: [] });
   const { cluster, network } = ensemble;
   await ensemble.pass(3_000);

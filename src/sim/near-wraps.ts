@@ -5,21 +5,21 @@ import type { Model } from '../state/testing/model.ts';
 /** Znodes whose counters are about to wrap; workloads write to each. */
 export const WRAPPING: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota'];
 
-/** A few writes before an epoch has no counter left, and more than one run has. */
+/** The zxid counter overflows after 40 writes, which most runs exceed. */
 const ZXID = 3 * 2 ** 32 - 40;
 const COUNTER = 2 ** 31 - 10;
 
-/** Sessions that were attached nearly as often as can be counted: some clients begin with one. */
+/** Sessions whose generation is about to wrap. Some clients start with one. */
 export const WORN_SESSIONS: readonly bigint[] = [1n, 2n, 3n].map((low) => (1n << 56n) | low);
 const GENERATION = 2 ** 31 - 2;
 const TIMEOUT_MS = 4_000;
-/** SHA-256 of sixteen zeros, the password of whoever has been told none. */
+/** SHA-256 of sixteen zeros, which is the password that a client sends by default. */
 const PASSWORD_HASH = new Uint8Array([
   55, 71, 8, 255, 247, 113, 157, 213, 151, 158, 200, 117, 213, 108, 210, 40, 111, 109, 60, 247, 236,
   49, 122, 59, 37, 99, 42, 171, 40, 236, 55, 187,
 ]);
 
-/** What a blank state begins with, in runs that begin near the ends of its counters. */
+/** Sets the counters of an empty state close to their limits. */
 export function moveNearWraps(state: State): void {
   const { tree } = state;
   for (const path of WRAPPING) {

@@ -5,7 +5,7 @@ import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';
 
-/** Of what the nemesis does, where it may. */
+/** The share of faults that corrupt a disk, if the budget allows it. */
 const LIE_SHARE = 0.2;
 const RECONFIGURE = 'reconfigure';
 const EDIT_FILES = 'editFiles';
@@ -24,7 +24,7 @@ export interface NemesisOptions {
   readonly detectsOnly: boolean;
 }
 
-/** Begins faults and ends them, at times that the seed has drawn. */
+/** Begins and ends faults at random times. */
 export class Nemesis {
   private readonly world: World;
   private readonly victims: Victims;
@@ -39,9 +39,9 @@ export class Nemesis {
   readonly rolledBack: Set<SimServer> = new Set<SimServer>();
   /** Servers of which a copy runs that follows this ensemble. */
   readonly copied: Set<SimServer> = new Set<SimServer>();
-  /** Servers whose disk has lied. Nobody says when it is repaired, so they count until replaced. */
+  /** Servers with a corrupted disk. Repairs are not visible here, so they count until a wipe. */
   readonly lying: Set<SimServer> = new Set<SimServer>();
-  /** Servers that have lost their disk and do not have everything back yet. */
+  /** Servers that have lost their disk and have not caught up yet. */
   readonly wiped: Set<SimServer> = new Set<SimServer>();
 
   constructor(
@@ -63,7 +63,7 @@ export class Nemesis {
     if (options.faults.length > 0) this.later();
   }
 
-  /** More disks have lied than the ensemble can bear: now only that this is found counts. */
+  /** True if more disks are corrupt than the ensemble tolerates. Only detection is checked then. */
   get hasExceededBudget(): boolean {
     return this.unsound.size > this.options.lyingDisksMax;
   }
@@ -72,12 +72,12 @@ export class Nemesis {
     return this.lying.has(server) || this.wiped.has(server);
   }
 
-  /** What stood on the disks of these can't be counted on. */
+  /** Servers whose disk may lack what it has acknowledged. */
   get unsound(): Set<SimServer> {
     return new Set([...this.lying, ...this.wiped, ...this.rolledBack]);
   }
 
-  /** Ends what is under way, and begins nothing any more. */
+  /** Ends the current faults, and begins no more. */
   stop(): void {
     this.isOver = true;
     this.endFaults();
@@ -118,7 +118,7 @@ export class Nemesis {
       if (may.length > 0) this.wipe(prng.pick(may));
       return;
     }
-    // What is a minority of these voters might be none of the next.
+    // A minority of the current voters might be a majority of the next configuration.
     if (name === RECONFIGURE && this.unsound.size > 0) return;
     // Empty servers could be a quorum of the edited file, and none of them knows of the rollback.
     if (name === EDIT_FILES && this.rolledBack.size > 0) return;
@@ -141,7 +141,7 @@ export class Nemesis {
     this.world.schedule(forMs * 1_000, end);
   }
 
-  /** Whose disk may be lost, or lie: as many as whoever is left can do without. */
+  /** The servers whose disk the budget allows to be wiped, corrupted or rolled back now. */
   get maySuffer(): readonly SimServer[] {
     return this.withinBudget.filter((server) => !this.rolledBack.has(server));
   }
@@ -168,12 +168,12 @@ export class Nemesis {
     return this.maySuffer.includes(server) && !this.wiped.has(server);
   }
 
-  /** A new disk, and what an operator does then. It ends what an earlier disk has lied, too. */
+  /** Gives the server an empty disk, and has the operator replace it. */
   private wipe(server: SimServer): void {
     const { cluster, operator } = this.victims;
     this.note(WIPE, { server: server.name });
     this.wiped.add(server);
-    // What the old disk has lied is gone with it; what the new one lies from here on counts.
+    // Corruption of the old disk no longer counts.
     this.lying.delete(server);
     server.wipe();
     cluster.startLater(server);

@@ -10,7 +10,7 @@ import type { SimServer } from './server.ts';
 
 const CONFIG_PATH = '/zookeeper/config';
 const TRY_AGAIN_MS = 300;
-/** A joiner has to have followed before it may vote. */
+/** A new server must catch up before it can be made a voter, so the first tries may fail. */
 const TRIES = 10;
 const VOTERS_MIN = 2;
 
@@ -24,15 +24,15 @@ interface Members {
 }
 
 /**
- * Who changes the ensemble, as its super user and over the wire, as everything else. Its calls are
- * in the history with those of all other clients.
+ * Changes the membership as the super user, through the client protocol. Its calls are checked like
+ * those of any other client.
  */
 export class Operator {
   private readonly actor: Actor;
   private readonly cluster: Cluster;
   private readonly note: (what: string, fields: TraceFields) => void;
   private isBusy = false;
-  /** A change that nobody has answered may still come about. */
+  /** An unanswered change may still take effect. */
   private mayHaveChanged = false;
 
   constructor(actor: Actor, cluster: Cluster, note: (what: string, fields: TraceFields) => void) {
@@ -41,12 +41,12 @@ export class Operator {
     this.cluster = cluster;
   }
 
-  /** No change is under way, and none can come about any more. */
+  /** True if no change is in flight, and no unanswered one can take effect. */
   get isSettled(): boolean {
     return !this.isBusy && !this.mayHaveChanged;
   }
 
-  /** One change of the configuration: who joins, leaves, gets or loses a vote. */
+  /** Makes one random change: adds or removes a server, or changes its role. */
   async change(): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
@@ -57,7 +57,7 @@ export class Operator {
   /** Resolves when a wiped server has caught up. `isManual`: runs `quoll replace N` meanwhile. */
   async replace(server: SimServer, isManual: boolean): Promise<void> {
     const { actor, cluster } = this;
-    // Somebody may have removed it meanwhile: then it comes back as anybody does.
+    // If the server was removed meanwhile, it comes back as a learner.
     while (!server.isServing) {
       if (isManual) await this.reconfig({ joiningServers: `replace.${server.id}` });
       await actor.client.pause(TRY_AGAIN_MS);
@@ -73,7 +73,7 @@ export class Operator {
     const request = this.draw(members);
     const curConfigId = prng.chance(0.5) ? members.version : -1;
     for (let tries = 0; tries < TRIES; tries++) {
-      // A reconfig right behind a write may not be judged by the state before that write.
+      // A reconfig right after a write must be evaluated in the state after that write.
       if (prng.chance(0.5)) void this.actor.set('/r/0', this.actor.freshValue());
       const call = await this.reconfig({ ...request, curConfigId });
       if (call.outcome !== 'answered') this.mayHaveChanged = true;
@@ -100,12 +100,12 @@ export class Operator {
     if (!isHierarchical && prng.chance(0.7)) return { joiningServers: line };
     const rest = [...roles].filter(([id]) => id !== server.id);
     const lines = rest.map(([id, each]) => `server.${id}=${serverLine(id, each)}`);
-    // Of groups ZooKeeper takes only the whole list.
+    // With groups, ZooKeeper accepts only a full member list.
     const members = mayLose && isHierarchical && prng.chance(0.5) ? lines : [...lines, line];
     return { newMembers: [...members, ...groupLines(groups, weights, server.id)].join(',') };
   }
 
-  /** Null: the ensemble did not say. */
+  /** Null if the read failed. */
   private async members(): Promise<Members | null> {
     const call = await this.actor.get(CONFIG_PATH);
     if (call.outcome !== 'answered' || call.err !== Err.ok) return null;
@@ -129,13 +129,13 @@ export class Operator {
   }
 }
 
-/** What stands behind `NAME.N=`, by N. */
+/** The values of the lines `NAME.N=`, by N. */
 function numbered(text: string, name: string): Map<number, string> {
   const found = text.matchAll(new RegExp(`^${name}\\.(\\d+)=(.*)$`, 'gm'));
   return new Map([...found].map(([, number, value]) => [Number(number), value as string]));
 }
 
-/** Groups and weights as they are; whoever is in none yet joins the last one. */
+/** The current group and weight lines. A server without a group is added to the last one. */
 function groupLines(
   groups: ReadonlyMap<number, string>,
   weights: ReadonlyMap<number, string>,

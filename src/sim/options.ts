@@ -6,15 +6,15 @@ import { ENSEMBLE_FAULTS, FAULTS, WIPE } from './faults.ts';
 import type { NemesisOptions } from './nemesis.ts';
 import { STEP_NAMES } from './workload.ts';
 
-/** All that a run is, besides the code. Drawn from the seed, unless the command line says more. */
+/** The parameters of a run. They are drawn from the seed, unless the command line sets them. */
 export interface Options extends NemesisOptions {
   readonly seed: number;
-  /** Servers that found the ensemble, observers included. */
+  /** Initial members, observers included. */
   readonly servers: number;
   readonly observers: number;
   /** Servers that may join later. */
   readonly spares: number;
-  /** Observers that no configuration names. */
+  /** Dynamic observers. */
   readonly joined: number;
   readonly clients: number;
   readonly timeoutsMs: readonly number[];
@@ -26,19 +26,19 @@ export interface Options extends NemesisOptions {
   /** Progress must come this long after the last fault has ended. */
   readonly livenessMs: number;
   readonly fragmentation: number;
-  /** Seconds that a machine's clock counts in a true one. */
+  /** Each server's clock speed, relative to the world's time. */
   readonly clockRates: readonly number[];
   readonly lines: readonly string[];
   /** Lines of zoo.cfg that only one server has. */
   readonly ownLines: readonly (readonly string[])[];
-  /** Entries that a leader keeps for those behind: with little of it, snapshots are sent. */
+  /** The bytes of entries that a leader keeps for lagging followers. Small values force fetches. */
   readonly retainBytes: number;
   readonly chunkBytes: number;
   /** The state begins with counters that are about to wrap. */
   readonly nearWraps: boolean;
-  /** Servers tell each other who is there. */
+  /** Enables gossip. */
   readonly gossip: boolean;
-  /** What they tell each other is encrypted. */
+  /** Encrypts all traffic between servers. */
   readonly sealed: boolean;
   /** The feature level of the version that is installed first. */
   readonly level: number;
@@ -46,18 +46,18 @@ export interface Options extends NemesisOptions {
   readonly deploys: boolean;
   /** The faults include some of `accidents/`: copied, old and foreign volumes. */
   readonly accidents: boolean;
-  /** A planted bug, never drawn: disks that call synced what is not. It must be found. */
+  /** Never drawn: disks lose synced data. A test uses it to show that the checkers notice. */
   readonly forgetfulDisks: boolean;
 }
 
-/** What the product takes when nobody says otherwise. */
+/** The server's default. */
 const ELECTION_TIMEOUT_MS = 800;
 const LIVENESS_ELECTION_TIMEOUTS = 4;
 const ACCIDENT_SHARE = 0;
 
 /**
- * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of what is possible.
- * What many faults at once hide, few faults show; a run without writes never fills the disk.
+ * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of the features, because
+ * one feature can hide the bugs of another.
  */
 function some<T>(prng: Prng, all: readonly T[]): T[] {
   const share = prng.fraction();
@@ -65,12 +65,12 @@ function some<T>(prng: Prng, all: readonly T[]): T[] {
   return chosen.length > 0 ? chosen : [prng.pick(all)];
 }
 
-/** Three mostly, because that is what most will run. */
+/** Mostly three, the usual size in production. */
 function drawSize(prng: Prng): number {
   return prng.pick([3, 3, 3, 3, 3, 1, 5]);
 }
 
-/** What operators have different on different servers, on purpose or not; a later line counts. */
+/** Settings that may differ between servers. They override the shared lines. */
 function drawOwnLines(prng: Prng): string[] {
   const possible = [
     'enforceQuota=true',
@@ -87,13 +87,13 @@ function drawOwnLines(prng: Prng): string[] {
 }
 
 /**
- * Who decides: a majority mostly, else sizes of quorums that differ, or groups and weights. Those
- * who may join later have a group ahead of time, or their files would be refused.
+ * Mostly a majority; otherwise flexible quorum sizes, or groups and weights. Spares are in a group
+ * from the start, or their files would be invalid.
  */
 function drawQuorums(prng: Prng, voters: number, all: number): string[] {
   if (voters < 3 || !prng.chance(0.3)) return [];
   if (prng.chance(0.5)) {
-    // The file of one who may join later names one voter more.
+    // A spare's file lists one more voter.
     const count = all > voters ? voters + 1 : voters;
     const election = prng.between(1 + count - voters, voters);
     const write = prng.between(count + 1 - election, voters);
@@ -102,7 +102,7 @@ function drawQuorums(prng: Prng, voters: number, all: number): string[] {
   const ids = Array.from({ length: all }, (_, i) => i + 1);
   const groups = prng.between(1, 3);
   const groupOf = (id: number): number => ((id - 1) % groups) + 1;
-  // The first of each group has some, so that there is no group without any.
+  // The first server of each group has a positive weight, so that every group counts.
   const weightOf = (id: number): number => prng.between(id <= groups ? 1 : 0, 3);
   return [
     ...Array.from({ length: groups }, (_, i) => i + 1).map(
@@ -210,7 +210,7 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     retainBytes: prng.pick([1_000, 100_000, 16_777_216]),
     chunkBytes: prng.pick([500, 20_000, 1_048_576]),
     nearWraps: prng.chance(0.2),
-    // Drawn last, so that seeds without any are what they were.
+    // Drawn last, so that these options do not change the earlier draws.
     joined: servers > 1 && prng.chance(0.3) ? prng.between(1, 2) : 0,
     forgetfulDisks: false,
     gossip: servers > 1 && prng.chance(0.5),

@@ -15,7 +15,7 @@ import { History } from './history.ts';
 import type { Surroundings } from './server.ts';
 
 const VOTERS = 3;
-/** Readers of each server: more than it can serve, so that its processor is what limits. */
+/** Readers per server: enough to make its CPU the limit. */
 const READERS = 32;
 const IN_FLIGHT = 16;
 const PATH = '/read-by-all';
@@ -30,9 +30,9 @@ export interface ReadRate {
 }
 
 /**
- * How many reads three voters and so many observers that have joined answer together, while one
- * client writes. Whole servers on the fake network; to handle an event (what came over one
- * connection, a packet, a timer) takes each of them `eventCostUs`, and nothing else takes time.
+ * Measures the total read rate of three voters and a number of dynamic observers, while one client
+ * writes. Each event (input on one connection, a packet or a timer) costs a server `eventCostUs`,
+ * and nothing else takes time.
  */
 export async function measureReads(
   observers: number,

@@ -9,18 +9,18 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { Cluster } from './cluster.ts';
 import { drawOptions, type Options } from './options.ts';
 
-/** Far more than anything takes that is not stuck. */
+/** Only a stalled test takes this long. */
 const PATIENCE_MS = 120_000;
 
 /**
- * Three simulated servers and the clients that users get, each a process and a host of its own, on
- * virtual time: the same seed does the same again.
+ * Three simulated servers and instances of the real client, each on its own host. A seed determines
+ * the whole run.
  */
 export class SimulatedEnsemble {
   readonly world: World;
   readonly cluster: Cluster;
   readonly network: NetworkWorld;
-  /** Those that clients run in, in the order in which they came. */
+  /** The clients' processes, in order of creation. */
   readonly processes: SimProcess[] = [];
 
   constructor(seed: number, said: Partial<Options> = {}) {

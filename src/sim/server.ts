@@ -40,7 +40,7 @@ export interface ServerSetup {
   readonly probeWriters?: ProbeWriters;
   readonly onStatus?: (status: ServerStatus) => void;
   readonly prepare?: (blank: State) => void;
-  /** Absent: gossip can't be sealed. */
+  /** Without it, traffic between servers cannot be encrypted. */
   readonly ciphers?: Ciphers;
 }
 
@@ -51,9 +51,9 @@ export interface ServerOptions {
   readonly clockRate: number;
   readonly forgetfulDisk: boolean;
   readonly setup: ServerSetup;
-  /** Told of what this server decides and applies, whichever process it runs in. */
+  /** Receives what the server decides and applies, across all its processes. */
   readonly hooks: ReplicaHooks;
-  /** The process has ended without being told to: with an error, or null for a clean end. */
+  /** Called when the process exits by itself, with its error or null. */
   readonly onExit: (server: SimServer, error: unknown) => void;
   /** The machine of another server, which must be stopped. Default: a new machine. */
   readonly host?: Host;
@@ -69,10 +69,7 @@ const STORAGE_SIZES: StorageSizes = {
   reserveBytes: 16_384,
 };
 
-/**
- * One machine with its disk and clock, and the process that serves on it: the very replica that
- * production runs, on other ports.
- */
+/** One machine with its disk and clock. Its process runs the production server on simulated I/O. */
 export class SimServer {
   readonly id: number;
   readonly name: string;
@@ -83,10 +80,10 @@ export class SimServer {
   config: ServerConfig;
   disk: SimDisk = new SimDisk();
   process: SimProcess | null = null;
-  /** The behaviour level of the version that is installed, and that of the one that runs. */
+  /** The feature levels of the installed version and of the running one. */
   level = 1;
   runningLevel = 1;
-  /** Some process of it has served on this disk. */
+  /** True once a process has served from this disk. */
   hasServed = false;
   /** How often the disk was wiped. Each empty disk gets a new replica identity. */
   wipes = 0;
@@ -156,13 +153,13 @@ export class SimServer {
     this.replaceDisk(this.disk.copy());
   }
 
-  /** Killed, and started again by whoever starts it again after a crash. */
+  /** Kills the process, and has the supervisor restart it. */
   crashAndRestart(): void {
     this.kill();
     this.options.onExit(this, null);
   }
 
-  /** The power goes off: nobody is told, and of what was not synced any part may be gone. */
+  /** Power failure: peers get no reset, and any part of the unsynced data may be lost. */
   powerOff(): void {
     this.note('loses power');
     this.surroundings.network.powerOff(this.host);
@@ -186,7 +183,7 @@ export class SimServer {
     void this.running?.close();
   }
 
-  /** The process is killed, and finds a new, blank disk when it is started again. */
+  /** Kills the process and replaces its disk with an empty one. */
   wipe(): void {
     this.note('gets a blank disk');
     this.endProcess();
@@ -207,7 +204,7 @@ export class SimServer {
     this.replaceDisk(volume.copy());
   }
 
-  /** What is wrong with the device stays wrong, whoever uses it. */
+  /** The faults of the device carry over to the new contents. */
   private replaceDisk(next: SimDisk): void {
     next.capacityBytes = this.disk.capacityBytes;
     next.fault = this.disk.fault;
@@ -233,8 +230,8 @@ export class SimServer {
     if (!process.isAlive) return;
     this.note('ends', { error: error === null ? null : String(error) });
     this.endProcess();
-    // After a failed sync the kernel shows what no device has (ATC'20, fsyncgate), until somebody
-    // starts the machine anew as well.
+    // After a failed sync, the page cache shows data that the device lacks until the machine
+    // reboots (fsyncgate; Rebello et al., ATC 2020).
     const isRebooted = error !== null && this.prng.chance(0.5);
     this.replaceDisk(isRebooted ? this.rebooted() : this.disk.copy());
     this.options.onExit(this, error);

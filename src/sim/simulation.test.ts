@@ -21,7 +21,7 @@ describe('a simulation', () => {
     expect(other.hash).not.toBe(one.hash);
   });
 
-  it('is the same for the same seed with sealed gossip, which changes no verdict', async () => {
+  it('is deterministic with encrypted gossip, and has the same verdict without gossip', async () => {
     const said = { servers: 3, gossip: true, sealed: true };
     const [one, again] = [await run(1, said), await run(1, said)];
     expect(again).toEqual(one);
@@ -30,7 +30,7 @@ describe('a simulation', () => {
     expect([without.verdict, without.hash !== one.hash]).toEqual([Verdict.ok, true]);
   });
 
-  it('finds nothing wrong in some seeds, with much going on', async () => {
+  it('passes ten seeds that make thousands of calls', async () => {
     let calls = 0;
     for (let seed = 100; seed < 110; seed++) {
       const result = await run(seed);
@@ -46,12 +46,12 @@ describe('a simulation', () => {
   });
 
   it('finds a server that cannot make progress once all faults have ended', async () => {
-    // Nobody recovers, opens a session and writes in a tenth of a millisecond.
+    // No server can recover, open a session and write in 0.1 ms.
     const result = await run(1, { livenessMs: 0.1 });
     expect(result.verdict).toBe(Verdict.liveness);
   });
 
-  it('finds a disk that forgets what it has synced, where it is not told to expect one', async () => {
+  it('detects a disk that loses synced data', async () => {
     const said = { faults: ['powerOff'], faultEveryMs: 300, detectsOnly: false };
     const forgetful = { ...said, forgetfulDisks: true };
     const verdicts = [];

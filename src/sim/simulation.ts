@@ -30,18 +30,18 @@ import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
 import { act, visit } from './workload.ts';
 
-/** What the platform does better than we could, and does alike every time. */
+/** Deterministic functions that the simulator takes from Node.js. */
 export interface Platform {
   readonly checksums: Checksums;
   readonly hashes: Secrets;
 }
 
-/** As exit codes of TigerBeetle's VOPR have it. */
+/** The same exit codes as TigerBeetle's VOPR. */
 export const Verdict = { ok: 0, crash: 127, liveness: 128, correctness: 129 } as const;
 
 export interface Result {
   readonly verdict: number;
-  /** Why; empty if all is well. */
+  /** The violations; empty if the run passed. */
   readonly reasons: readonly string[];
   readonly hash: string;
   readonly events: number;
@@ -56,10 +56,10 @@ interface ClientSetup {
   readonly history?: History;
 }
 
-/** It thinks of pinging when the server has long given it up. */
+/** A clock this slow makes a client ping long after its session has expired. */
 const CARELESS_RATE = 0.2;
 
-/** Everybody has heard everything by then. */
+/** Long enough for every server to catch up. */
 const SETTLING_MS = 5_000;
 const RECONCILED_MS = 20_000;
 const OPERATOR_TIMEOUT_MS = 2_000;
@@ -76,9 +76,9 @@ export class Simulation {
   private readonly deployer: Deployer | undefined;
   private accidents: Accidents | null = null;
   private visitors = 0;
-  /** Nobody calls anything any more, and sessions are kept. */
+  /** Clients make no more calls, but keep their sessions. */
   private isQuiet = false;
-  /** The time in which everybody could hear everything is over. */
+  /** The settling phase has ended without a violation. */
   private isSettled = false;
 
   constructor(options: Options, platform: Platform, print: ((line: string) => void) | null = null) {
@@ -159,7 +159,7 @@ export class Simulation {
     );
   }
 
-  /** Good conditions for everybody; processes that do not run are started. */
+  /** Repairs the network, completes upgrades and rollouts, and starts all stopped servers. */
   private heal(): void {
     this.network.links.heal();
     this.cluster.finishUpgrade();
@@ -200,7 +200,7 @@ export class Simulation {
     return isDone();
   }
 
-  /** A client's program that throws is a mistake of the simulator's. */
+  /** An exception in a client's program is a bug of the simulator. */
   private runs(program: Promise<unknown>): void {
     program.catch((error: unknown) => {
       this.history.breaches.push(error instanceof Error ? `${error.stack}` : String(error));
@@ -264,7 +264,7 @@ export class Simulation {
     return new Actor(client, world.prng.fork());
   }
 
-  /** What need not wait for the end. */
+  /** Violations that are detected during the run. */
   private findings(): string[] {
     const { failures } = this.cluster;
     const ends = failures.map(({ server, error }) => `${server.name} ended: ${error}`);
@@ -290,16 +290,16 @@ export class Simulation {
   private mayEnd({ server, error, wasBlank }: Failure): boolean {
     const { nemesis } = this;
     if (isDiskError(error, 'EIO')) return true;
-    // A blank disk without space can't be formatted.
+    // An empty disk without free space cannot be initialized.
     if (isDiskError(error, 'ENOSPC') && wasBlank) return true;
-    // The ensemble knows its number as another replica's, until that one is replaced.
+    // The server's id belongs to the lost replica until the operator replaces it.
     if (error instanceof ReplacedError && nemesis?.wiped.has(server) === true) return true;
-    // Who has no vote and is away is not waited for when the others' next version takes effect, and
-    // may have got one since.
+    // Raising the feature level does not wait for an absent non-voter, which may have become a
+    // voter since.
     if (error instanceof BehaviourLevelError) {
       return !this.cluster.decided.hasAlwaysVoted(server.id);
     }
-    // Whose disk has lied may say so, and refuse to serve.
+    // A server with a corrupt disk may refuse to serve.
     return nemesis?.lying.has(server) === true && !(error instanceof AssertionError);
   }
 
@@ -311,7 +311,7 @@ export class Simulation {
       follows: cluster.joined.includes(server),
       isExcused: !this.isQuiet || nemesis?.isUnsound(server) === true,
     }));
-    // Whose disk has lied may be kept out by the others for good.
+    // Peers may reject a server with a corrupt disk forever.
     const isWhole = this.isSettled && standings.every(({ isExcused }) => !isExcused);
     const wrong = check(this.history, cluster.decided, {
       isAlone: servers === 1 && spares === 0,
@@ -325,7 +325,7 @@ export class Simulation {
     return this.result(reasons.length === 0 ? Verdict.ok : Verdict.correctness, reasons);
   }
 
-  /** A disk has lied, and no redundancy is left: an error that says so is all that can be asked. */
+  /** A disk is corrupt and there is no other copy: the server must fail with a storage error. */
   private judgeDetection(): Result {
     const wrong = this.cluster.failures.filter(
       ({ error }) => !(error instanceof StorageError) && !(error instanceof DiskError),
@@ -349,7 +349,7 @@ export class Simulation {
   }
 }
 
-/** Who does not serve can't say that it can follow. */
+/** A server that does not serve cannot report its level. */
 function levelOf({ isServing, runningLevel }: SimServer): number {
   return isServing ? runningLevel : 1;
 }

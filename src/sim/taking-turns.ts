@@ -1,22 +1,21 @@
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';
 
-/** What may befall the server that two quorums share. */
+/** The faults that may hit the server that two quorums share. */
 const STROKES = ['kill', 'powerOff', 'wipe'];
 const LATENCY_US_MAX = 30_000;
 const SLOWNESS_MAX = 1_000;
-/** Of one adoption. */
+/** Disk operations while a server adopts a leader's log. */
 const OPERATIONS_MAX = 20;
 const RESTART_US_MAX = 20_000;
-/** A server that nobody succeeds is let go then. */
+/** The turn ends after this time if no new leader is elected. */
 const PATIENCE_US = 2_000_000;
 
 /**
- * The adversary of every quorum system: one server hears clients and no server, and comes back at
- * the very moment another one is cut off. The quorums before and after share few servers, and at
- * that moment one of these may die: whatever it has forgotten, or called its own too early on a
- * slow disk, is all that those after it have to go by. Mostly it is the leader that is cut off or
- * dies, often when it has just been elected, as its entries are where few have them.
+ * Alternates between quorums that overlap as little as possible. One server is partitioned from its
+ * peers, and returns just as another one is partitioned. At that moment the server that both
+ * quorums share may crash, so the new quorum depends on what it made durable. The victim is mostly
+ * the leader, often right after its election, when few servers have its entries.
  */
 export function takingTurns(victims: Victims): () => void {
   const turns = new Turns(victims);
@@ -28,7 +27,7 @@ class Turns {
   private readonly victims: Victims;
   private readonly latencyUs: number;
   private out: SimServer | null = null;
-  /** Both quorums of the next turn have it, and it is doomed. */
+  /** The server that is in the current and the next quorum, and crashes at the next turn. */
   private shared: SimServer | null = null;
   private isOver = false;
   private callOff: () => void = () => {};
@@ -61,7 +60,7 @@ class Turns {
     this.victims.network.links.heal();
   }
 
-  /** Somebody may be struck at the next turn, and has a slow disk until then. */
+  /** May choose a server to crash at the next turn, and slows its disk until then. */
   private doom(next: SimServer): void {
     const { prng, faults } = this.victims;
     this.shared = prng.chance(0.6) ? this.choose([next]) : null;
@@ -69,7 +68,7 @@ class Turns {
     this.shared.speed.slowness = prng.magnitude(3, SLOWNESS_MAX);
   }
 
-  /** One of the others, mostly the leader. */
+  /** A server that is not in `taken`, mostly the leader. */
   private choose(taken: readonly (SimServer | null)[]): SimServer {
     const { cluster, prng } = this.victims;
     const { leader, servers } = cluster;
@@ -79,8 +78,8 @@ class Turns {
   }
 
   /**
-   * Who is stopped instead comes back with all that it knew, and finds out later; if it goes on
-   * behind a cut, much later.
+   * Partitions or pauses the server. A paused server resumes with stale knowledge, and keeps it for
+   * longer if it is partitioned as well.
    */
   private cutOff(server: SimServer): void {
     const { prng, faults, cluster, network } = this.victims;
@@ -97,7 +96,7 @@ class Turns {
     if (isStopped) network.world.schedule(prng.magnitude(50_000, 500_000), () => server.resume());
   }
 
-  /** It has to do without what it did not make durable, or without its disk; it is back soon. */
+  /** Crashes or wipes the server, and restarts it soon. Returns true if it is down. */
   private strike(server: SimServer): boolean {
     const { cluster, prng, faults, wipe } = this.victims;
     const strokes = STROKES.filter((name) => faults.includes(name));
@@ -112,7 +111,7 @@ class Turns {
     return isDown;
   }
 
-  /** The disk of the doomed one fails in the midst of what it writes for a new leader. */
+  /** Makes the shared server's disk fail while it writes for a new leader. */
   private breakDisk(): void {
     const { prng, faults } = this.victims;
     const server = this.shared;
@@ -125,7 +124,7 @@ class Turns {
     };
   }
 
-  /** Either whenever it is, or just after somebody else has been elected. */
+  /** Schedules the next turn: at a random time, or just after the next election. */
   private later(needsLeader: boolean): void {
     const { cluster, prng, network } = this.victims;
     if (!needsLeader || prng.chance(0.3)) {

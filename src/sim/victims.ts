@@ -15,12 +15,12 @@ export interface Victims {
   readonly operator: Operator;
   /** Present if files control the membership; the operator then sends no requests. */
   readonly deployer?: Deployer | undefined;
-  /** So many new clients connect, do little, and leave. */
+  /** Adds clients that connect, make a few calls and leave. */
   readonly addVisitors: (count: number) => void;
   readonly prng: Prng;
   /** Faults that this run may have. */
   readonly faults: readonly string[];
-  /** Gives it a blank disk, if the budget allows one more. */
+  /** Gives the server an empty disk, if the budget allows it. */
   readonly wipe: (server: SimServer) => void;
   /** True while shrinking to one voter could leave an empty disk or a copy as that voter. */
   readonly needsSeveralVoters: () => boolean;

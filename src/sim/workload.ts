@@ -5,7 +5,7 @@ import { type Actor, createRequest, setRequest } from './actor.ts';
 import { textOf } from './commands.ts';
 import { LOCKS, lockOnce } from './lock.ts';
 
-/** Znodes that workloads share; few, so that clients meet. */
+/** The znodes that workloads share. There are few, so that clients contend. */
 const REGISTERS = ['/r/0', '/r/1', '/r/2'];
 const COUNTER = '/r/counter';
 const LEAVES = ['/t/a', '/t/b', '/t/a/c', '/t/b/d'];
@@ -15,13 +15,13 @@ const STREAM_CALLS = 20;
 
 type Step = (actor: Actor) => Promise<unknown>;
 
-/** What a client may do next, by name: swarms of seeds switch them on and off. */
+/** The steps of a workload, by name. Each run uses a random subset. */
 const STEPS: Readonly<Record<string, Step>> = {
   write: (actor) => actor.set(actor.prng.pick(REGISTERS), actor.freshValue()),
   read: (actor) => actor.get(actor.prng.pick(REGISTERS)),
   syncedRead: async (actor) => {
     const path = actor.prng.pick(REGISTERS);
-    // Both are under way at once, as clients do it: the order of a session is enough.
+    // Pipelined, as real clients do it: the session's FIFO order is enough.
     await Promise.all([actor.sync(path), actor.get(path)]);
   },
   count,
@@ -45,7 +45,7 @@ const STEPS: Readonly<Record<string, Step>> = {
     );
   },
   config: (actor) => actor.get('/zookeeper/config', actor.prng.chance(0.3)),
-  // What becomes of these, the configuration of the leader decides.
+  // The outcome of these depends on the leader's settings.
   quota,
   large: (actor) => actor.set('/t/b', 'x'.repeat(3_000)),
   outlived: (actor) => actor.createOutlived('/t/ttl', 300),
@@ -75,7 +75,7 @@ const STEPS: Readonly<Record<string, Step>> = {
 
 export const STEP_NAMES: readonly string[] = Object.keys(STEPS);
 
-/** Adds one to a number that others add to, by compare-and-set. */
+/** Increments a shared counter by compare-and-set. */
 async function count(actor: Actor): Promise<void> {
   const read = await actor.get(COUNTER);
   if (read.outcome !== 'answered') return;
@@ -87,7 +87,7 @@ async function count(actor: Actor): Promise<void> {
   await actor.set(COUNTER, String(Number(textOf(data)) + 1), stat.version);
 }
 
-/** Few znodes may be below /t. */
+/** Sets a small quota on /t. */
 async function quota(actor: Actor): Promise<void> {
   const limits = 'count=4,bytes=-1=;byteHardLimit=-1;countHardLimit=6';
   await actor.create('/zookeeper/quota/t');
@@ -95,7 +95,7 @@ async function quota(actor: Actor): Promise<void> {
   await actor.create('/zookeeper/quota/t/zookeeper_stats', 'count=0,bytes=0');
 }
 
-/** Calls without waiting for the last one's answer, over whatever happens to leaders meanwhile. */
+/** Sends writes without waiting for replies, for long enough to span a leader change. */
 async function stream(actor: Actor): Promise<unknown> {
   const calls: Promise<unknown>[] = [];
   for (let i = 0; i < STREAM_CALLS; i++) {
@@ -105,7 +105,7 @@ async function stream(actor: Actor): Promise<unknown> {
   return Promise.all(calls);
 }
 
-/** Several at once, of which any may fail and take the others with it. */
+/** A multi in which any operation may fail. */
 function multi(actor: Actor): Promise<unknown> {
   const { prng } = actor;
   const leaf = prng.pick(LEAVES);
@@ -118,14 +118,14 @@ function multi(actor: Actor): Promise<unknown> {
   return actor.multi(prng.shuffled(any).slice(0, prng.between(1, any.length)));
 }
 
-/** Writes are under way when the session leaves their connection: each is done once or never. */
+/** Moves the session while writes are in flight. Each must take effect at most once. */
 function move(actor: Actor): Promise<unknown> {
   const path = actor.prng.pick(REGISTERS);
   const writes = [1, 2, 3].map(() => actor.set(path, actor.freshValue()));
   return Promise.all([...writes, actor.client.pause(1).then(() => actor.client.move())]);
 }
 
-/** Goes on until it is over. */
+/** Runs random steps until `isOver`. */
 export async function act(
   actor: Actor,
   steps: readonly string[],
@@ -139,7 +139,7 @@ export async function act(
   }
 }
 
-/** One of a crowd: does a little and leaves. */
+/** A short-lived client. */
 export async function visit(actor: Actor): Promise<void> {
   await actor.get(REGISTERS[0] as string, true);
   await actor.set(REGISTERS[0] as string, actor.freshValue());
@@ -147,7 +147,7 @@ export async function visit(actor: Actor): Promise<void> {
   await actor.client.leave();
 }
 
-/** Closing sessions and stampedes are rare among what is common. */
+/** Steps that end or move a session, and read bursts, are drawn less often. */
 function pickStep(prng: Prng, steps: readonly string[]): string {
   const step = prng.pick(steps);
   const isRare = ['closeSession', 'abandon', 'stampede', 'move'].includes(step);

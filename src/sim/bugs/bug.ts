@@ -4,12 +4,12 @@ import type { Options } from '../options.ts';
 export interface Edit {
   /** Below `src`. */
   readonly file: string;
-  /** Has to occur exactly once, so that no planted bug outlives the code that it was planted in. */
+  /** Must occur exactly once, so that a planted bug fails to build when its code changes. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** A mistake that others made, or that a careless change would bring back. */
+/** A bug that another system had, or that a careless change could introduce. */
 export interface PlantedBug {
   /** What the planted build does wrong. */
   readonly name: string;
@@ -22,12 +22,12 @@ export interface PlantedBug {
     | 'state'
     | 'membership'
     | 'take-over';
-  /** What that breaks: the rule, the paper, or where it happened. */
+  /** The invariant that it violates, with a paper or an incident if there is one. */
   readonly breaks: string;
   readonly edits: readonly Edit[];
   /** Options that it needs, where the default swarm would take too long. */
   readonly focus?: Partial<Options>;
-  /** Faults made worse, in the healthy build as well. */
+  /** Edits that make the bug easier to trigger. The healthy build has them too. */
   readonly faultEdits?: readonly Edit[];
   /** Found within a few seconds: part of what CI runs. */
   readonly isFast?: boolean;
@@ -56,7 +56,7 @@ export const FAST_ELECTIONS: readonly string[] = [
 /** Snapshots are frequent. */
 export const SMALL_SNAPSHOTS: readonly string[] = [...FAST_ELECTIONS, 'snapSizeLimitInKb=4'];
 
-/** Faults after which somebody else leads, one fast upon the other. */
+/** Frequent leader changes. */
 export const LEADERS_CHANGE: Partial<Options> = {
   safetyMs: 5_000,
   clients: 4,
@@ -68,7 +68,7 @@ export const LEADERS_CHANGE: Partial<Options> = {
   lyingDisksMax: 0,
 };
 
-/** Quorums that take turns; what only one of them has is lost with it, where it can be. */
+/** Alternating quorums: see `taking-turns.ts`. */
 export const TAKING_TURNS: Partial<Options> = {
   ...LEADERS_CHANGE,
   safetyMs: 8_000,
@@ -80,8 +80,8 @@ export const TAKING_TURNS: Partial<Options> = {
 };
 
 /**
- * A leader proposes on, however much is undecided. That it waits behind two slots is for speed; the
- * consensus does not count on it, and what leaders have that others lack is longer without it.
+ * Removes the leader's limit of two undecided slots. That limit is an optimization, and without it
+ * the replicas' logs diverge further.
  */
 export const DEEP_PIPELINE: readonly Edit[] = [
   edit(
@@ -91,12 +91,12 @@ export const DEEP_PIPELINE: readonly Edit[] = [
   ),
 ];
 
-/** Faults after which a disk shows what had been made durable. */
+/** Crashes and power failures, which reveal what was durable. */
 export const PROCESSES_DIE: Partial<Options> = {
   ...LEADERS_CHANGE,
   faultEveryMs: 200,
   faults: ['kill', 'powerOff', 'powerOffAll', 'slowDisk'],
 };
 
-/** So little that catching up takes many messages, and the log or a snapshot of a peer. */
+/** Small buffers: catching up takes many messages, and a fetch from a peer. */
 export const LITTLE_MEMORY: Partial<Options> = { retainBytes: 2_000, chunkBytes: 200 };

@@ -9,7 +9,7 @@ import {
 
 const layer = 'consensus';
 
-/** Who votes changes, again and again, and leaders with it. */
+/** Frequent membership and leader changes. */
 const MEMBERS_CHANGE = {
   ...TAKING_TURNS,
   spares: 2,
@@ -39,7 +39,7 @@ const SLOT_BY_SLOT = `
     const configurationBefore = core.configurationId;
     const { decided }`;
 
-/** Mistakes in how the servers agree. */
+/** Bugs in Paxos. */
 export const CONSENSUS_BUGS: readonly PlantedBug[] = [
   {
     name: 'phase 1 adopts slot by slot',
@@ -51,7 +51,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
         '\n    const configurationBefore = core.configurationId;\n    const { decided }',
         SLOT_BY_SLOT,
       ),
-      // Everybody tells of every slot.
+      // Every promise includes every slot.
       edit(
         'paxos/acceptor.ts',
         'const withEntries = isAhead && !damaged;',
@@ -180,7 +180,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'each read needs a fresh read index; etcd #20418',
     edits: [
       edit('paxos/leader.ts', 'return this.probeWanted;', 'return this.confirmed;'),
-      // What a deposed leader has accepted alone hides the first slots that others have decided.
+      // Entries that only a deposed leader accepted hide the first slots that its peers decided.
       edit(
         'replica/leadership.ts',
         'const slot = this.paxos.readIndex;',

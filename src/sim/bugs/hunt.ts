@@ -27,8 +27,8 @@ const ENSEMBLE: Partial<Options> = {
 };
 
 /**
- * Runs seed after seed in the planted build until one is found wrong that is all right in the
- * healthy build: what is wrong there as well does not prove that this bug was found.
+ * Runs seeds in the planted build until one fails that passes in the healthy build. A seed that
+ * fails in both does not show that this bug was found.
  */
 export class Hunt {
   private readonly bug: PlantedBug;
@@ -37,7 +37,7 @@ export class Hunt {
   private readonly said: Partial<Options>;
   private readonly print: ((line: string) => void) | null;
   private healthy: Build | null = null;
-  /** Seeds that are wrong in the healthy build, too. */
+  /** Seeds that also fail in the healthy build. */
   readonly unhealthy: string[] = [];
 
   constructor(
@@ -68,7 +68,7 @@ export class Hunt {
     return null;
   }
 
-  /** Runs the seeds without the bug: `unhealthy` has those that are wrong all the same. */
+  /** Runs the seeds without the bug, and collects the failures in `unhealthy`. */
   async check(firstSeed: number, seedsMax: number): Promise<void> {
     for (let seeds = 0; seeds < seedsMax; seeds++) await this.isHealthy(firstSeed + seeds);
   }
@@ -80,7 +80,7 @@ export class Hunt {
     return verdict === Verdict.ok;
   }
 
-  /** What nobody has caught ends a process of production, so it counts as a crash. */
+  /** An unhandled rejection would end a production process, so it counts as a crash. */
   private async run(build: Build, seed: number): Promise<Judgement> {
     const crashes: string[] = [];
     const onRejection = (error: unknown): number => crashes.push(`server ended: ${error}`);
@@ -88,7 +88,7 @@ export class Hunt {
     const result = await (this.bug.layer === 'take-over'
       ? build.runTakeOverSeed(seed)
       : build.runSeed(seed, this.said, this.platform, this.print));
-    // Rejections are reported behind the microtasks of the turn that they came in.
+    // Node.js reports unhandled rejections after the microtasks of the current turn.
     await new Promise((resolve) => setImmediate(resolve));
     process.off('unhandledRejection', onRejection);
     if (crashes.length === 0) return result;
@@ -96,7 +96,7 @@ export class Hunt {
   }
 }
 
-/** Reasons begin with the name of the checker, but for those that are found as a run goes on. */
+/** Reasons start with the checker's name, except those that are detected during the run. */
 function finderOf(verdict: number, reason: string): string {
   if (verdict === Verdict.liveness) return 'liveness';
   const [, checker] = /^([a-z ]+): /.exec(reason) ?? [];

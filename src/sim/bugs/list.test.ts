@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { PLANTED_BUGS } from './list.ts';
 
-/** As the bundler makes the edits: one after the other, each where its text occurs once. */
+/** Applies the edits in order, as the bundler does, and lists those that do not match once. */
 function misplaced({ edits, faultEdits = [] }: (typeof PLANTED_BUGS)[number]): string[] {
   const texts = new Map<string, string>();
   return [...faultEdits, ...edits].flatMap(({ file, find, replace }) => {

@@ -7,7 +7,7 @@ import { STATE_BUGS } from './state.ts';
 import { STORAGE_BUGS } from './storage.ts';
 import { TAKE_OVER_BUGS } from './take-over.ts';
 
-/** Each in a build of its own; the production code knows nothing of them. */
+/** Each is planted in its own build. The production code has no switch for any of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CONSENSUS_BUGS,
   ...STORAGE_BUGS,

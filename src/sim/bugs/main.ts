@@ -34,7 +34,7 @@ interface Arguments {
   readonly lists: boolean;
 }
 
-/** One bug to be hunted, by its name, and where. */
+/** The bug to search for, and the seeds to try. */
 export interface Task {
   readonly name: string;
   readonly firstSeed: number;
@@ -47,17 +47,17 @@ export interface Task {
 export interface Outcome {
   /** Null: not found. */
   readonly found: Finding | null;
-  /** Seeds that are wrong in the healthy build, too. */
+  /** Seeds that also fail in the healthy build. */
   readonly unhealthy: readonly string[];
 }
 
-/** A process that hunts one bug after the other. */
+/** A process that searches for one bug at a time. */
 export interface Hunter {
   hunt(task: Task): Promise<Outcome>;
   stop(): void;
 }
 
-/** Null: that is no command line of this program. */
+/** Returns null if the arguments are invalid. */
 function parseArguments(words: readonly string[]): Arguments | null {
   const values = new Map<string, string[]>();
   for (let i = 0; i < words.length; i++) {
@@ -140,7 +140,7 @@ function isWanted(bug: PlantedBug, { bugs, layers, isFast }: Arguments): boolean
   return bugs.length === 0 || bugs.some((text) => bug.name.includes(text));
 }
 
-/** Into whole servers: how many were not found. Rows come in the order of the list. */
+/** Plants the bugs into whole servers, prints a row for each, and returns how many were missed. */
 async function huntAll(
   bugs: readonly PlantedBug[],
   said: Arguments,
@@ -178,7 +178,7 @@ function tell(bug: PlantedBug, { found, unhealthy }: Outcome, said: Arguments): 
   for (const seed of unhealthy) say(`    also fails without the bug: seed ${seed}`);
 }
 
-/** The consensus alone, in the harness of its own: how many were not found. */
+/** Plants bugs into the Paxos core's own harness, and returns how many were missed. */
 function huntInPaxos(): number {
   say('');
   say('| planted into the consensus core alone | breaks | found by | seeds |');

@@ -3,7 +3,7 @@ import { edit, LEADERS_CHANGE, type PlantedBug, TAKING_TURNS } from './bug.ts';
 const layer = 'replica';
 const PIPELINES = { ...LEADERS_CHANGE, steps: ['stream', 'pipeline'], fragmentation: 0.5 };
 
-/** Mistakes in the loop: whom a command is given to, when and how often. */
+/** Bugs in forwarding and resending commands, and in read indexes. */
 export const REPLICA_BUGS: readonly PlantedBug[] = [
   {
     name: 'commands are not sent again to a new leader',
@@ -58,14 +58,14 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
         'if (chunk.number > this.repeated) this.gathering',
         'this.gathering',
       ),
-      // Dropping from the intake what is applied is the second line of defence.
+      // Also remove the second safeguard: the leader drops commands that are already applied.
       edit(
         'replica/pipeline/delivery.ts',
         'proposals.forget(serverId, sequence);',
         'void proposals;',
       ),
     ],
-    // With five, the others are a quorum without the new leader and its slow disk.
+    // With five voters, there is a quorum without the new leader and its slow disk.
     focus: {
       ...TAKING_TURNS,
       servers: 5,

@@ -4,7 +4,7 @@ const layer = 'sessions';
 const MOVES = { ...LEADERS_CHANGE, steps: ['move', 'write', 'pipeline', 'ephemeral'] };
 const SHORT = [400, 400, 600, 600];
 
-/** Mistakes about who is alive, and where. */
+/** Bugs in session expiry and in moving sessions. */
 export const SESSION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a non-leader expires sessions',
@@ -54,8 +54,8 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
         'return paxos.isOpen;',
       ),
     ],
-    // With five, the others are a quorum without the new leader and its slow disk. Time-outs are
-    // short, so that silence often passes a quarter of them just before leaders change.
+    // With five voters, there is a quorum without the new leader and its slow disk. Timeouts are
+    // short, so that a session is often idle for a quarter of one just before a leader change.
     focus: {
       ...TAKING_TURNS,
       servers: 5,
@@ -148,7 +148,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
         'this.attachments.delete(high, low);\n      before.client.onDetached();',
         'this.attachments.delete(high, low);',
       ),
-      // No report names such a session: it would wait for one for good.
+      // No report includes such a session, so it would wait for a confirmation forever.
       edit(
         'replica/sessions/freshness.ts',
         'const { timeoutMs, lease, confirmedMs } = attachment;',
@@ -167,7 +167,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
         'if (this.confirmedMs === Number.POSITIVE_INFINITY) return true;',
         'if (nowMs > 0) return true;',
       ),
-      // The answer would wait instead of the question.
+      // Otherwise the reply would be held back instead of the request.
       edit(
         'replica/sessions/freshness.ts',
         'if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;',

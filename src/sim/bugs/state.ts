@@ -2,7 +2,7 @@ import { edit, LEADERS_CHANGE, type PlantedBug } from './bug.ts';
 
 const layer = 'state';
 
-/** Mistakes in what a command does. */
+/** Bugs in applying a command. */
 export const STATE_BUGS: readonly PlantedBug[] = [
   {
     name: 'ephemerals stay when their session expires',

@@ -10,7 +10,7 @@ import {
 
 const layer = 'storage';
 
-/** Only the log is lied about, and often. */
+/** Corrupt only the log, and often. */
 const LIES_ABOUT_THE_LOG = [
   edit('sim/nemesis.ts', 'const LIE_SHARE = 0.2;', 'const LIE_SHARE = 0.5;'),
   edit(
@@ -22,7 +22,7 @@ const LIES_ABOUT_THE_LOG = [
   ),
 ];
 
-/** The next life takes over what clients are attached to, but not what they watch and wait for. */
+/** The next instance inherits the client connections, but not their watches and requests. */
 const CONNECTIONS_STAY = [
   edit(
     'runtime/instance/replica-instance.ts',
@@ -50,7 +50,7 @@ const CONNECTIONS_STAY = [
   ),
 ];
 
-/** Mistakes in what a disk is trusted with. */
+/** Bugs in durability and recovery. */
 export const STORAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'acknowledges before the sync',
@@ -70,8 +70,8 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         'void renewLastWrite;',
       ),
     ],
-    // Whoever has peers lets them repair it. Many clients, for a write of one sector is covered by
-    // the next.
+    // One server, because peers would repair it. Many clients, because a write of a single sector
+    // is overwritten by the next.
     focus: {
       ...PROCESSES_DIE,
       servers: 1,

@@ -1,14 +1,12 @@
 import { describe } from '../evidence.ts';
 import type { History } from '../history.ts';
 
-/** Whoever has a connection that works is answered by then. */
+/** A working connection delivers a reply within this time. */
 const LIMIT_US = 4_000_000;
 
 /**
- * Every call is answered, or its connection breaks: once nothing has been wrong
- * for `quietUs`, nobody who goes on pinging waits for ever behind a command that was lost on its way.
- *
- * Requests lost with a leader are resent to the next one.
+ * Every call is answered, or its connection closes. After `quietUs` without faults, no client may
+ * still wait for a lost command: servers resend their commands to each new leader.
  */
 export function checkAnswers(history: History, endUs: number, quietUs: number): string[] {
   if (quietUs < LIMIT_US) return [];

@@ -44,7 +44,7 @@ describe('replies to writes', () => {
     expect(checkWriteReplies(evidenceOf({ calls: [right] }, log))).toHaveLength(1);
   });
 
-  it('fail when an acknowledged write is not in the log, but for one refused without space', () => {
+  it('fail when an acknowledged write is not in the log, unless the disk was full', () => {
     expect(checkWriteReplies(evidenceOf({ calls: [call] }))).toHaveLength(1);
     const refused = callOf({ err: Err.systemError });
     expect(checkWriteReplies(evidenceOf({ calls: [refused] }))).toEqual([]);
@@ -59,7 +59,7 @@ describe('replies to writes', () => {
     expect(checkWriteReplies(evidenceOf({ calls: [call] }, [repeat]))).toHaveLength(1);
   });
 
-  it('fail when the log holds what nobody sent', () => {
+  it('fail when the log has a command that no client sent', () => {
     expect(checkWriteReplies(evidenceOf({}, [commandOf({ cxid: 99 })]))).toHaveLength(1);
   });
 });
@@ -83,7 +83,7 @@ describe('replies to reads', () => {
     expect(verdict({ opcode: Op.exists, request: missing, err: Err.noNode })).toBe(0);
   });
 
-  it('fail when anything in them is another, or the zxid never was', () => {
+  it('fail when any field differs, or the zxid never existed', () => {
     const later = { ...stat, version: 1 };
     expect(verdict({ opcode: Op.exists, reply: { stat: later } })).toBe(1);
     expect(verdict({ opcode: Op.exists, err: Err.noNode })).toBe(1);
@@ -104,7 +104,7 @@ describe('real time', () => {
     expect(checkRealTime(evidenceOf({ calls: [early, swapped] }))).toEqual([]);
   });
 
-  it('says nothing of what was refused for want of space: that zxid is of another write', () => {
+  it('ignores a write rejected for a full disk, whose zxid belongs to another write', () => {
     const refused = callOf({ invokedUs: 20, endedUs: 30, zxid: 0.5, err: Err.systemError });
     expect(checkRealTime(evidenceOf({ calls: [early, refused] }))).toEqual([]);
   });
@@ -141,7 +141,7 @@ describe('the order of a session', () => {
     expect(checkSessionOrder(evidenceOf({ calls: calls.toReversed() }))).toEqual([]);
   });
 
-  it('never goes back in what it is told', () => {
+  it('never shows a decreasing zxid', () => {
     const one = { client: 'c1', session: 1n, what: 'read' } as const;
     const other = { ...one, session: 2n };
     const good = [
@@ -154,7 +154,7 @@ describe('the order of a session', () => {
     expect(checkZxids(evidenceOf({ arrivals: [...good, late] }))).toHaveLength(1);
   });
 
-  it('fail when an event comes behind a reply that showed its change, not when before it', () => {
+  it('fails when an event arrives after a reply that showed its change', () => {
     const reply = { client: 'c1', session: 1n, zxid: 4, what: 'read' } as const;
     const event = { ...reply, what: 'event' } as const;
     expect(checkZxids(evidenceOf({ arrivals: [event, event, reply] }))).toEqual([]);
@@ -214,7 +214,7 @@ describe('ephemerals', () => {
     expect(checkEphemerals(evidenceOf({ calls: [created, seen(5)] }, [closing]))).toHaveLength(1);
   });
 
-  it('fail when they are gone before, unless somebody deleted them', () => {
+  it('fail when they disappear earlier, unless a client deleted them', () => {
     const calls = [created, missed(4)];
     expect(checkEphemerals(evidenceOf({ calls }, [closing]))).toHaveLength(1);
     const deleted = commandOf({ session: 2n }, { zxid: 3, changes: ['deleted /e'] });
@@ -249,19 +249,19 @@ describe('expiry', () => {
   ];
   const pings = [{ session: 1n, sentUs: 500_000, answeredUs: 500_001 }];
 
-  it('comes a time-out after the client was heard of, not earlier', () => {
+  it('comes no earlier than a timeout after the last request', () => {
     expect(checkExpiry(evidenceOf({ pings }, log(1_500_000)))).toEqual([]);
     expect(checkExpiry(evidenceOf({ pings }, log(1_300_000)))).toHaveLength(1);
     const calls = [callOf({ invokedUs: 800_000, endedUs: 800_001 })];
     expect(checkExpiry(evidenceOf({ calls }, log(1_500_000)))).toHaveLength(1);
   });
 
-  it('may be under way for long once it was right to propose it', () => {
+  it('may be decided long after it was correctly proposed', () => {
     const late = [...pings, { session: 1n, sentUs: 1_490_000, answeredUs: 1_490_001 }];
     expect(checkExpiry(evidenceOf({ pings: late }, log(1_500_000)))).toEqual([]);
   });
 
-  it('does not mind what is answered after it', () => {
+  it('ignores requests that are answered after it', () => {
     const late = [{ session: 1n, sentUs: 1_600_000, answeredUs: 1_600_001 }];
     expect(checkExpiry(evidenceOf({ pings: late }, log(1_500_000)))).toEqual([]);
   });
@@ -279,7 +279,7 @@ describe('a connection that its session has left', () => {
     expect([verdict(1_500, 7), verdict(1_501, 7)]).toEqual([0, 1]);
   });
 
-  it('may answer while its server has not heard of the move', () => {
+  it('may answer until its server has applied the move', () => {
     expect([verdict(9_000, 6), verdict(9_000, 7)]).toEqual([0, 1]);
   });
 });
@@ -315,7 +315,7 @@ describe('watches', () => {
   const verdict = (fields: Parameters<typeof watchOf>[0]): number =>
     checkWatches(evidenceOf({ watches: [watchOf(fields)] }, log)).length;
 
-  it('that fire once tell the first change behind their zxid', () => {
+  it('that fire once report the first change after their zxid', () => {
     expect(verdict({ fired: [changed] })).toBe(0);
     expect(verdict({ kind: 'child', fired: [children] })).toBe(0);
     expect(verdict({ setZxid: 2, fired: [event(Event.nodeDeleted, 5)] })).toBe(0);
@@ -325,15 +325,15 @@ describe('watches', () => {
     expect(verdict({ path: '/other', fired: [event(Event.nodeCreated, 3, '/other')] })).toBe(1);
   });
 
-  it('owe nothing beyond what their client has seen', () => {
+  it('need not report changes beyond what their client has seen', () => {
     expect(verdict({ fired: [], seenZxid: 1 })).toBe(0);
   });
 
-  it('that were set again are told about the state that is found', () => {
+  it('that were set again report the current state', () => {
     expect(verdict({ fired: [event(Event.nodeDeleted, -1)] })).toBe(0);
   });
 
-  it('that last tell everything, in order', () => {
+  it('that are persistent report every change, in order', () => {
     const all = [
       changed,
       children,
@@ -354,7 +354,7 @@ describe('watches', () => {
     expect(verdict({ kind: 'recursive', fired: below.toReversed() })).toBe(1);
   });
 
-  it('that last may lose the rest of one change with their connection, and only of the last', () => {
+  it('that are persistent may miss only events of the last zxid at a disconnect', () => {
     const ended = commandOf({}, { zxid: 6, changes: ['deleted /e/1', 'deleted /e/2'] });
     const told = (seenZxid: number): number => {
       const fired = [event(Event.nodeChildrenChanged, 6, '/e')];
@@ -368,7 +368,7 @@ describe('watches', () => {
 describe('answers', () => {
   const call = callOf({ outcome: 'pending', invokedUs: 1_000_000 });
 
-  it('fail when a call waits for long in good conditions', () => {
+  it('fail when a call stays unanswered without faults', () => {
     const { history } = evidenceOf({ calls: [call] });
     expect(checkAnswers(history, 9_000_000, 5_000_000)).toHaveLength(1);
     expect(checkAnswers(history, 4_000_000, 5_000_000)).toEqual([]);
@@ -399,17 +399,17 @@ describe('silence', () => {
     ).toEqual([]);
   });
 
-  it('fails when a leader takes it for one that has spoken again', () => {
+  it('fails when a leader resets the idle time of such a session', () => {
     const revived = evidenceOf({ abandoned }, [opened, aged(3, 8_000_000), aged(0, 9_000_000)]);
     expect(checkSilence(revived, 10_000_000, 0)).toHaveLength(1);
     const older = evidenceOf({ abandoned }, [opened, aged(2, 8_000_000), aged(3, 9_000_000)]);
     expect(checkSilence(older, 10_000_000, 0)).toEqual([]);
-    // Found by seed 20231781: it had attached in between, and nobody had told its age since.
+    // The session attached again in between, and no entry has recorded its age since.
     const attached = [opened, aged(3, 500_000), opened, aged(2, 9_000_000)];
     expect(checkSilence(evidenceOf({ abandoned }, attached), 10_000_000, 0)).toEqual([]);
     const silent = [...attached, aged(1, 9_500_000)];
     expect(checkSilence(evidenceOf({ abandoned }, silent), 10_000_000, 0)).toHaveLength(1);
-    // What it had sent may have been under way.
+    // The client's last request may still have been in flight.
     const early = evidenceOf({ abandoned }, [opened, aged(3, 2_000_000), aged(0, 3_000_000)]);
     expect(checkSilence(early, 10_000_000, 0)).toEqual([]);
   });

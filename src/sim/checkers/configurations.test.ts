@@ -22,7 +22,7 @@ const founded = commandOf({
 });
 
 describe('a configuration', () => {
-  it('names whom the state names', () => {
+  it('has the same members as the state', () => {
     const configuration = configurationOf(2, [1, 2]);
     const right = commandOf({ slot: 2, configuration, members: membersOf(2, [1, 2]) });
     const wrong = commandOf({ slot: 2, configuration, members: membersOf(2, [1, 3]) });
@@ -43,7 +43,7 @@ describe('a configuration', () => {
     expect(checkConfigurations(evidenceOf({}, [founded, change]))).toHaveLength(1);
   });
 
-  it('is none where one server serves alone', () => {
+  it('is not required of a standalone server', () => {
     expect(checkConfigurations(evidenceOf({}, [commandOf({})]))).toEqual([]);
   });
 });

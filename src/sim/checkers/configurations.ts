@@ -1,11 +1,9 @@
 import type { Evidence } from '../evidence.ts';
 
 /**
- * Who votes in the consensus and who belongs to the ensemble by its state are the same at every
- * slot: a stop-sign brings what its own command makes of the membership, and the membership changes
- * by stop-signs only. Where they part, somebody votes whom no client can see or remove.
- *
- * Reconfiguration is a command of the log like any other.
+ * The Paxos configuration and the state machine's membership agree at every slot. A stop-sign
+ * carries the configuration that its command produces, and only stop-signs change the membership.
+ * Otherwise a server could vote that no client can see or remove.
  */
 export function checkConfigurations({ log }: Evidence): string[] {
   const breaches: string[] = [];

@@ -13,7 +13,7 @@ function decide(log: DecidedLog, server: number, slot: number, atUs: number): vo
   log.decided(server, { slot, round: 1, replica: 1, kind: 0, body: new Uint8Array(0), hash }, atUs);
 }
 
-describe('replicas in the end', () => {
+describe('replicas at the end of a run', () => {
   const standings = [1, 2, 3].map((id) => ({ id, isExcused: id === 3 }));
   const members = new Set([1, 2, 3]);
 
@@ -26,7 +26,7 @@ describe('replicas in the end', () => {
     expect(checkConvergence(log, members, standings, 20)).toEqual([]);
   });
 
-  it('may lack anything if they have left', () => {
+  it('may lag if they were removed', () => {
     expect(checkConvergence(logOf([10]), new Set([1]), standings, 20)).toEqual([]);
   });
 });

@@ -3,15 +3,14 @@ import type { DecidedLog } from '../decided.ts';
 /** A server at the end of a run. */
 export interface Bootstrap {
   readonly id: number;
-  /** Its disk has lied or is gone, and it may have nothing to show. */
+  /** Its disk is corrupt or lost, so it may lag. */
   readonly isExcused: boolean;
-  /** It gets everything, member or not. */
+  /** It must catch up even if it is not a member. */
   readonly follows?: boolean;
 }
 
 /**
- * Everybody gets everything: once nothing is wrong any more, each member has applied what had been
- * decided by `untilUs`. A replica that stays behind for ever is safe and useless.
+ * After the faults have ended, every member has applied all that was decided by `untilUs`.
  *
  * Source: validity of total order broadcast (Cachin, Guerraoui and Rodrigues 2011, section 6.1): if
  * one correct process delivers a message, every correct process eventually does.

@@ -4,12 +4,12 @@ import { describe, type Evidence } from '../evidence.ts';
 import type { Call } from '../history.ts';
 
 /**
- * An ephemeral znode is there until its session is closed or somebody deletes it, and not a zxid
- * longer or shorter (ZooKeeper programmer's guide, "Ephemeral Nodes").
+ * An ephemeral znode exists exactly until its session closes or a client deletes it (ZooKeeper
+ * programmer's guide, "Ephemeral Nodes").
  */
 export function checkEphemerals({ history, log }: Evidence): string[] {
   const closedAt = new Map<bigint, number>();
-  /** For each path the zxids at which it was deleted otherwise than with its session. */
+  /** For each path, the zxids of explicit deletions. */
   const deletedAt = new Map<string, number[]>();
   for (const { session, outcome } of log) {
     if (outcome.closedSession) closedAt.set(session, outcome.zxid);

@@ -9,7 +9,7 @@ import type { ModelOutcome } from '../../state/testing/model-parts.ts';
 import type { AppliedCommand, Evidence } from '../evidence.ts';
 import { type Call, History, type Watch } from '../history.ts';
 
-/** Histories by hand: what a test does not say is as usual. */
+/** Builders for the checkers' tests, with defaults for what a test omits. */
 export const STAT: Stat = {
   czxid: 1,
   mzxid: 1,

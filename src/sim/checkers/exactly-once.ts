@@ -5,10 +5,10 @@ import { textOf } from '../commands.ts';
 import { callKey, type Evidence } from '../evidence.ts';
 
 /**
- * A write takes effect once if it was answered, and at most once if it was not, whoever sent it
- * again: no request is applied in two places of the log, or lacks the one before it there;
- * no value, each written by one request, is seen with two zxids; no version of a znode is given to
- * two writers.
+ * A write takes effect once if it was answered, and at most once otherwise:
+ * - no request is applied twice, or without its predecessor in the session;
+ * - no unique value is seen with two zxids;
+ * - no version of a znode is given to two writers.
  */
 export function checkExactlyOnce({ history, log }: Evidence): string[] {
   const breaches: string[] = [];
@@ -30,7 +30,7 @@ export function checkExactlyOnce({ history, log }: Evidence): string[] {
     if (call.opcode === Op.getData) {
       const { data, stat } = call.reply as RecordOf<'GetDataResponse'>;
       const text = textOf(data) ?? '';
-      // Values of a counter and empty ones are written by many.
+      // Counter values and empty values are not unique.
       if (!text.includes('-')) continue;
       const value = `${path} ${text}`;
       const before = zxids.get(value);

@@ -2,16 +2,16 @@ import { CommandKind } from '../../state/command.ts';
 import { Verdict } from '../../state/outcome.ts';
 import type { Evidence } from '../evidence.ts';
 
-/** Clocks that count a twentieth too fast on one side and too slow on the other. */
+/** One clock may be 5 % fast, and the other 5 % slow. */
 const DRIFT = 0.1;
 
 /**
- * No session is expired while its client keeps it alive: a server that answers a request has heard
- * of the client after it was sent, and must wait for the time-out from then on (programmer's
- * guide, "ZooKeeper Sessions"; sessions also get a grace period after a leader change).
+ * No session expires while its client keeps it alive. A server that answers a request has seen the
+ * client after the request was sent, so the timeout runs from then (programmer's guide, "ZooKeeper
+ * Sessions").
  *
- * What counts is that there was such a silence, not that it lasted to the end: a closing that was
- * proposed rightly is under way while the disk is slow, and requests that come then are answered.
+ * The silence need not last until the session closes. A correct expiry may wait for a slow disk,
+ * and requests are answered meanwhile.
  */
 export function checkExpiry({ history, log }: Evidence): string[] {
   const heard = new Map<bigint, number[]>();
@@ -37,7 +37,7 @@ export function checkExpiry({ history, log }: Evidence): string[] {
   });
 }
 
-/** Between the two times, given when somebody was heard of. */
+/** The longest gap between the client's signs of life, within the given interval. */
 function longestSilence(fromUs: number, heardUs: readonly number[], toUs: number): number {
   const between = heardUs.filter((us) => us > fromUs && us < toUs).sort((a, b) => a - b);
   let last = fromUs;

@@ -1,10 +1,8 @@
 import type { Evidence } from '../evidence.ts';
 
 /**
- * Once all servers run a version that can do more, the log says so: an upgrade ends by itself. That
- * it is not said too early is seen where it matters: a server that can't follow ends with an error.
- *
- * Source: the compatibility of versions, state/README.md.
+ * Once all servers run a newer version, the feature level rises without a command. A level that
+ * rises too early is detected elsewhere: a server that does not support it exits with an error.
  */
 export function checkLevels({ log }: Evidence, runningLevels: readonly number[]): string[] {
   if (runningLevels.length === 0) return [];

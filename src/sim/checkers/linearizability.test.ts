@@ -14,7 +14,7 @@ const REGISTER: SequentialObject<number, ReadOrWrite> = {
   key: String,
 };
 
-/** `write 1` from 0 to 10 as ['write', 1, 0, 10]; without an end nobody was told. */
+/** ['write', 1, 0, 10] is `write 1` from time 0 to 10. Without an end, it was not answered. */
 function history(
   ...lines: readonly (readonly ['read' | 'write', number, number, number?])[]
 ): Operation<ReadOrWrite>[] {
@@ -68,7 +68,7 @@ describe('histories with known answers', () => {
     expect(isLinearizable(REGISTER, operations)).toBe('not linearizable');
   });
 
-  it('gives up on what would take for ever, and says so', () => {
+  it('reports an unknown result when the search takes too long', () => {
     const writes = Array.from({ length: 24 }, (_, i) => ['write', i + 1, 0, 99] as const);
     expect(isLinearizable(REGISTER, history(...writes, ['read', 99, 100, 101]))).toBe('unknown');
   });
@@ -128,7 +128,7 @@ describe('znodes as registers', () => {
       reply: { data: utf8Encode(value), stat: { ...STAT, version } },
     });
 
-  it('pass when one znode alone could have answered like that', () => {
+  it('pass when a sequential register gives the same replies', () => {
     const calls = [created, write(1, 10), read('v-1', 1, 20)];
     expect(checkRegisters(evidenceOf({ calls }), true)).toEqual([]);
   });
@@ -159,7 +159,7 @@ describe('znodes as registers', () => {
     },
   );
 
-  it('are left alone where more calls are under way at once than a search can order', () => {
+  it('are skipped when too many calls are concurrent', () => {
     const skipped = write(2, 10);
     const reply = { stat: { ...STAT, version: 7 } };
     const waiting = Array.from({ length: 12 }, () => callOf({ invokedUs: 5, endedUs: 50, reply }));
@@ -168,7 +168,7 @@ describe('znodes as registers', () => {
     expect(checkRegisters(evidenceOf({ calls: calls.slice(0, 3) }), false)).toHaveLength(1);
   });
 
-  it('let a conditional write fail only when the version is another', () => {
+  it('let a conditional write fail only when the version differs', () => {
     const refused = callOf({
       request: { path: '/r/0', data: utf8Encode('b'), version: 0 },
       invokedUs: 10,

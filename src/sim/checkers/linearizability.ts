@@ -1,4 +1,4 @@
-/** A sequential object: `apply` gives the next state, or undefined if it could not answer so. */
+/** A sequential specification. `apply` returns the next state, or undefined for a wrong reply. */
 export interface SequentialObject<S, O> {
   readonly initial: S;
   apply(state: S, operation: O): S | undefined;
@@ -9,7 +9,7 @@ export interface SequentialObject<S, O> {
 export interface Operation<O> {
   readonly operation: O;
   readonly invokedUs: number;
-  /** Infinity: nobody was told, it may have taken place at any time since, or never. */
+  /** Infinity if it was not answered: it may take effect at any later time, or never. */
   readonly endedUs: number;
 }
 
@@ -18,13 +18,12 @@ export type Answer = 'linearizable' | 'not linearizable' | 'unknown';
 const STEPS_MAX = 1_000_000;
 
 /**
- * Is there an order of the operations that agrees with real time and that one object, working
- * alone, could have answered like that? A search: it takes next any operation that was called
- * before all that are left had ended, and goes back when none fits.
+ * Searches for an order of the operations that agrees with real time and with the sequential
+ * specification. It takes any operation that was called before all remaining ones ended, and
+ * backtracks when none fits. If the search takes too long, the result is unknown, not a pass.
  *
- * Source: Wing and Gong, "Testing and verifying concurrent objects", JPDC 1993; that no
- * configuration (set of operations taken, state) is searched twice is Lowe's, "Testing for
- * linearizability", 2017. What takes too long is unknown, and must not pass for an answer.
+ * Source: Wing and Gong, "Testing and verifying concurrent objects", JPDC 1993. Caching the visited
+ * (operations taken, state) pairs is from Lowe, "Testing for linearizability", 2017.
  */
 export function isLinearizable<S, O>(
   object: SequentialObject<S, O>,

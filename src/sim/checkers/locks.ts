@@ -2,12 +2,10 @@ import type { Evidence } from '../evidence.ts';
 import type { Hold } from '../history.ts';
 
 /**
- * Among clients that trust their session one at most holds the lock: from the first time that it
- * says so until the last, nobody else does.
+ * At most one client that trusts its session holds the lock: the holders' intervals do not overlap.
  *
- * Source: the lock recipe (Hunt et al., ATC 2010, section 2.4), with what Kleppmann ("How to do
- * distributed locking", 2016) says about clients that stop: they say nothing meanwhile, and look at
- * their clock when they wake up.
+ * Source: the lock recipe (Hunt et al., ATC 2010, section 2.4). A paused client records nothing,
+ * and checks its clock when it resumes (Kleppmann, "How to do distributed locking", 2016).
  */
 export function checkLocks({ history }: Evidence): string[] {
   const breaches: string[] = [];

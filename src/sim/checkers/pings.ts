@@ -2,15 +2,13 @@ import { CommandKind } from '../../state/command.ts';
 import { Verdict } from '../../state/outcome.ts';
 import type { Evidence } from '../evidence.ts';
 
-/** A server that hears of no leader goes on answering for this part of a session's time-out. */
+/** A server without a leader keeps answering for this share of the session timeout. */
 const ANSWERED_SHARE = 1 / 4;
 
 /**
- * No zombie sessions: once the closing of a session has been decided, no server goes on answering
- * its pings, or its client would trust it for ever. A server that is cut off may, for a quarter of
- * the time-out (see `replica/sessions/freshness.ts`), and one that lags for `lagUs`.
- *
- * Otherwise a client could trust a session that has expired elsewhere.
+ * Once a session's close is decided, servers stop answering its pings. Otherwise its client would
+ * keep trusting it. A partitioned server may answer for a quarter of the timeout (see
+ * `replica/sessions/freshness.ts`), and a lagging one for `lagUs`.
  */
 export function checkPings(evidence: Evidence, lagUs: number): string[] {
   const closedUs = new Map<bigint, number>();

@@ -4,8 +4,8 @@ import type { Call } from '../history.ts';
 import { isWrite } from './session-order.ts';
 
 /**
- * What a server without space refuses never gets to the log: the zxid in its reply is that of the
- * last write which the server knows of, and it may lag (seed 305 of 2026-11-25).
+ * A write that is rejected for lack of disk space is not in the log. Its reply carries the last
+ * zxid that the server knows, which may be stale.
  */
 function tookPlace(call: Call): boolean {
   return isWrite(call) && call.zxid > 0 && call.err !== Err.systemError;
@@ -33,10 +33,9 @@ export function checkRealTime({ history }: Evidence): string[] {
 }
 
 /**
- * Behind a sync a client sees every write that had been answered, to anybody, before it was called.
+ * After a sync, a client sees every write that was answered before the sync was called.
  *
- * Source: ZooKeeper's guarantee that sync and read see what happened before (Hunt et al.,
- * ATC 2010, section 2.3).
+ * Source: Hunt et al., ATC 2010, section 2.3.
  */
 export function checkSync({ history }: Evidence): string[] {
   const calls = history.answered;

@@ -18,16 +18,16 @@ export const REGISTER: SequentialObject<Register, Call> = {
 const CALLS_MAX = 150;
 const UNKNOWN_MAX = 5;
 /**
- * Of so many calls under way at one time the search may try every order: clients that do not wait,
- * in a time without a leader, are for the checkers that go by zxid.
+ * The search is exponential in the number of concurrent calls. Histories with more are left to the
+ * checkers that use zxids.
  */
 const AT_ONCE_MAX = 12;
 const WRITES: readonly number[] = [Op.create2, Op.setData, Op.delete];
 
 /**
- * A second opinion on small runs, from a checker that knows nothing of zxids: the writes of each
- * znode are linearizable (see `linearizability.ts`). Reads are not, unless `readsToo`: a server may
- * lag (Hunt et al., ATC 2010, section 2.3). Znodes that multis or sessions change are left out.
+ * Checks, in small runs and without zxids, that the writes of each znode are linearizable (see
+ * `linearizability.ts`). Reads are included only with `readsToo`, because a server may lag (Hunt et
+ * al., ATC 2010, section 2.3). Znodes that multis or session expiry change are skipped.
  */
 export function checkRegisters({ history }: Evidence, readsToo: boolean): string[] {
   const calls = new Map<string, Call[]>();
@@ -39,7 +39,7 @@ export function checkRegisters({ history }: Evidence, readsToo: boolean): string
     if (!WRITES.includes(call.opcode) && !(isRead && readsToo)) continue;
     const { path } = call.request as { readonly path: string };
     if (!/^\/r\/[^/]*$/.test(path)) continue;
-    // A read without an answer says nothing; no space is no answer, and nor is a missing parent.
+    // Skip unanswered reads, and writes rejected for lack of disk space or of a parent.
     const isUnheard = isRead && call.outcome !== 'answered';
     const isOrphan = call.opcode === Op.create2 && call.err === Err.noNode;
     if (isUnheard || isOrphan || call.err === Err.systemError) continue;

@@ -9,7 +9,7 @@ import type { Model } from '../../state/testing/model.ts';
 import { callKey, describe, type Evidence } from '../evidence.ts';
 import type { Call, History } from '../history.ts';
 
-/** For what replies should have been. */
+/** Encodes the expected replies. */
 const writer = new Writer();
 const READS: readonly number[] = [Op.exists, Op.getData, Op.getChildren2];
 /** Writes that were refused before they could become commands: a full disk. */
@@ -28,7 +28,7 @@ export function checkWriteReplies({ history, log }: Evidence): string[] {
   const logged = new Set<string>();
   for (const command of log) {
     if (command.kind !== CommandKind.write && command.kind !== CommandKind.reject) continue;
-    // What a new leader was sent again, or what came from a connection left behind, has no reply.
+    // A duplicate, or a command from a session's earlier connection, gets no reply.
     if (command.outcome.verdict !== Verdict.applied) continue;
     const key = callKey({ session: command.session, xid: command.cxid });
     logged.add(key);
@@ -80,7 +80,7 @@ export class ReadReplies {
     this.reads.delete(model.zxid);
   }
 
-  /** What was read in a state that never was. */
+  /** Adds the reads whose zxid the log never had. */
   finish(): string[] {
     const rest = [...this.reads.values()].flat();
     const unknown = rest.map((call) => `${describe(call)} shows a state that never was`);

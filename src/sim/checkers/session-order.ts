@@ -18,9 +18,8 @@ export function isWrite(call: Call): boolean {
 }
 
 /**
- * The writes of a session take effect in the order in which it called them (FIFO client order; Hunt
- * et al., ATC 2010, section 2.3). Refused ones, which have no zxid of their own, are left out by
- * the caller's log: two writes never share one.
+ * The writes of a session take effect in the order of its calls (FIFO client order; Hunt et al.,
+ * ATC 2010, section 2.3). Rejected writes are skipped, because they have no zxid of their own.
  */
 export function checkSessionOrder({ history, log }: Evidence): string[] {
   const breaches: string[] = [];
@@ -43,9 +42,9 @@ export function checkSessionOrder({ history, log }: Evidence): string[] {
 }
 
 /**
- * What a session is told never goes back: replies, pings and events in the order in which they
- * came, over all its connections and servers (single system image). An event comes before
- * any reply that could show the change: no reply had its zxid or a higher one.
+ * The zxids that a session sees in replies, pings and events never decrease, across all its
+ * connections (single system image). A watch event arrives before any reply with its zxid or a
+ * later one.
  */
 export function checkZxids({ history }: Evidence): string[] {
   const breaches: string[] = [];

@@ -1,17 +1,17 @@
 import { CommandKind } from '../../state/command.ts';
 import type { Evidence } from '../evidence.ts';
 
-/** Behind it nothing of a client that is gone is under way any more. */
+/** After this time, no request of a dead client is still in flight. */
 const UNDER_WAY_US = 6_000_000;
-/** Replicas that report for each other give a session a quarter more. */
+/** Session reports between replicas can extend the timeout by a quarter. */
 const SLACK = 1.25;
-/** Sweeps, an election, a slow disk. */
+/** Allows for the expiry interval, an election and a slow disk. */
 const LATE_US = 2_000_000;
 
 /**
- * A session whose client is gone ends. Nobody takes it for one that has spoken again, whoever leads
- * next (under leaders that follow each other fast it would live for ever); and once
- * nothing is wrong any more, its time runs out. The last `quietUs` before the end were such.
+ * The session of a dead client expires. No leader resets its idle time, or frequent leader changes
+ * would keep it alive forever. It must be closed within the last `quietUs`, which are free of
+ * faults.
  */
 export function checkSilence({ history, log }: Evidence, endUs: number, quietUs: number): string[] {
   const breaches: string[] = [];
@@ -22,7 +22,7 @@ export function checkSilence({ history, log }: Evidence, endUs: number, quietUs:
     const { session, opening, outcome } = command;
     if (opening !== undefined) {
       timeoutsMs.set(session, opening.timeoutMs);
-      // Whoever attaches has spoken: its age before that says nothing any more.
+      // Attaching is activity, so the earlier age no longer applies.
       ages.delete(session);
     }
     if (outcome.closedSession) closed.add(session);

@@ -2,16 +2,17 @@ import { Event } from '../../protocol/constants.ts';
 import type { Evidence } from '../evidence.ts';
 import type { Fired, Watch } from '../history.ts';
 
-/** Events that happen to a path, as one watching it would be told. */
+/** A change of a path, as the event that a watcher would get. */
 interface Happening extends Fired {
   readonly zxid: number;
 }
 
 /**
- * Watches are ordered and complete: each tells the first change behind the zxid it was set at (a
- * lasting one: all changes), no other, and in order, up to what its client has seen.
+ * Watches are ordered and complete. A one-shot watch reports the first change after the zxid at
+ * which it was set, and a persistent watch reports all changes in order, up to what its client has
+ * seen.
  *
- * Source: the watch guarantees of the ZooKeeper programmer's guide, and protocol 9.2 to 9.7.
+ * Source: the watch guarantees in the ZooKeeper programmer's guide.
  */
 export function checkWatches({ history, log }: Evidence): string[] {
   const happenings = log.flatMap(({ outcome }) =>
@@ -56,7 +57,7 @@ function compareFirst(watch: Watch, due: readonly Happening[]): string | null {
   if (fired === undefined) {
     return first === undefined ? null : `never told of zxid ${first.zxid}`;
   }
-  // What setWatches tells is about the state that it finds, however many changes led there.
+  // An event from setWatches reflects the current state, however many changes led to it.
   if (fired.zxid < 0) return null;
   if (first === undefined) return `told of zxid ${fired.zxid}, where nothing happened`;
   const isSame = first.zxid === fired.zxid && first.type === fired.type;

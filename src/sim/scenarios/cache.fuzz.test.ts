@@ -36,7 +36,7 @@ describe('a cache on a real server, whatever happens to connections and sessions
     await scene.end();
   });
 
-  /** Cuts the connection, or keeps it away during changes, some of which the session outlives. */
+  /** Closes the connection, or blocks it during changes. Sometimes the session expires. */
   async function harm(prng: Prng, zk: Client, change: () => Promise<void>): Promise<void> {
     if (prng.chance(0.4)) return;
     if (prng.chance(0.4)) {
@@ -51,7 +51,7 @@ describe('a cache on a real server, whatever happens to connections and sessions
     proxy.accept();
   }
 
-  it.each(SEEDS)('ends up with the truth, and tells nothing else (seed %i)', async (seed) => {
+  it.each(SEEDS)('converges, and reports only states that existed (seed %i)', async (seed) => {
     const prng = new Prng(seed);
     const root = `/r${seed}`;
     const written: Written = new Set();
@@ -62,13 +62,13 @@ describe('a cache on a real server, whatever happens to connections and sessions
       const cache = await new Cache(zk, root, { as: 'string', reach }).start();
       return { reach, witness: new Witness(cache, reach, written, nextTurn) };
     });
-    // Some begin in the middle of changes.
+    // Some caches start while changes are in flight.
     await change();
     const followers = await Promise.all(opened);
     for (let i = 0; i < 12; i++) await Promise.all([change(), harm(prng, zk, change)]);
     for (const { reach, witness } of followers) {
       const wanted = summaryOf(await truth(writers[0] as Client, root, reach));
-      // The time limit of the test says when that is too late.
+      // The test's timeout bounds this loop.
       while (`${summaryOf(witness.taken)}` !== `${wanted}`) await nextTurn();
       expect(summaryOf(witness.cache)).toEqual(wanted);
       expect(summaryOf(witness.heard)).toEqual(wanted);
@@ -80,7 +80,7 @@ describe('a cache on a real server, whatever happens to connections and sessions
 });
 
 describe('a cache on a simulated ensemble', () => {
-  /** What goes wrong for a while; the result ends it. */
+  /** Begins a random fault. The result ends it. */
   function harm({ cluster, network, processes }: SimulatedEnsemble, prng: Prng): () => void {
     const server = prng.pick(cluster.servers);
     const kind = prng.below(5);
@@ -96,7 +96,7 @@ describe('a cache on a simulated ensemble', () => {
       return () => network.links.heal();
     }
     if (kind === 2) {
-      // It lags behind the others, and clients that come to it see old states.
+      // This server lags, so clients that move to it see stale data.
       network.links.split(
         [server.name],
         cluster.servers.map(({ name }) => name),
@@ -113,7 +113,7 @@ describe('a cache on a simulated ensemble', () => {
   }
 
   it.each(SEEDS.flatMap((seed) => [seed * 2, seed * 2 + 1]))(
-    'ends up with the truth, and tells nothing else (seed %i)',
+    'converges, and reports only states that existed (seed %i)',
     async (seed) => {
       const ensemble = new SimulatedEnsemble(seed);
       const prng = ensemble.world.prng.fork();

@@ -7,7 +7,7 @@ const TICK_MS = 2_000;
 const LOOK_US = 50_000;
 
 it.each([0, 500, 1_000, 1_500])(
-  'a session that falls silent ends within a tick of its time-out; begun %d ms later',
+  'an idle session expires within a tick of its timeout (opened %d ms later)',
   async (laterMs) => {
     const bench = new Bench(1, [`tickTime=${TICK_MS}`]);
     const { world, cluster, network } = bench;

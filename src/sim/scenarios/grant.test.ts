@@ -19,7 +19,7 @@ beforeEach(() => {
 
 describe('a release', () => {
   it.each(['systemError', 'throttledOp'] as const)(
-    'that the server refuses for the time being is repeated: %s',
+    'is retried after a temporary rejection: %s',
     async (code) => {
       const lock = await ensemble.until(new Mutex(zk, '/lock').acquire());
       vi.spyOn(zk, 'delete').mockRejectedValueOnce(refusal(Err[code]));
@@ -37,7 +37,7 @@ describe('a release', () => {
     expect(await ensemble.until(zk.getChildren('/lock'))).toEqual([]);
   });
 
-  it('that is refused ends with the client', async () => {
+  it('that is rejected stops retrying when the client closes', async () => {
     const lock = await ensemble.until(new Mutex(zk, '/lock').acquire());
     vi.spyOn(zk, 'delete').mockRejectedValueOnce(refusal(Err.systemError));
     const releasing = lock.release();
@@ -46,7 +46,7 @@ describe('a release', () => {
   });
 });
 
-it('the end of a job that the server refuses for the time being is repeated', async () => {
+it('completing a job is retried after a temporary rejection', async () => {
   const queue = new Queue(zk, '/queue', json<string>());
   await ensemble.until(queue.put('x'));
   const job = await ensemble.until(queue.take());

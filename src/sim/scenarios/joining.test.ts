@@ -18,7 +18,7 @@ const WRITES = 300;
 const PATIENCE_MS = 20_000;
 const TAKES_OVER = 'o1 logs info: restarting the replica from the received snapshot';
 
-/** Three voters whose logs no longer reach back, and observers that are yet to join. */
+/** Three voters with trimmed logs, and observers that have not joined yet. */
 class Scene {
   readonly world: World;
   readonly cluster: Cluster;
@@ -55,7 +55,7 @@ class Scene {
     for (const observer of this.cluster.joined) observer.wipe();
     await this.until(() => this.cluster.hasFormed);
     await this.write(WRITES);
-    // What a member tells of slot 1 it has read at its start.
+    // A member reads slot 1 at startup, and passes that copy to joining observers.
     for (const server of this.cluster.servers) {
       server.kill();
       server.start();
@@ -112,14 +112,14 @@ const scene = new Scene({ joined: 1, gossip: false });
 
 beforeAll(() => scene.begin());
 
-describe('an observer that joins when the log no longer reaches back', () => {
+describe('an observer that joins after the log was trimmed', () => {
   it('begins with a snapshot', async () => {
     scene.observer.start();
     await scene.until(() => scene.hasJoined);
     expect(scene.said.some((line) => line.includes(TAKES_OVER))).toBe(true);
   });
 
-  it('comes back from that', async () => {
+  it('restarts from that snapshot', async () => {
     scene.observer.kill();
     await scene.write(1);
     scene.observer.start();
@@ -127,10 +127,10 @@ describe('an observer that joins when the log no longer reaches back', () => {
     expect(scene.cluster.failures).toEqual([]);
   });
 
-  /** From before it has asked anybody until long after it serves. */
+  /** Kill times from before its first request until long after it serves. */
   const moments = Array.from({ length: 40 }, (_, i) => 100 + i * 150);
 
-  it('does so wherever it was killed before', async () => {
+  it('recovers from a kill at any moment of joining', async () => {
     const { observer, cluster, world } = scene;
     for (const momentUs of moments) {
       observer.wipe();
@@ -145,7 +145,7 @@ describe('an observer that joins when the log no longer reaches back', () => {
     expect(cluster.decided.breaches).toEqual([]);
   });
 
-  it('gets back from the others what its disk has lost', async () => {
+  it('repairs its corrupt log from its peers', async () => {
     const { observer, cluster } = scene;
     await scene.until(() => scene.hasJoined);
     await scene.write(20);
@@ -155,7 +155,7 @@ describe('an observer that joins when the log no longer reaches back', () => {
     const endOf = (path: string) => disk.contentOf(path).findLastIndex((byte) => byte > 0);
     const written = disk.paths().filter((path) => path.includes('/log/') && endOf(path) > 1_000);
     const [newest = ''] = written.sort().slice(-1);
-    // Its whole length is there: no crash makes that of a record.
+    // The record has its full length, so this cannot be a torn write.
     disk.flipBit(newest, 8 * (endOf(newest) - 200));
     observer.start();
     await scene.write(1);
@@ -165,14 +165,14 @@ describe('an observer that joins when the log no longer reaches back', () => {
   });
 });
 
-describe('observers that join where others have', () => {
-  it('take the snapshot from those, and nothing from the voters', async () => {
+describe('observers that join after other observers', () => {
+  it('fetch the snapshot from those, and not from the voters', async () => {
     const crowd = new Scene({ joined: 4, gossip: true });
     await crowd.begin();
     const [first, ...others] = crowd.cluster.joined as [SimServer, ...SimServer[]];
     first.start();
     await crowd.until(() => crowd.isCurrent(first));
-    // What members say of their progress is told every five seconds.
+    // Members gossip their progress every five seconds.
     await crowd.world.run(12_000_000);
     const before = crowd.said.length;
     for (const other of others) other.start();

@@ -17,7 +17,7 @@ import type { SimServer } from '../server.ts';
 
 const WHILE_US = 6_000_000;
 
-/** Three simulated servers, and who may change what they are. */
+/** Three simulated servers, and a client that may reconfigure them. */
 class Scene {
   readonly world: World = new World(1);
   readonly cluster: Cluster;
@@ -52,7 +52,7 @@ class Scene {
     this.cluster.start();
   }
 
-  /** What the third server is from now on; the result is the error. */
+  /** Changes the third server's role, and returns the error code. */
   async becomes(role: 'participant' | 'observer'): Promise<number | null> {
     let err: number | null = null;
     const joiningServers = `server.3=s3:2888:3888:${role};2181`;
@@ -71,7 +71,7 @@ class Scene {
 }
 
 it.each([false, true])(
-  'a vote that was lost is given back; its disk lost meanwhile: %s',
+  'a demoted voter can be promoted again (disk lost meanwhile: %s)',
   async (isLost) => {
     const scene = new Scene();
     const { world, cluster } = scene;
@@ -84,7 +84,7 @@ it.each([false, true])(
       await world.run(WHILE_US);
     }
     expect(await scene.becomes('participant')).toBe(Err.ok);
-    // Whoever is not the replica that has the vote is sent nothing.
+    // Peers send nothing to a replica whose identity is not the voter's.
     expect(scene.slots).toEqual([1, 2, 3].map(() => cluster.decided.lastSlot));
     const { lastSlot } = cluster.decided;
     expect(await scene.becomes('observer')).toBe(Err.ok);

@@ -33,10 +33,10 @@ class Scene {
   readonly victim: SimServer;
   /** One for each process, in start order. */
   readonly statuses: ServerStatus[] = [];
-  /** Directories that its processes hold, and how often they have let go of one. */
+  /** How often its processes have locked and unlocked a directory. */
   held = 0;
   released = 0;
-  /** Operations on its disk when it was last let go. */
+  /** The number of disk operations at the last unlock. */
   operationsThen = 0;
   private readonly network: NetworkWorld;
   private writesLeft = 0;
@@ -70,7 +70,7 @@ class Scene {
     this.actor = this.addActor('client', this.cluster.peers.slice(0, 2));
   }
 
-  /** The snapshot of one of the others is about to come. */
+  /** A scene in which the third server is about to receive a snapshot. */
   static async behind(prepare: (scene: Scene) => void = () => {}): Promise<Scene> {
     const scene = new Scene();
     scene.cluster.start();
@@ -78,7 +78,7 @@ class Scene {
     await scene.until(() => scene.cluster.hasFormed);
     prepare(scene);
     scene.network.links.split([VICTIM], ['s1', 's2']);
-    // Connections that are only silent would deliver all of it in the end.
+    // Wait until the silent connections close, or they would deliver the entries late.
     await scene.world.run(SILENT_MS * 1_000);
     await scene.write(WRITES);
     scene.network.links.heal();
@@ -94,13 +94,13 @@ class Scene {
     if (!isSo()) throw new Error(`it never came to be: ${isSo}`);
   }
 
-  /** So many writes at one of the others. */
+  /** Writes `count` times through another server. */
   async write(count: number): Promise<void> {
     this.beginWriting(count);
     await this.until(() => this.writesLeft === 0);
   }
 
-  /** They go on while the world runs. */
+  /** Starts writes that continue while the world runs. */
   beginWriting(count: number): void {
     this.writesLeft = count;
     const write = async (): Promise<void> => {
@@ -111,7 +111,7 @@ class Scene {
     void write();
   }
 
-  /** It has started again and has everything. */
+  /** Waits until the server has restarted and caught up. */
   async recovers(): Promise<void> {
     const { cluster, victim } = this;
     await this.write(3);
@@ -164,7 +164,7 @@ class Scene {
   }
 }
 
-/** When the next life begins, in the very run that each test repeats. */
+/** When the new instance starts, in the deterministic run that each test repeats. */
 let takesOverUs = 0;
 
 beforeAll(async () => {
@@ -173,32 +173,29 @@ beforeAll(async () => {
   takesOverUs = scene.world.nowUs;
 });
 
-describe('a server that gives way to the snapshot of another one', () => {
-  /** From before the first bytes come until the next life serves. */
+describe('a server that installs a snapshot from a peer', () => {
+  /** Times from before the first bytes arrive until the new instance serves. */
   const moments = [-9_000, -3_000, -2_400, -1_800, -1_500, -1_200, -600, -300, 0, 300, 1_500];
 
-  it.each(moments)(
-    'and is told to end %i µs from when that is there, ends in order',
-    async (us) => {
-      const scene = await Scene.behind();
-      const { world, victim } = scene;
-      const { disk } = victim;
-      await world.run(takesOverUs + us - world.nowUs);
-      const { process } = victim;
-      const toldUs = world.nowUs;
-      victim.shutDown();
-      await scene.until(() => victim.process !== process);
-      expect(world.nowUs - toldUs).toBeLessThan(2_000_000);
-      await world.run(50_000);
-      expect(scene.hasSaid('ends error=null')).toBe(true);
-      // Each directory is let go of once, and nobody touches it afterwards.
-      expect(scene.released).toBe(scene.held);
-      expect(disk.operations).toBe(scene.operationsThen);
-      await scene.recovers();
-    },
-  );
+  it.each(moments)('shuts down cleanly %i µs from the start of the new instance', async (us) => {
+    const scene = await Scene.behind();
+    const { world, victim } = scene;
+    const { disk } = victim;
+    await world.run(takesOverUs + us - world.nowUs);
+    const { process } = victim;
+    const toldUs = world.nowUs;
+    victim.shutDown();
+    await scene.until(() => victim.process !== process);
+    expect(world.nowUs - toldUs).toBeLessThan(2_000_000);
+    await world.run(50_000);
+    expect(scene.hasSaid('ends error=null')).toBe(true);
+    // Each directory is unlocked once, and not accessed afterwards.
+    expect(scene.released).toBe(scene.held);
+    expect(disk.operations).toBe(scene.operationsThen);
+    await scene.recovers();
+  });
 
-  it('and is told to end waits for no answer to its clients that only the next life could give', async () => {
+  it('shuts down without waiting for replies that only the next instance could give', async () => {
     const scene = await Scene.behind((early) => {
       const actor = early.addActor('own', early.cluster.peers.slice(2));
       const write = async (): Promise<void> => {
@@ -216,21 +213,24 @@ describe('a server that gives way to the snapshot of another one', () => {
     await scene.recovers();
   });
 
-  /** One of them leads, and is the first to be asked. */
-  it.each(['1', '2', '1 and 2'])('takes another when that of %s is damaged', async (ids) => {
-    const scene = await Scene.behind();
-    for (const { id, disk } of scene.cluster.servers) {
-      if (!ids.includes(`${id}`)) continue;
-      const newest = disk.paths().findLast((path) => path.endsWith('.qsnap')) as string;
-      disk.flipBit(newest, 8 * 1_000);
-    }
-    await scene.recovers();
-  });
+  /** One of them is the leader, which is asked first. */
+  it.each(['1', '2', '1 and 2'])(
+    'fetches another one when the snapshot of %s is corrupt',
+    async (ids) => {
+      const scene = await Scene.behind();
+      for (const { id, disk } of scene.cluster.servers) {
+        if (!ids.includes(`${id}`)) continue;
+        const newest = disk.paths().findLast((path) => path.endsWith('.qsnap')) as string;
+        disk.flipBit(newest, 8 * 1_000);
+      }
+      await scene.recovers();
+    },
+  );
 
-  it('waits for space when it lacks some to begin anew', async () => {
+  it('waits for disk space for its new log', async () => {
     const scene = await Scene.behind();
     const { process } = scene.victim;
-    // The snapshot fits; the files of the log that is to begin behind it do not.
+    // The snapshot fits on the disk, but the new log's files do not.
     scene.fail('ENOSPC', 'write', /qlog/);
     await scene.until(() => scene.hasSaid(NO_SPACE));
     await scene.world.run(3_000_000);
@@ -249,13 +249,13 @@ describe('a server that gives way to the snapshot of another one', () => {
   });
 });
 
-it('a server that is told to end does not wait for a disk that fails meanwhile, and says so', async () => {
+it('a shutdown does not wait for a disk that fails meanwhile, and reports the error', async () => {
   const scene = await Scene.behind();
   await scene.until(() => scene.hasSaid(TAKES_OVER));
   await scene.recovers();
   const { world, victim } = scene;
   const { process } = victim;
-  // One write is under way for long, and behind it there are more.
+  // One write is in flight for a long time, and more are queued after it.
   victim.speed.slowness = 100;
   scene.beginWriting(50);
   await world.run(20_000);

@@ -14,17 +14,17 @@ import { History } from '../history.ts';
 import { SimServer } from '../server.ts';
 
 const PATIENCE_US = 20_000_000;
-/** Several elections fit in. */
+/** Long enough for several elections. */
 const A_WHILE_US = 4_000_000;
 const SIZES = { retainBytes: 1_024, chunkBytes: 4_096 };
 
-/** Machines whose servers can be started for another part than they had. */
+/** Machines whose servers can be restarted with another id or other lines. */
 export class Scene {
   /** The feature level of servers started from now on. */
   level = 1;
   private readonly statuses = new Map<number, ServerStatus>();
   private readonly states = new Map<number, State>();
-  /** Who has led, in that order. */
+  /** The elected leaders, in order. */
   readonly leaders: number[] = [];
   readonly said: string[] = [];
   readonly world: World;
@@ -38,7 +38,7 @@ export class Scene {
     this.network = new NetworkWorld(this.world);
   }
 
-  /** With what its disk holds, whoever ran there before. */
+  /** Starts a server on the machine's current disk, and kills the one that ran there. */
   start(id: number, lines: readonly string[], machine: number = id): void {
     const before = this.servers.get(machine);
     before?.kill();
@@ -92,7 +92,7 @@ export class Scene {
     this.servers.get(id)?.kill();
   }
 
-  /** Its disk is lost, and a blank one takes its place in the ensemble. */
+  /** Wipes the server's disk, and replaces the member as `quoll replace` does. */
   async replace(id: number, lines: readonly string[], asked: number): Promise<void> {
     this.kill(id);
     this.servers.get(id)?.wipe();
@@ -111,7 +111,7 @@ export class Scene {
     if (giver !== undefined && taker !== undefined) taker.disk = giver.disk;
   }
 
-  /** Kills it, and flips a bit of its log, so many hundredths of the way to its end. */
+  /** Kills the server, and flips a bit at `percent` of its log. */
   damage(id: number, percent: number): void {
     this.kill(id);
     const disk = (this.servers.get(id) as SimServer).disk;
@@ -125,32 +125,32 @@ export class Scene {
     if (!isSo()) throw new Error(`timed out: ${isSo}\n${this.said.slice(-30).join('\n')}`);
   }
 
-  /** All of them have applied the same, and something. */
+  /** Waits until the servers have applied the same slot. */
   async follow(...ids: number[]): Promise<void> {
     const slots = () => new Set(ids.map((id) => this.reached.get(id)));
     await this.until(() => slots().size === 1 && !slots().has(undefined));
   }
 
-  /** It has written something by then. */
+  /** Starts a standalone server, and waits until it serves. */
   async serveAlone(id: number): Promise<void> {
     this.start(id, []);
     await this.until(() => this.servers.get(id)?.isServing === true);
   }
 
-  /** Who leads during a while that was not asked to lead before. */
+  /** Runs for a few seconds, and returns the leaders elected in that time. */
   async electedMeanwhile(): Promise<number[]> {
     const before = this.leaders.length;
     await this.world.run(A_WHILE_US);
     return this.leaders.slice(before);
   }
 
-  /** What the server says when it ends by itself. */
+  /** Waits until the server exits by itself, and returns its error message. */
   async endOf(id: number): Promise<string> {
     await this.until(() => this.ends.has(id));
     return String(this.ends.get(id));
   }
 
-  /** The error of a reconfig that the super user asks `id` for. */
+  /** Sends a reconfig to server `id`, and returns the error code. */
   async reconfig(
     id: number,
     joining: string,

@@ -19,7 +19,7 @@ function open<V>(count: number): Promise<SharedMap<V>[]> {
   return Promise.all(clients.slice(0, count).map((zk) => new SharedMap<V>(zk, path).start()));
 }
 
-/** Until the map shows what it should; the time limit of the test says when that is too late. */
+/** Waits until the map has the expected value. The test's timeout bounds the wait. */
 function shows<V>(map: SharedMap<V>, key: string, value: V | undefined): Promise<void> {
   return new Promise((resolve) => {
     const look = (): void => {
@@ -86,7 +86,7 @@ describe('a shared map', () => {
     for (const map of maps) await shows(map, 'n', 100);
   });
 
-  it('keeps to the version that was read: a value that was made anew is another', async () => {
+  it('does not mistake a recreated value for the version that it read', async () => {
     const [map] = (await open<string>(1)) as [SharedMap<string>];
     const [zk] = clients as [Client];
     await map.set('k', 'old');
@@ -108,7 +108,7 @@ describe('a shared map', () => {
     expect([rounds, seen, map.get('k')]).toEqual([1, ['old', 'new'], 'newer']);
   });
 
-  it('waits no longer than it may for a write that it can not show', async () => {
+  it('times out on a write that it cannot read back', async () => {
     const [map] = (await open<number>(1)) as [SharedMap<number>];
     await map.set('k', 1);
     const [zk] = clients as [Client];
@@ -119,7 +119,7 @@ describe('a shared map', () => {
       setImmediate(() => controller.abort('enough'));
       return stat;
     });
-    // As when the connection breaks behind the answer, and no server can be reached.
+    // Simulates a connection that closes after the reply, with no server reachable.
     const reads = vi.spyOn(zk, 'getData').mockImplementation(() => new Promise(() => {}));
     const writing = map.set('k', 2, { signal: controller.signal });
     await expect(writing).rejects.toBe('enough');
@@ -127,7 +127,7 @@ describe('a shared map', () => {
     writes.mockRestore();
   });
 
-  it('leaves out what is no value, and says so', async () => {
+  it('skips and reports znodes that are not valid values', async () => {
     const [zk] = clients as [Client];
     await zk.createRecursive('/maps/bad/a', '{"n": 1}');
     await zk.create('/maps/bad/b', '{');
@@ -141,7 +141,7 @@ describe('a shared map', () => {
   });
 });
 
-describe('a write that takes long, and is not shown for long, ends in time', () => {
+describe('a slow write that is also slow to appear ends within its timeout', () => {
   const any = {
     '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
   };

@@ -4,14 +4,14 @@ import { Err } from '../../protocol/constants.ts';
 import type { SimServer } from '../server.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
 
-/** What it writes from now on fails, a while later. */
+/** Makes the server's next writes fail, after a delay. */
 function breakDisk(server: SimServer): void {
   server.speed.slowness = 1_000;
   server.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null);
 }
 
-describe('a server that is told to end while its disk fails', () => {
-  it('ends with the error as soon as it knows, and waits no longer', async () => {
+describe('a server that shuts down while its disk fails', () => {
+  it('exits with the error immediately', async () => {
     const bench = new Bench(1);
     const { world, cluster } = bench;
     const [server] = cluster.servers as [SimServer];
@@ -25,7 +25,7 @@ describe('a server that is told to end while its disk fails', () => {
     expect(cluster.failures.map(({ error }) => error)).toEqual([expect.any(DiskError)]);
   });
 
-  it('says so, too, when its disk fails only as the files are closed', async () => {
+  it('also reports a failure while it closes its files', async () => {
     const { world, cluster } = new Bench(1);
     const [server] = cluster.servers as [SimServer];
     await world.run(FORMED_US);
@@ -35,7 +35,7 @@ describe('a server that is told to end while its disk fails', () => {
     expect(cluster.failures.map(({ error }) => error)).toEqual([expect.any(DiskError)]);
   });
 
-  it('lets the others go, and they elect another leader', async () => {
+  it('disconnects from its peers, which elect another leader', async () => {
     for (const victim of [0, 1, 2]) {
       const bench = new Bench(3);
       const { world, cluster } = bench;
@@ -44,7 +44,7 @@ describe('a server that is told to end while its disk fails', () => {
       await world.run(FORMED_US);
       breakDisk(server);
       let isDone = false;
-      // The two others have the first one, and it counts; a leader would propose no second one.
+      // The two followers decide the first write. A leader would not propose a second one.
       void actor.create('/a');
       await world.run(20_000);
       server.shutDown();

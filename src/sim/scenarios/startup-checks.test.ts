@@ -8,14 +8,14 @@ import { Scene } from './scene.test-helper.ts';
 const OTHER_VOTERS = 'logs warn: the server lines differ from the current voters';
 const NO_LEADER = 'logs warn: no leader for 10 seconds; check the unreachable voters';
 
-/** What a file says that names these servers. */
+/** The server lines for these ids. */
 function linesOf(...ids: number[]): string[] {
   const servers = ids.map((id) => `server.${id}=${serverLine(id, 'participant')}`);
   return ['standaloneEnabled=false', 'reconfigEnabled=true', 'gossip.enabled=false', ...servers];
 }
 
-describe('servers that their ensemble does not know as voters', () => {
-  it('elect nobody when the one that was alone is gone, whatever their files say', async () => {
+describe('servers that are not voters in the log', () => {
+  it('elect no leader when the sole voter is down, whatever their files say', async () => {
     const scene = new Scene();
     await scene.serveAlone(1);
     scene.start(1, linesOf(1));
@@ -32,7 +32,7 @@ describe('servers that their ensemble does not know as voters', () => {
     await scene.follow(1, 2, 3);
   });
 
-  it('find those that are, also where their files name nobody who still votes', async () => {
+  it('find the voters, even if their files list none of the current ones', async () => {
     const scene = new Scene();
     scene.start(1, linesOf(1));
     await scene.follow(1);
@@ -47,11 +47,11 @@ describe('servers that their ensemble does not know as voters', () => {
   });
 });
 
-describe('a server that was alone, and whose file still names nobody else', () => {
+describe('a former sole voter whose file still lists no other server', () => {
   it.each([
     ['all', 21],
     ['a part', 60],
-  ])('gets back from those who were added %s of what it had', async (_, percent) => {
+  ])('recovers %s of its data from the added voters', async (_, percent) => {
     const scene = new Scene();
     await scene.serveAlone(1);
     scene.start(1, linesOf(1));
@@ -71,7 +71,7 @@ describe('a server that was alone, and whose file still names nobody else', () =
   });
 });
 
-it('a server that was replaced, and runs on, hears that it is no member any more', async () => {
+it('a replaced server that keeps running learns that it is no longer a member', async () => {
   const scene = new Scene();
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
   const leader = (await scene.electedMeanwhile()).at(-1) as number;
@@ -84,9 +84,9 @@ it('a server that was replaced, and runs on, hears that it is no member any more
   await scene.until(() => scene.said.some(isTold));
 });
 
-// It is a race: the other one may hear of the replacement before it is asked for its vote.
+// This is a race: the peer may learn of the replacement before it is asked for its vote.
 it.each([3, 4, 5])(
-  'a server that was replaced, and runs on, is not elected by one that has not heard of it (seed %i)',
+  'a replaced server that keeps running is not elected by a peer that missed the replacement (seed %i)',
   async (seed) => {
     const scene = new Scene(seed);
     for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
@@ -124,7 +124,7 @@ it.each([
   await scene.follow(1, 2, 3, ...away);
 });
 
-it('who was told of a configuration that its log does not reach yet may not lead', () => {
+it('a server must not lead until its log reaches the configuration that it knows', () => {
   const isIncompleteWith = (number: number | null, id: number): boolean => {
     const state = { membership: number === null ? null : { number } };
     const hardState = { configuration: { id } };
@@ -133,11 +133,11 @@ it('who was told of a configuration that its log does not reach yet may not lead
   };
   expect(isIncompleteWith(2, 3)).toBe(true);
   expect(isIncompleteWith(3, 3)).toBe(false);
-  // The first one has no stop-sign, and a log that began alone names it late.
+  // The first configuration has no stop-sign, and a standalone log records it late.
   expect(isIncompleteWith(null, 1)).toBe(false);
 });
 
-it('a server says that its files give nobody a vote', async () => {
+it('a server reports that its file lists no voter', async () => {
   const scene = new Scene();
   const hasSaidIt = (): boolean => scene.said.some((line) => line.includes(OTHER_VOTERS));
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
@@ -147,7 +147,7 @@ it('a server says that its files give nobody a vote', async () => {
   await scene.until(hasSaidIt);
 });
 
-it('a server that is without a leader for long says so, and not while one is elected', async () => {
+it('a server warns after a long time without a leader, but not during an election', async () => {
   const scene = new Scene();
   const hasSaidIt = (): boolean => scene.said.some((line) => line.includes(NO_LEADER));
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
@@ -159,7 +159,7 @@ it('a server that is without a leader for long says so, and not while one is ele
   await scene.until(hasSaidIt);
 });
 
-describe('a server that is started for another part than its data have', () => {
+describe('a server whose file does not match its data', () => {
   it('does not serve standalone data next to the ensemble that its files name', async () => {
     const scene = new Scene();
     await scene.serveAlone(1);
@@ -169,18 +169,18 @@ describe('a server that is started for another part than its data have', () => {
     expect(await scene.endOf(1)).toContain('its peers have the data of another ensemble');
   });
 
-  it('says whose they are instead of waiting for a leader', async () => {
+  it('reports whose data it is instead of waiting for a leader', async () => {
     const scene = new Scene();
     await scene.serveAlone(2);
     scene.start(2, linesOf(1, 2, 3));
     expect(await scene.endOf(2)).toContain('Move the data to server 1');
   });
 
-  it('says which member’s they are', async () => {
+  it('reports which member the data belongs to', async () => {
     const scene = new Scene();
     for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
     await scene.follow(1, 2, 3);
-    // Only what is followed by something else is known to be decided after a crash.
+    // After a crash, an entry is known to be decided only if another one follows it.
     await scene.reconfig(1, `server.3=${serverLine(3, 'participant')}`, '');
     await scene.follow(1, 2, 3);
     scene.kill(2);
@@ -189,7 +189,7 @@ describe('a server that is started for another part than its data have', () => {
     expect(await scene.endOf(2)).toContain('data directory belongs to server 3');
   });
 
-  it('says that they are an ensemble’s when it is alone', async () => {
+  it('reports the data of an ensemble when started standalone', async () => {
     const scene = new Scene();
     for (const id of [4, 5]) scene.start(id, linesOf(4, 5));
     await scene.follow(4, 5);
