@@ -43,7 +43,7 @@ export class InvalidConfigError extends Error {
 
 /**
  * A configuration document in one znode, validated by a Standard Schema and followed by every
- * process. An invalid document is reported to `onError`, and the last valid one stays in effect.
+ * client. An invalid document is reported to `onError`, and the last valid one stays in effect.
  *
  * `await using config = await new LiveConfig(zk, path, schema).start()`
  */

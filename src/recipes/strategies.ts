@@ -80,7 +80,7 @@ export function leastLoaded<P>(): Strategy<P> {
 }
 
 /**
- * Picks the same instance for the same key, in every process. When an instance leaves, only its
+ * Picks the same instance for the same key, in every client. When an instance leaves, only its
  * keys move (rendezvous hashing, by Thaler and Ravishankar).
  */
 export function sticky<P>(): Strategy<P> {
