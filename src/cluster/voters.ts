@@ -67,6 +67,11 @@ function identityIn(membership: Membership, id: number): Uint8Array | null {
   return membership.members.find((member) => member.id === id)?.identity ?? null;
 }
 
+/** Every server line in the files, also one that names another server of a shrinking ensemble. */
+export function serversInFiles({ servers, remainingServer }: EnsembleConfig): NamedServer[] {
+  return remainingServer === undefined ? [...servers] : [...servers, remainingServer];
+}
+
 /** The server line of one server, as `Hello` carries it; empty if the files do not name it. */
 export function lineOf(servers: readonly NamedServer[], id: number): string {
   const server = servers.find((other) => other.id === id);

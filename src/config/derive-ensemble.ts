@@ -16,6 +16,7 @@ import type { EnsembleConfig, EnsembleManners } from './server-config.ts';
 interface EnsembleDerived {
   readonly ensemble: EnsembleConfig | null;
   readonly own: OwnServer | null;
+  readonly standaloneLine?: NamedServer;
 }
 
 const NONE: EnsembleDerived = { ensemble: null, own: null };
@@ -154,7 +155,9 @@ function alone(d: Derivation, text: EnsembleText, standaloneEnabled: boolean): E
     );
   }
   const [only] = servers;
-  return { ensemble: null, own: only === undefined ? null : ownLine(d, only) };
+  return only === undefined
+    ? NONE
+    : { ensemble: null, own: ownLine(d, only), standaloneLine: only };
 }
 
 /** The server that myid names. */

@@ -37,11 +37,11 @@ export function deriveConfig(
     derived: new Map(),
   };
   const manners = deriveManners(d);
-  const { ensemble, own } = deriveEnsemble(d, manners);
+  const { ensemble, own, standaloneLine } = deriveEnsemble(d, manners);
   const clientTls = deriveClientTls(d, own);
   const config: ServerConfig = {
     ensemble,
-    ...(ensemble === null && own !== null ? { standaloneId: own.id } : {}),
+    ...(standaloneLine === undefined ? {} : { standaloneLine }),
     gossip: deriveGossip(d, ensemble),
     keyFile: deriveKeyFile(d),
     quorumTls: deriveQuorumTls(d, ensemble),

@@ -14,8 +14,8 @@ import type { HttpConfig } from './http-config.ts';
 export interface ServerConfig {
   /** Null: a server alone. */
   readonly ensemble: EnsembleConfig | null;
-  /** The id in the only server line of a standalone server, if it has one. */
-  readonly standaloneId?: number;
+  /** The only server line of a standalone server, if it has one. */
+  readonly standaloneLine?: NamedServer;
   /** Null: takes no part in gossip, whatever else is configured. */
   readonly gossip: GossipConfig | null;
   /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
@@ -124,6 +124,8 @@ export interface EnsembleConfig extends EnsembleManners {
   readonly servers: readonly NamedServer[];
   /** What the files ask for, if that is not `servers`. */
   readonly desiredServers?: readonly NamedServer[];
+  /** The only line of such a file, if it names another server. */
+  readonly remainingServer?: NamedServer;
   /** Groups and weights decide instead of a majority. */
   readonly hierarchical: boolean;
   /** Sizes of quorums; 0: a majority. Any two meet. */

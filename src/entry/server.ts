@@ -1,6 +1,7 @@
 import { HttpPorts } from '../admin/http/ports.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { serverLinesIn } from '../config/server-lines.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import { AuditFile } from '../io/node/audit-file.ts';
@@ -12,6 +13,7 @@ import { NodeDisk } from '../io/node/disk.ts';
 import { probeWriters } from '../io/node/file-writers.ts';
 import { NodeGssapi } from '../io/node/gssapi.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
+import { readFileAsync } from '../io/node/machine.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
   DirectorySize,
@@ -85,6 +87,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     gunzip: nodeGunzip,
     probeWriters,
     rewriteFile,
+    readServerLines: async (path) => serverLinesIn(await readFileAsync(path)),
     process: PROCESS,
     memory: processMemory(),
     localToken: token,

@@ -74,9 +74,9 @@ export class Acceptor {
    */
   onPrepare(from: number, message: Prepare): boolean {
     const { core } = this;
-    if (this.refuses(from, message)) return false;
+    if (core.isHeld || this.refuses(from, message)) return false;
     const isAhead = this.isAheadOf(message);
-    if (isAhead && !core.damaged && message.decided < core.slots.baseSlot) {
+    if (isAhead && !core.isLogVoid && message.decided < core.slots.baseSlot) {
       this.nackBehind(from, message);
       return false;
     }
@@ -113,7 +113,7 @@ export class Acceptor {
 
   private sendPromise(to: number, message: Prepare, isAhead: boolean): void {
     const { core } = this;
-    const { slots, damaged } = core;
+    const { slots, isLogVoid: damaged, isRolledBack } = core;
     const { ballot } = message;
     const withEntries = isAhead && !damaged;
     const isKnown = message.configurationId === core.configurationId;
@@ -133,6 +133,7 @@ export class Acceptor {
         last: isKnown ? slots.lastSlot : 0,
         decided: core.decided,
         damaged,
+        ...(isRolledBack && !damaged ? { isRolledBack } : {}),
         after,
         entries,
         hash: end.hash,
@@ -220,7 +221,8 @@ export class Acceptor {
   }
 
   private answer(to: number, ballot: Ballot, probe: number, synced: boolean): void {
-    const { configurationId, slots, decided, damaged } = this.core;
+    const { configurationId, slots, decided } = this.core;
+    const damaged = this.core.damaged || this.core.isRolledBack;
     const { lastSlot: last } = slots;
     const reply = { ballot, configurationId, probe, synced, last, decided, damaged };
     this.core.send(to, { type: 'heartbeatReply', ...reply });

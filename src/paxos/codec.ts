@@ -22,6 +22,9 @@ const TYPES = [
 ] as const satisfies readonly Message['type'][];
 
 const HASH_BYTES = 32;
+/** The last byte of a promise. Released versions read a boolean, and so ignore both kinds. */
+const DAMAGED = 1;
+const ROLLED_BACK = 2;
 
 /**
  * ```
@@ -94,7 +97,8 @@ function putLog(
   }
   putBallot(writer, message.accepted);
   writer.f64(message.last);
-  writer.bool(message.damaged);
+  if (message.damaged) writer.u8(DAMAGED);
+  else writer.u8(message.isRolledBack === true ? ROLLED_BACK : 0);
 }
 
 function putBallot(writer: Writer, ballot: Ballot): void {
@@ -194,8 +198,9 @@ function takeLog(
   if (type === 'accept') return { type, ballot, configurationId, after, entries, hash, decided };
   const log = { ballot, configurationId, after, entries, hash, decided, isLast: reader.bool() };
   if (type === 'acceptSync') return { type, ...log, isFirst: reader.bool() };
-  const accepted = takeBallot(reader);
-  return { type, ...log, accepted, last: takeCount(reader), damaged: reader.bool() };
+  const [accepted, last, loss] = [takeBallot(reader), takeCount(reader), reader.u8()];
+  if (loss !== ROLLED_BACK) return { type, ...log, accepted, last, damaged: loss !== 0 };
+  return { type, ...log, accepted, last, damaged: false, isRolledBack: true };
 }
 
 export function takeEntries(reader: Reader): Unchained[] {

@@ -15,6 +15,7 @@ import type { Message } from './messages.ts';
 import { emptyOutput, type Output } from './output.ts';
 import type { Quorums } from './quorum.ts';
 import { Slots } from './slots.ts';
+import { hasGoneBack, type Standing } from './standing.ts';
 
 export interface PaxosOptions {
   /** This replica's server id. */
@@ -39,6 +40,8 @@ export interface PaxosOptions {
   readonly lacksStopSign: boolean;
   /** It is no member and talks to none: it only learns, and is `told` who leads. */
   readonly isOutside?: boolean;
+  /** It starts outside elections; see `Paxos.hold`. */
+  readonly isHeld?: boolean;
 }
 
 /** A message that becomes true with a write. */
@@ -87,6 +90,12 @@ export class Core {
   damaged: boolean;
   /** The log lost entries, and with them perhaps the stop-sign of the configuration in force. */
   lacksStopSign: boolean;
+  /** See `HardState.rolledBackIn`; 0 if no rollback is known. */
+  rolledBackIn: number;
+  /** It neither promises nor campaigns, but still follows a leader. */
+  isHeld: boolean;
+  /** Peers that follow without a vote, whatever the configuration says. */
+  readonly uncounted: Set<number> = new Set();
   /** In force by what is known to be chosen here, delivered or not. */
   configuration: Configuration;
   quorums: Quorums;
@@ -116,6 +125,8 @@ export class Core {
   private promisedWrite = 0;
   /** The write that entered the accepted ballot. */
   private acceptedWrite = 0;
+  /** The latest write that includes the hard state. */
+  private stateWrite = 0;
   private readonly appends: PendingAppend[] = [];
   private readonly replies: Reply[] = [];
   /** Slots of stop-signs that are not in force. */
@@ -133,6 +144,8 @@ export class Core {
     this.isAlone = peersOf(options.state.configuration, options.id).length === 0;
     this.isLossOnDisk = options.damaged;
     this.lacksStopSign = options.lacksStopSign;
+    this.rolledBackIn = options.state.rolledBackIn ?? 0;
+    this.isHeld = options.isHeld === true;
     this.damaged = options.damaged && !sameBallot(this.accepted, NO_BALLOT);
     this.roundSeen = options.state.promised.round;
     this.slots = new Slots(options.applied, options.entries);
@@ -155,6 +168,38 @@ export class Core {
 
   get configurationId(): number {
     return this.configuration.id;
+  }
+
+  get isRolledBack(): boolean {
+    return this.rolledBackIn > 0;
+  }
+
+  /** The log may lack entries of this or a later configuration in a way that no election covers. */
+  get isLogVoid(): boolean {
+    return this.damaged || this.rolledBackIn > this.configurationId;
+  }
+
+  /** Null while a change of the hard state is not durable. */
+  get standing(): Standing | null {
+    if (this.writesDurable < this.stateWrite) return null;
+    const { configurationId, accepted, delivered, promised } = this;
+    return { configurationId, accepted, slot: delivered, promised };
+  }
+
+  /**
+   * Marks this acceptor as rolled back if it has less than a peer remembers; true if so. It may
+   * have gone further than the peer knows, so reaching `remembered` again does not clear the mark:
+   * only a leader's log does, or a configuration after `latestConfigurationId`.
+   */
+  recall(remembered: Standing, latestConfigurationId: number): boolean {
+    const { configurationId, accepted, promised } = this;
+    // Storage has reported this loss, and withdraws it if an unmounted log returns.
+    const slot = this.isLossOnDisk ? remembered.slot : this.slots.lastSlot;
+    if (!hasGoneBack({ configurationId, accepted, slot, promised }, remembered)) return false;
+    this.rolledBackIn = Math.max(this.rolledBackIn, configurationId, latestConfigurationId);
+    if (compareBallots(remembered.promised, promised) > 0) this.promise(remembered.promised);
+    else this.saveState();
+    return true;
   }
 
   /** The stop-sign that is not known to be chosen: nothing may follow it yet. */
@@ -222,6 +267,7 @@ export class Core {
     this.inSync = true;
     const clearsDamage = this.isLossOnDisk;
     this.isLossOnDisk = this.lacksStopSign = this.damaged = false;
+    if (this.rolledBackIn <= this.configurationId) this.rolledBackIn = 0;
     this.acceptedWrite = this.replaceTail(fromSlot, entries, chosen, clearsDamage);
     this.noteChosen(chosen);
   }
@@ -363,8 +409,8 @@ export class Core {
   }
 
   hardState(): HardState {
-    const { promised, accepted, configuration } = this;
-    return { promised, accepted, configuration };
+    const { promised, accepted, configuration, rolledBackIn } = this;
+    return { promised, accepted, configuration, ...(rolledBackIn > 0 ? { rolledBackIn } : {}) };
   }
 
   private replaceTail(
@@ -414,6 +460,7 @@ export class Core {
 
   private write(write: Output['writes'][number]): number {
     this.output.writes.push(write);
+    if (write.kind !== 'append') this.stateWrite = this.writesHandedOut + 1;
     return ++this.writesHandedOut;
   }
 
@@ -460,6 +507,7 @@ export class Core {
 
   private setConfiguration(configuration: Configuration): void {
     this.configuration = configuration;
+    if (this.rolledBackIn < configuration.id) this.rolledBackIn = 0;
     this.quorums = quorumsOf(configuration);
     this.isAlone = peersOf(configuration, this.id).length === 0;
   }

@@ -11,6 +11,7 @@ export interface Promised {
   readonly last: number;
   readonly decided: number;
   readonly entries: Entry[];
+  readonly isRolledBack: boolean;
   isWhole: boolean;
   /** A chunk came since it was last asked for. */
   isMoving: boolean;
@@ -50,7 +51,8 @@ export class Election {
   }
 
   private get mayLead(): boolean {
-    return this.core.isVoter && !this.core.damaged && !this.core.lacksStopSign;
+    const { isVoter, isLogVoid, lacksStopSign, isHeld } = this.core;
+    return isVoter && !isLogVoid && !lacksStopSign && !isHeld;
   }
 
   /**
@@ -179,12 +181,13 @@ export class Election {
     const awaitsOther =
       from !== core.promised.replica && acceptor.ticksSincePromise < electionTicks;
     const isNew = compareBallots(message.ballot, core.promised) > 0;
+    const mayVote = !core.isLogVoid && !core.isHeld;
     if (message.configurationId > core.configurationId) core.output.fetchFrom = from;
     core.send(from, {
       type: 'preVoteReply',
       ballot: message.ballot,
       configurationId: core.configurationId,
-      granted: isNew && !behind && !isLeading && !hearsLeader && !awaitsOther && !core.damaged,
+      granted: isNew && !behind && !isLeading && !hearsLeader && !awaitsOther && mayVote,
       promised: core.promised,
       behind,
     });
@@ -200,7 +203,25 @@ export class Election {
   }
 
   private countGrants(): void {
-    if (this.core.quorums.isElectionQuorum(this.grants)) this.campaign();
+    if (this.elects(this.grants, this.grants)) this.campaign();
+  }
+
+  /**
+   * A rolled-back voter may lack entries that its vote has decided, so it is part of no quorum. But
+   * its log is a valid earlier one, and the best log of all voters has every decided entry that
+   * still exists. That lets volumes that were copied at different moments form an ensemble again.
+   * A rolled-back candidate always needs all voters, because it may be reusing a ballot.
+   */
+  private elects(answered: ReadonlySet<number>, current: ReadonlySet<number>): boolean {
+    const { quorums, isRolledBack } = this.core;
+    if (!isRolledBack && quorums.isElectionQuorum(current)) return true;
+    return quorums.spec.voters.every(({ id }) => answered.has(id));
+  }
+
+  /** Discards the answers of a peer whose process has changed or no longer counts. */
+  forget(id: number): void {
+    this.grants.delete(id);
+    this.promises.delete(id);
   }
 
   onNack(from: number, message: Nack): void {
@@ -218,7 +239,9 @@ export class Election {
     if (this.phase !== 'preparing' || !sameBallot(message.ballot, this.ballot)) return;
     if (message.damaged || !this.collect(from, message)) return;
     const whole = [...this.promises].filter(([, promised]) => promised.isWhole);
-    if (this.core.quorums.isElectionQuorum(new Set(whole.map(([id]) => id)))) this.win();
+    const current = whole.filter(([, { isRolledBack }]) => !isRolledBack);
+    if (this.elects(new Set(whole.map(([id]) => id)), new Set(current.map(([id]) => id))))
+      this.win();
   }
 
   /** A suffix counts when all of it is here: half of it could lack what was chosen. */
@@ -226,13 +249,13 @@ export class Election {
     const { core } = this;
     const anchor = { slot: this.decidedBefore, hash: core.slots.hashAt(this.decidedBefore) };
     if (anchor.hash === null) return false;
-    const { accepted, last, decided } = message;
+    const { accepted, last, decided, isRolledBack = false } = message;
     const isFirst = message.after.slot === anchor.slot;
     const known = this.promises.get(from);
     if (known?.isWhole === true) return false;
     const promised =
       known === undefined || isFirst
-        ? { accepted, last, decided, entries: [], isWhole: false, isMoving: true }
+        ? { accepted, last, decided, isRolledBack, entries: [], isWhole: false, isMoving: true }
         : known;
     // Chunks of two answers are not mixed: in between, what is chosen may have been learnt.
     if (last !== promised.last || !sameBallot(accepted, promised.accepted)) return false;

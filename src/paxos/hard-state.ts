@@ -10,6 +10,11 @@ export interface HardState {
   /** The ballot under which the log as a whole was accepted in `configuration`. */
   readonly accepted: Ballot;
   readonly configuration: Configuration;
+  /**
+   * Set while the acceptor is known to have been rolled back: the latest configuration in which it
+   * may have accepted entries that it no longer has.
+   */
+  readonly rolledBackIn?: number;
 }
 
 /**
@@ -21,10 +26,12 @@ export function stateIn(configuration: Configuration, state: HardState): HardSta
   const known = state.configuration.id;
   if (configuration.id < known) return state;
   const accepted = configuration.id === known ? state.accepted : NO_BALLOT;
-  return { promised: state.promised, accepted, configuration };
+  const { promised, rolledBackIn = 0 } = state;
+  const mark = rolledBackIn >= configuration.id ? { rolledBackIn } : {};
+  return { promised, accepted, configuration, ...mark };
 }
 
-/** `promised accepted configuration`, a ballot being `round:f64 replica:i32`. */
+/** `promised accepted configuration [rolledBackIn:f64]`, a ballot being `round:f64 replica:i32`. */
 export function encodeHardState(state: HardState): Uint8Array {
   const writer = new Writer(128);
   for (const ballot of [state.promised, state.accepted]) {
@@ -32,6 +39,7 @@ export function encodeHardState(state: HardState): Uint8Array {
     writer.i32(ballot.replica);
   }
   encodeConfiguration(writer, state.configuration);
+  if (state.rolledBackIn !== undefined) writer.f64(state.rolledBackIn);
   return writer.written().slice();
 }
 
@@ -39,5 +47,6 @@ export function decodeHardState(bytes: Uint8Array): HardState {
   const reader = new Reader(bytes);
   const promised = { round: reader.f64(), replica: reader.i32() };
   const accepted = { round: reader.f64(), replica: reader.i32() };
-  return { promised, accepted, configuration: decodeConfiguration(reader) };
+  const state = { promised, accepted, configuration: decodeConfiguration(reader) };
+  return reader.remaining > 0 ? { ...state, rolledBackIn: reader.f64() } : state;
 }

@@ -67,10 +67,15 @@ export class Leader {
   }
 
   private readonly acceptedBy = (id: number): number =>
-    id === this.core.id ? this.ownMatch : (this.progress.get(id)?.match ?? 0);
+    id === this.core.id ? this.ownMatch : (this.counted(id)?.match ?? 0);
 
   private readonly probeHeardBy = (id: number): number =>
-    id === this.core.id ? this.probe : (this.progress.get(id)?.heardProbe ?? 0);
+    id === this.core.id ? this.probe : (this.counted(id)?.heardProbe ?? 0);
+
+  private counted(id: number): Progress | undefined {
+    const progress = this.progress.get(id);
+    return progress?.isCounted === true ? progress : undefined;
+  }
 
   get peers(): IterableIterator<Progress> {
     return this.progress.values();
@@ -102,7 +107,7 @@ export class Leader {
     if (++this.ticks % heartbeatTicks === 0) this.confirm();
     const heard = new Set([this.core.id]);
     for (const progress of this.progress.values()) {
-      if (progress.silentTicks++ < electionTicks) heard.add(progress.id);
+      if (progress.silentTicks++ < electionTicks && progress.isCounted) heard.add(progress.id);
     }
     return this.core.quorums.isWriteQuorum(heard);
   }
@@ -113,7 +118,7 @@ export class Leader {
    */
   get shouldRenew(): boolean {
     const { electionTicks } = this.core.options;
-    const peers = [...this.progress.values()];
+    const peers = [...this.progress.values()].filter(({ isCounted }) => isCounted);
     if (!peers.some(({ isDamaged }) => isDamaged)) return false;
     const whole = peers.filter((peer) => !peer.isDamaged && peer.silentTicks < electionTicks);
     return this.core.quorums.isElectionQuorum(
@@ -131,6 +136,11 @@ export class Leader {
     this.followMembers();
   }
 
+  /** Discards the progress of a peer whose process has changed or no longer counts. */
+  forget(id: number): void {
+    if (this.progress.delete(id)) this.followMembers();
+  }
+
   /** Who follows: the members of the configuration, and those that want to join. */
   private followMembers(): void {
     const peers = new Set(peersOf(this.core.configuration, this.core.id));
@@ -139,7 +149,7 @@ export class Leader {
     for (const id of peers) {
       if (this.progress.has(id)) continue;
       const decidesWithLeader = this.core.quorums.isWriteQuorum(new Set([this.core.id, id]));
-      this.progress.set(id, new Progress(id, decidesWithLeader));
+      this.progress.set(id, new Progress(id, decidesWithLeader, !this.core.uncounted.has(id)));
     }
     this.confirm();
   }
@@ -234,7 +244,7 @@ export class Leader {
     let best: Progress | null = null;
     for (const progress of this.progress.values()) {
       const isVoter = this.core.configuration.quorums.voters.some(({ id }) => id === progress.id);
-      if (!isVoter || !progress.isSynced || isSilent(progress)) continue;
+      if (!isVoter || !progress.isCounted || !progress.isSynced || isSilent(progress)) continue;
       if (best === null || progress.match > best.match) best = progress;
     }
     return best?.id ?? null;

@@ -44,6 +44,8 @@ export interface Promise1b extends Base {
   readonly decided: number;
   /** The sender lost entries that it may have acknowledged: its word about its log is void. */
   readonly damaged: boolean;
+  /** The sender's log is intact but outdated: the promise counts only if all voters promise. */
+  readonly isRolledBack?: boolean;
   /** What the entries of this chunk follow. */
   readonly after: Anchor;
   readonly entries: readonly Unchained[];

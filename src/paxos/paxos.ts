@@ -9,6 +9,7 @@ import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NOTHING, type Output } from './output.ts';
 import type { Progress } from './progress.ts';
+import type { Standing } from './standing.ts';
 
 export type { PaxosOptions } from './core.ts';
 
@@ -34,8 +35,12 @@ export class Paxos {
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
     this.election.onWon = (victory) => this.lead(victory);
-    // Nobody else has to be asked: an ensemble of one leads from the start.
-    if (this.core.quorums.isElectionQuorum(new Set([this.core.id]))) this.election.start();
+    if (this.electsItself) this.election.start();
+  }
+
+  /** Such a replica has no peer to wait for, so it campaigns as soon as it may. */
+  private get electsItself(): boolean {
+    return this.core.quorums.isElectionQuorum(new Set([this.core.id]));
   }
 
   get role(): Role {
@@ -95,6 +100,16 @@ export class Paxos {
     return this.core.damaged;
   }
 
+  /** A peer remembers more of this replica than it has, and no leader has repaired it yet. */
+  get isRolledBack(): boolean {
+    return this.core.isRolledBack;
+  }
+
+  /** What peers should remember of this replica; null while it is being written. */
+  get standing(): Standing | null {
+    return this.core.standing;
+  }
+
   /** True while there is no other member. */
   get isAlone(): boolean {
     return this.core.isAlone;
@@ -145,9 +160,47 @@ export class Paxos {
   }
 
   receive(from: number, message: Message): void {
+    const { uncounted } = this.core;
+    if (uncounted.size > 0 && uncounted.has(from) && !this.isFollowerReply(message)) return;
     if (this.lost.size > 0) this.lost.delete(from);
     this.dispatch(from, message);
     this.settle();
+  }
+
+  private isFollowerReply({ type }: Message): boolean {
+    return this.leading !== null && (type === 'accepted' || type === 'heartbeatReply');
+  }
+
+  /**
+   * Another process speaks for `peer` from now on, or the same one with another verdict. Unless it
+   * counts, it can follow this replica, but its votes and its leadership are ignored.
+   */
+  count(peer: number, isCounted: boolean): void {
+    if (isCounted) this.core.uncounted.delete(peer);
+    else this.core.uncounted.add(peer);
+    this.election.forget(peer);
+    this.leading?.forget(peer);
+  }
+
+  /** Keeps this replica from leading and from promising until it is released. */
+  hold(isHeld: boolean): void {
+    if (isHeld === this.core.isHeld) return;
+    this.core.isHeld = isHeld;
+    const { election } = this;
+    if (isHeld && this.role !== 'follower') this.stepDown();
+    // A pre-vote that began during the hold lacks this replica's own grant.
+    if (!isHeld && (election.phase === 'preVoting' || this.electsItself)) election.start();
+    this.settle();
+  }
+
+  /**
+   * A peer that has reached `latestConfigurationId` remembers this of the replica. True if the
+   * replica has less: it was rolled back, and needs a leader's log before its vote counts again.
+   */
+  recall(remembered: Standing, latestConfigurationId: number): boolean {
+    if (!this.core.recall(remembered, latestConfigurationId)) return false;
+    if (this.role !== 'follower') this.stepDown();
+    return true;
   }
 
   tick(): void {

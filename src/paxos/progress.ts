@@ -1,6 +1,8 @@
 /** How far one peer has followed the leader, under the leader's ballot. */
 export class Progress {
   readonly id: number;
+  /** False while it follows without a vote (`Paxos.count`). */
+  readonly isCounted: boolean;
   /** What it and the leader have accepted is chosen. */
   readonly decidesWithLeader: boolean;
   /** Its log is, or soon will be, the leader's: entries are sent behind `next` without waiting. */
@@ -26,9 +28,10 @@ export class Progress {
   /** It lost entries that it may have accepted under the leader's own ballot. */
   isDamaged = false;
 
-  constructor(id: number, decidesWithLeader: boolean) {
+  constructor(id: number, decidesWithLeader: boolean, isCounted = true) {
     this.id = id;
-    this.decidesWithLeader = decidesWithLeader;
+    this.isCounted = isCounted;
+    this.decidesWithLeader = decidesWithLeader && isCounted;
   }
 
   /** What was sent from this slot on is lost, and what was said of it with it. */

@@ -64,8 +64,12 @@ export function proposalFor(
     const identity = identityOf(id) ?? (bindsLater ? UNBOUND : undefined);
     if (identity !== undefined) identities.set(id, identity);
   }
-  const follows = ({ id, isSynced, match }: Progress): boolean =>
-    isSynced && match > 0 && identities.get(id) !== UNBOUND;
+  // A follower at an unlisted address will vote only if this change gives it another address.
+  const follows = ({ id, isSynced, match, isCounted }: Progress): boolean =>
+    isSynced &&
+    match > 0 &&
+    identities.get(id) !== UNBOUND &&
+    (isCounted || moves(id, plan, state));
   const isCovered =
     identities.size === plan.joiners.length && hasQuorum(plan, paxos, serverId, follows);
   if (!isCovered) return { kind: EntryKind.batch, body: rejection(command, Err.newConfigNoQuorum) };
@@ -95,6 +99,13 @@ function errorBeforeNoAuth(
   if (typeof plan === 'number') return plan;
   // Live followers count before they have synced: an unauthorized request never waits for them.
   return hasQuorum(plan, paxos, serverId, () => true) ? null : Err.newConfigNoQuorum;
+}
+
+function moves(id: number, { servers }: ReconfigPlan, { membership }: State): boolean {
+  const [before, after] = [membership?.members, servers].map((list) =>
+    JSON.stringify(list?.find((server) => server.id === id)?.addresses),
+  );
+  return before !== after;
 }
 
 /** True if the reconfig may succeed once live followers have synced or the level is raised. */

@@ -16,6 +16,7 @@ import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
+import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
@@ -65,6 +66,8 @@ export interface Io {
   readonly localToken?: string;
   /** Atomically edits a configuration file; absent: files are never rewritten. */
   readonly rewriteFile?: (path: string, edit: (bytes: Uint8Array) => Uint8Array) => Promise<void>;
+  /** The server lines that a configuration file has now; absent: files are read only at startup. */
+  readonly readServerLines?: (path: string) => Promise<readonly NamedServer[]>;
   readonly hooks?: ReplicaHooks;
   /** Sizes of files; absent: the usual ones. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;

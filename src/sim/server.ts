@@ -17,7 +17,7 @@ import type { World } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
-import type { MessageSizes, StorageSizes } from '../runtime/io.ts';
+import type { Io, MessageSizes, StorageSizes } from '../runtime/io.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { BehaviourLevelError } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
@@ -38,6 +38,7 @@ export interface ServerSetup {
   readonly messageSizes: MessageSizes;
   readonly http?: HttpControl;
   readonly probeWriters?: ProbeWriters;
+  readonly readServerLines?: NonNullable<Io['readServerLines']>;
   readonly onStatus?: (status: ServerStatus) => void;
   readonly prepare?: (blank: State) => void;
   /** Without it, traffic between servers cannot be encrypted. */

@@ -30,6 +30,7 @@ class Bench {
   /** What the other side has not taken. */
   bufferedBytes = 0;
   isEnded = false;
+  anchor: { slot: number; hash: Uint8Array } | null = null;
   private readonly source: FetchSource;
   private accepts: Acceptance = () => '';
   private end: () => void = () => {};
@@ -55,6 +56,7 @@ class Bench {
         return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isWhole, close };
       },
       writeSnapshot: () => void this.written++,
+      anchorUpTo: () => this.anchor,
     };
     const listener = {
       serve: (_: number, accepts: Acceptance) => {
@@ -97,6 +99,15 @@ class Bench {
     return handler;
   }
 }
+
+test('a receiver that gets no entries gets an anchor to compare its history with', async () => {
+  const [ahead, behind] = [new Bench([5], 4, 5), new Bench([5], 4, 5)];
+  ahead.anchor = behind.anchor = entryAt(2);
+  await ahead.fetch(9);
+  await behind.fetch(3);
+  expect(ahead.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
+  expect(behind.frames.slice(0, 2)).toEqual([FrameType.entries, FrameType.snapshot]);
+});
 
 test('entries are sent as far as the log reaches back', async () => {
   const bench = new Bench([3, 4, 5], 2, 5);

@@ -26,6 +26,8 @@ export interface FetchSource {
   /** Up to here the log on disk is decided, and will never be another one. */
   readonly decidedSlot: number;
   readLog(fromSlot: number, maxBytes: number): Promise<Entry[] | null>;
+  /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
+  anchorUpTo(slot: number): Anchor | null;
   openNewestSnapshot(): Promise<SnapshotSource | null>;
   /** Neither reaches as far as somebody needs: writes a snapshot of what has been applied. */
   writeSnapshot(): void;
@@ -132,10 +134,14 @@ class Fetch implements FrameHandler {
     while (!this.isClosed) {
       // Before anything is read: what is decided meanwhile takes the place of what was read.
       const { decidedSlot } = this.source;
-      if (slot > decidedSlot) break;
+      if (slot > decidedSlot) {
+        if (slot === fromSlot) this.sendAnchor(decidedSlot);
+        break;
+      }
       const after = slot === 1 ? this.source.beginning : await this.entryAt(slot - 1);
       const entries = await this.source.readLog(slot, 4 * CHUNK_BYTES);
       if (entries === null || after === null) {
+        this.sendAnchor(slot - 1);
         await this.sendSnapshot(slot);
         break;
       }
@@ -156,7 +162,13 @@ class Fetch implements FrameHandler {
     return (await this.source.readLog(slot, 1))?.[0] ?? null;
   }
 
-  private sendEntries(after: Anchor, entries: readonly Entry[], last: Entry): void {
+  /** Without entries the receiver has nothing else to compare its history with. */
+  private sendAnchor(slot: number): void {
+    const anchor = this.source.anchorUpTo(slot);
+    if (anchor !== null && anchor.slot > 0) this.sendEntries(anchor, [], anchor);
+  }
+
+  private sendEntries(after: Anchor, entries: readonly Entry[], last: Anchor): void {
     const writer = this.frames.begin(FrameType.entries);
     writer.f64(after.slot);
     writer.raw(after.hash);

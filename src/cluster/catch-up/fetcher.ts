@@ -1,5 +1,6 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { Peer } from '../../io/network.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor, Unchained } from '../../paxos/entry.ts';
 import { dial } from '../transport/dial.ts';
@@ -41,6 +42,8 @@ export interface FetcherOptions {
   readonly target: FetchTarget;
   /** What this peer has behind `after` does not fit the log here. */
   readonly onRefused?: (from: number, after: Anchor) => void;
+  /** Resolves to true if `decided` contradicts the log here, which ends the transfer. */
+  readonly conflicts?: (from: number, address: Peer, decided: Anchor) => Promise<boolean>;
   /** A transfer has ended; it may have brought nothing. */
   readonly onEnd?: (helped: boolean) => void;
 }
@@ -98,6 +101,7 @@ class Transfer implements FrameHandler {
   private readonly peer: PeerAddress;
   private readonly onEnd: (helped: boolean) => void;
   private frames: FrameStream | null = null;
+  private address: Peer | undefined;
   private end: () => void = () => {};
   private stopWatching: () => void = () => {};
   private sink: SnapshotSink | null = null;
@@ -124,6 +128,7 @@ class Transfer implements FrameHandler {
     const { io, clock, hello } = this.options;
     const { serverId: toServerId, addresses } = this.peer;
     const address = addresses[nth];
+    this.address = address;
     if (address === undefined) {
       this.finish();
       return;
@@ -180,10 +185,21 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
       this.options.onRefused?.(this.peer.serverId, after);
+      this.compare(after);
       return;
     }
     this.helped = true;
     if (this.options.target.hasDiskBacklog) this.frames?.stream.pause();
+  }
+
+  /** A snapshot that follows waits for the result, because it would overwrite the other history. */
+  private compare(decided: Anchor): void {
+    const { address, peer } = this;
+    const { conflicts } = this.options;
+    if (conflicts === undefined || address === undefined) return;
+    this.inOrder(async () => {
+      if (await conflicts(peer.serverId, address, decided)) this.finish();
+    });
   }
 
   private takeSnapshot(payload: Reader): void {
@@ -194,6 +210,7 @@ class Transfer implements FrameHandler {
     const { serverId: server } = this.peer;
     this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
     this.inOrder(async () => {
+      if (this.isOver) return;
       this.sink = await this.options.target.beginInstall(announced);
       if (this.sink === null) this.end();
     });

@@ -12,21 +12,31 @@ export interface Prober {
   readonly listener: PeerListener;
   readonly serverId: number;
   readonly identity: Uint8Array;
+  /** See `Hello.process`. */
+  readonly process: Uint8Array;
 }
 
-/** `identity:16 level:i32 hasCluster:bool [clusterId:16]` */
+/** `identity:16 level:i32 hasCluster:bool [clusterId:16] [process:16 configurationId:f64]` */
 export interface ProbeReply {
   readonly identity: Uint8Array;
   readonly level: number;
   /** Null if the data directory is empty. */
   readonly clusterId: Uint8Array | null;
+  readonly process: Uint8Array | undefined;
+  /** The configuration that it has applied; 0 if it has none or does not say. */
+  readonly configurationId: number;
 }
 
-/** `onLeader` is called if the probe comes from the leader of an ensemble. */
+export interface ProbeHooks {
+  /** Called if the probe comes from the leader of an ensemble. */
+  readonly onLeader?: (hello: Hello) => void;
+  readonly configurationId?: () => number;
+}
+
 export function serveProbes(
   self: Prober,
   clusterId: Uint8Array | null,
-  onLeader?: (hello: Hello) => void,
+  { onLeader, configurationId }: ProbeHooks = {},
 ): void {
   self.listener.serve(Purpose.probe, (hello, frames) => {
     if (hello.clusterId !== null) onLeader?.(hello);
@@ -35,6 +45,8 @@ export function serveProbes(
     writer.i32(self.peerIo.level ?? LEVEL_SUPPORTED);
     writer.bool(clusterId !== null);
     if (clusterId !== null) writer.raw(clusterId);
+    writer.raw(self.process);
+    writer.f64(configurationId?.() ?? 0);
     frames.end();
     return null;
   });
@@ -72,5 +84,7 @@ function decodeReply(reader: Reader): ProbeReply {
     identity: takeId(reader),
     level: reader.i32(),
     clusterId: reader.bool() ? takeId(reader) : null,
+    process: reader.remaining > 0 ? takeId(reader) : undefined,
+    configurationId: reader.remaining > 0 ? reader.f64() : 0,
   };
 }

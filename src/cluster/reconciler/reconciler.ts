@@ -14,6 +14,7 @@ const CONNECT_MS_MAX = 2_000;
 const CATCH_UP_MS_MAX = 60_000;
 /** A mismatch is normal during a rolling restart. */
 const WARN_EVERY_MS = 60_000;
+const APPLYING = 'applying the edited server lines';
 
 export interface ReconcilerOptions {
   readonly self: Prober;
@@ -23,7 +24,9 @@ export interface ReconcilerOptions {
   readonly autoReplace: boolean;
   /** Servers whose connection to this one was accepted. */
   readonly connected: ReadonlyMap<number, Hello>;
-  /** The other members, with all addresses known for them. */
+  /** True for a voter that follows without a vote; its server lines ask for nothing. */
+  readonly isExcluded: (id: number) => boolean;
+  /** The other members, at the addresses in this server's files and log. */
   readonly members: () => readonly PeerAddress[];
   readonly hasRoom: () => boolean;
 }
@@ -139,6 +142,7 @@ export class Reconciler {
     const own = { identity: self.identity, isSynced: paxos.deliveredSlot >= slot, lines };
     const servers = new Map([[self.serverId, own]]);
     for (const [id, hello] of connected) {
+      if (this.options.isExcluded(id)) continue;
       if (!this.decoded.has(hello)) this.decoded.set(hello, decodeServerLines(hello.serverLines));
       const { identity } = hello;
       servers.set(id, {
@@ -164,7 +168,10 @@ export class Reconciler {
     const { self, replica } = this.options;
     const { logger } = self.peerIo;
     if (step.kind === 'applyLines') {
-      logger.info({ voters: votersOf(step.next) }, 'applying the edited server lines');
+      const voters = votersOf(step.next);
+      const before = replica.paxos.configuration.quorums.voters.map(({ id }) => id);
+      if (voters.length >= before.length) logger.info({ voters }, APPLYING);
+      else logger.warn({ voters, before }, `${APPLYING}, which leave fewer voters`);
       return;
     }
     this.catchingUp = step.serverId;

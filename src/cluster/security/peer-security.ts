@@ -104,6 +104,7 @@ export class PeerSecurity {
   start(
     role: Pick<KeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
     servers: () => readonly NamedServer[],
+    trustsLog: () => boolean = () => true,
   ): void {
     this.servers = servers;
     role.listener.authorize = (hello, stream) => this.authorize(hello, stream);
@@ -111,7 +112,7 @@ export class PeerSecurity {
       ...role,
       clock: this.io.clock,
       ring: this.ring,
-      members: () => this.members(),
+      members: () => this.members(trustsLog()),
       onChange: () => this.notify(),
     });
   }
@@ -139,8 +140,9 @@ export class PeerSecurity {
   }
 
   /** From both the files and the log, which differ while a server moves. */
-  private members(): MemberAddress[] {
-    return [...this.servers(), ...(this.membership()?.members ?? [])].flatMap(({ id, addresses }) =>
+  private members(withLog = true): MemberAddress[] {
+    const logged = withLog ? (this.membership()?.members ?? []) : [];
+    return [...this.servers(), ...logged].flatMap(({ id, addresses }) =>
       addresses
         .filter(({ host }) => !isWildcardHost(host))
         .map(({ host, quorumPort }) => ({ serverId: id, host, port: quorumPort })),

@@ -51,6 +51,8 @@ export interface Hello {
   readonly line: string;
   /** Encoded `ServerLines`, if the sender's files control the membership. */
   readonly serverLines?: Uint8Array | undefined;
+  /** Random at each start, so it tells copies of one replica apart. Released versions send none. */
+  readonly process?: Uint8Array | undefined;
 }
 
 /** A hello as it comes from somebody. */
@@ -61,7 +63,7 @@ export interface Greeting extends Hello {
 
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
- * line:ustring level:i32 [serverLines:buffer]`
+ * line:ustring level:i32 [serverLines:buffer [process:16]]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -73,7 +75,9 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   writer.i32(hello.toServerId);
   writer.ustring(hello.line);
   writer.i32(level);
-  if (hello.serverLines !== undefined) writer.buffer(hello.serverLines);
+  const { serverLines, process } = hello;
+  if (serverLines !== undefined || process !== undefined) writer.buffer(serverLines ?? null);
+  if (process !== undefined) writer.raw(process);
 }
 
 export function decodeHello(reader: Reader): Greeting {
@@ -93,6 +97,7 @@ export function decodeHello(reader: Reader): Greeting {
     // The first version says none.
     level: reader.remaining > 0 ? reader.i32() : 1,
     serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
+    process: reader.remaining > 0 ? takeId(reader) : undefined,
   };
 }
 

@@ -1,8 +1,11 @@
 import type { Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { dial } from './dial.ts';
+import { takeRest } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
+import type { Welcome } from './gate.ts';
 import { type Hello, sameId, takeId } from './hello.ts';
 import { logRefusal, type PeerIo } from './listener.ts';
 
@@ -25,6 +28,10 @@ export interface OutLinkOptions {
   readonly level?: () => number;
   /** The identity that the other one must have; null: whichever. */
   readonly identity: Uint8Array | null;
+  /** Returns the reason if the process that answers is the wrong one. */
+  readonly check?: (welcome: Welcome) => string | null;
+  /** Writes the payload of a keepalive. */
+  readonly keepalive?: (writer: Writer) => void;
   readonly onOpen: () => void;
   readonly onClosed: () => void;
 }
@@ -37,15 +44,17 @@ export class OutLink implements FrameHandler {
   readonly serverId: number;
   /** Null while there is no connection. */
   frames: FrameStream | null = null;
+  /** Null while there is no connection. */
+  welcome: Welcome | null = null;
   /** Why the other one did not let us in, as it says; null if it did. */
   refusal: string | null = null;
   private readonly options: OutLinkOptions;
   /** Each reason is said once: whoever answers at another address may give another one. */
   private readonly loggedReasons = new Set<string>();
   private dialled: FrameStream | null = null;
-  /** The identity of whoever is at the other end. */
-  private welcomedBy: Uint8Array | null = null;
+  private address: Peer | undefined;
   private nextAddress = 0;
+  private failures = 0;
   private retryMs = RETRY_MS_MIN;
   private giveUp: () => void = () => {};
   private isClosed = false;
@@ -66,7 +75,7 @@ export class OutLink implements FrameHandler {
   leadsTo(addresses: readonly Peer[], identity: Uint8Array | null): boolean {
     const { options } = this;
     // Before the log is read the identity of the other one is what it says it is.
-    const present = this.welcomedBy ?? options.identity;
+    const present = this.welcome?.identity ?? options.identity;
     const isSame = identity !== null && (present === null || sameId(identity, present));
     return (
       (isSame || (identity === null && options.identity === null)) &&
@@ -78,22 +87,30 @@ export class OutLink implements FrameHandler {
     );
   }
 
-  /**
-   * Looks whether the connection still lives, and tells the other side that this one does, and
-   * whether its log has room.
-   */
-  check(nowMs: number, hasRoom: boolean): void {
+  /** The server has answered, or an attempt at each of its configured addresses has failed. */
+  get hasTried(): boolean {
+    return this.frames !== null || this.failures >= this.options.addresses.length;
+  }
+
+  /** Closes a silent connection, and sends a keepalive on any other. */
+  check(nowMs: number): void {
     const frames = this.dialled;
+    if (frames !== null && nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
+    else this.sendKeepalive();
+  }
+
+  sendKeepalive(): void {
+    const { frames } = this;
     if (frames === null) return;
-    if (nowMs - frames.heardMs > SILENCE_MS_MAX) {
-      frames.destroy();
-      return;
-    }
-    if (this.frames === null) return;
     const writer = frames.begin(FrameType.alive);
-    writer.bool(hasRoom);
-    if (this.options.level !== undefined) writer.i32(this.options.level());
+    this.options.keepalive?.(writer);
     frames.end();
+  }
+
+  /** Starts again with the first address. */
+  redial(): void {
+    this.nextAddress = 0;
+    this.dialled?.destroy();
   }
 
   /** The other server has shown that it is there: the next attempt need not wait any longer. */
@@ -114,14 +131,17 @@ export class OutLink implements FrameHandler {
       this.refuse(payload.ustring() ?? '');
       return;
     }
-    if (type !== FrameType.welcome || this.frames !== null || this.dialled === null) return;
-    const { identity } = this.options;
-    const welcomedBy = takeId(payload);
-    if (identity !== null && !sameId(welcomedBy, identity)) {
-      this.refuse('peer identity does not match the ensemble configuration');
-      return;
-    }
-    this.welcomedBy = welcomedBy;
+    const { address } = this;
+    if (type !== FrameType.welcome || this.frames !== null || address === undefined) return;
+    const identity = takeId(payload);
+    const process = payload.remaining > 0 ? takeId(payload) : undefined;
+    const welcome = { address, identity, process, extra: takeRest(payload).slice() };
+    const reason = sameId(identity, this.options.identity ?? identity)
+      ? (this.options.check?.(welcome) ?? null)
+      : 'peer identity does not match the ensemble configuration';
+    if (reason !== null) this.refuse(reason);
+    if (reason !== null || this.dialled === null) return;
+    this.welcome = welcome;
     this.refusal = null;
     this.loggedReasons.clear();
     this.retryMs = RETRY_MS_MIN;
@@ -134,7 +154,7 @@ export class OutLink implements FrameHandler {
     const wasOpen = this.frames !== null;
     this.frames = null;
     this.dialled = null;
-    this.welcomedBy = null;
+    this.welcome = null;
     if (this.isClosed) return;
     if (wasOpen) this.options.onClosed();
     this.retry();
@@ -158,7 +178,12 @@ export class OutLink implements FrameHandler {
     // What the configuration says comes first: whoever makes up the rest leads nobody astray.
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];
-    if (address === undefined) return;
+    this.address = address;
+    if (address === undefined) {
+      // The server has to call first.
+      this.isWaiting = true;
+      return;
+    }
     const begin = (frames: FrameStream): FrameHandler => {
       this.dialled = frames;
       return this;
@@ -168,6 +193,7 @@ export class OutLink implements FrameHandler {
 
   private retry(): void {
     if (this.isClosed) return;
+    this.failures++;
     this.isWaiting = true;
     this.giveUp = this.options.clock.after(this.retryMs, () => this.dial());
     this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);

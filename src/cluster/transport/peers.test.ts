@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Logger, silentLogger } from '../../io/logger.ts';
+import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
@@ -8,11 +8,22 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Turn } from '../../replica/turn.ts';
+import type { Gate } from './gate.ts';
 import { PeerListener } from './listener.ts';
 import { Peers } from './peers.ts';
 
 const BALLOT: Ballot = { round: 2 ** 40, replica: 2 };
 const LAST_REPORT = 77;
+const OPEN_GATE: Gate = {
+  checkCaller: () => null,
+  checkWelcome: () => null,
+  isExcluded: () => false,
+  changed: () => {},
+  welcome: () => {},
+  report: () => {},
+  onReport: () => {},
+  onAccepted: () => {},
+};
 
 /** A replica that remembers what came to it. */
 class Ears {
@@ -47,7 +58,7 @@ class Ears {
   }
 }
 
-async function side(id: number, logger: Logger = silentLogger) {
+async function side(id: number) {
   const clock = new NodeClock();
   const room = { isThere: true };
   const turn = new Turn(clock);
@@ -55,7 +66,7 @@ async function side(id: number, logger: Logger = silentLogger) {
     network: new NodeNetwork(),
     checksums: new NodeChecksums(),
     turn,
-    logger,
+    logger: silentLogger,
     nowMs: () => clock.monotonicMs(),
   };
   const listener = new PeerListener(io, id);
@@ -69,8 +80,9 @@ async function side(id: number, logger: Logger = silentLogger) {
     identity,
     clusterId: new Uint8Array(16).fill(9),
     line: '',
-    refuse: () => null,
-    onLearner: () => {},
+    process: identity,
+    gate: OPEN_GATE,
+    onCaller: () => {},
     fetch: () => {},
     hasRoom: () => room.isThere,
   });
@@ -107,22 +119,6 @@ it('what replicas tell each other arrives as it was told, a long report in frame
   const all = reports.flatMap(([, some]) => some);
   expect(all.findIndex(({ high, low }, i) => high !== ~i || low !== i)).toBe(-1);
   for (const { peers, listener } of [one, two]) {
-    peers.stop();
-    await listener.close();
-  }
-});
-
-it('a member that runs twice, on copies of one directory, is noticed', async () => {
-  const said: string[] = [];
-  const one = await side(1, { ...silentLogger, warn: (_, message) => said.push(message) });
-  const duplicateIds = [await side(2), await side(2)];
-  const addresses = [{ host: '127.0.0.1', port: one.listener.port }];
-  for (const { peers } of duplicateIds) {
-    peers.setMembers([{ serverId: 1, addresses, identity: one.identity }]);
-  }
-  await expect.poll(() => said, { timeout: 10_000 }).toHaveLength(1);
-  expect(said[0]).toContain('duplicate server id');
-  for (const { peers, listener } of [one, ...duplicateIds]) {
     peers.stop();
     await listener.close();
   }

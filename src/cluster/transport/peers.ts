@@ -10,7 +10,6 @@ import type { PeerPort, Touch } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { DuplicateIdDetector } from './duplicate-id-detector.ts';
 import {
   inFrames,
   putBallot,
@@ -24,15 +23,14 @@ import {
   takeTouches,
 } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
+import type { Connections, Gate, Welcome } from './gate.ts';
 import { type Greeting, type Hello, Purpose } from './hello.ts';
 import type { PeerIo, PeerListener } from './listener.ts';
 import { OutLink, SILENCE_MS_MAX } from './out-link.ts';
 
 const CHECK_EVERY_MS = 500;
-/** Who lives has sent something within this time. */
+/** A running peer has sent something within this time. */
 const ALIVE_MS = 2 * CHECK_EVERY_MS;
-const DUPLICATE_ID =
-  'duplicate server id: two processes appear to run on copies of one data directory; stop the copy';
 /** Of a report that goes on in the next frame: its confirmation means nothing. */
 const NO_REPORT = -1;
 
@@ -49,14 +47,14 @@ export interface PeersOptions {
   readonly listener: PeerListener;
   readonly serverId: number;
   readonly identity: Uint8Array;
+  readonly process: Uint8Array;
   readonly clusterId: Uint8Array;
   /** Where others reach this replica, as `Hello.line` has it. */
   readonly line: string;
   readonly serverLines?: Hello['serverLines'];
-  /** Why a replica may not connect; null: it may. */
-  readonly refuse: (hello: Hello) => string | null;
-  /** A replica that is no member has connected, or is gone. */
-  readonly onLearner: (hello: Hello, isHere: boolean) => void;
+  readonly gate: Gate;
+  /** A replica has connected, or its connection has closed. */
+  readonly onCaller: (hello: Hello, isHere: boolean) => void;
   readonly fetch: (from: number) => void;
   /** False while the disk of this replica's log is full. */
   readonly hasRoom: () => boolean;
@@ -66,13 +64,17 @@ export interface PeersOptions {
   readonly seenAt?: (member: PeerAddress) => readonly Peer[];
 }
 
-/** The ways to and from the other replicas of the ensemble. */
-export class Peers implements PeerPort {
+interface Caller {
+  readonly hello: Greeting;
+  readonly frames: FrameStream;
+  level: number;
+}
+
+/** The connections to and from the other replicas of the ensemble. */
+export class Peers implements PeerPort, Connections {
   private readonly options: PeersOptions;
   private readonly outgoing = new Map<number, OutLink>();
-  private readonly incoming = new Map<number, FrameStream>();
-  readonly levels: Map<number, number> = new Map();
-  private readonly duplicateIds = new DuplicateIdDetector();
+  private readonly incoming = new Map<number, Caller>();
   /** Those that have said last that their log has room. */
   private readonly withDiskSpace = new Set<number>();
   private replica: Replica | null = null;
@@ -96,10 +98,9 @@ export class Peers implements PeerPort {
     this.stopChecks();
     this.options.listener.serve(Purpose.messages, null);
     for (const link of this.outgoing.values()) link.close();
-    for (const frames of this.incoming.values()) frames.destroy();
+    for (const { frames } of this.incoming.values()) frames.destroy();
     this.outgoing.clear();
     this.incoming.clear();
-    this.levels.clear();
     this.withDiskSpace.clear();
     this.replica = null;
   }
@@ -121,7 +122,38 @@ export class Peers implements PeerPort {
 
   /** Ends the connection that another replica speaks on; it may come again, and be refused. */
   letGo(id: number): void {
-    this.incoming.get(id)?.destroy();
+    this.incoming.get(id)?.frames.destroy();
+  }
+
+  redial(id: number): void {
+    this.outgoing.get(id)?.redial();
+  }
+
+  sendKeepalive(id: number): void {
+    this.outgoing.get(id)?.sendKeepalive();
+  }
+
+  callerOf(id: number): Greeting | null {
+    return this.incoming.get(id)?.hello ?? null;
+  }
+
+  isCallerAlive(id: number): boolean {
+    const frames = this.incoming.get(id)?.frames;
+    return frames !== undefined && this.options.io.nowMs() - frames.heardMs < ALIVE_MS;
+  }
+
+  welcomeOf(id: number): Welcome | null {
+    return this.outgoing.get(id)?.welcome ?? null;
+  }
+
+  hasTried(id: number): boolean {
+    return this.outgoing.get(id)?.hasTried ?? true;
+  }
+
+  /** An upgraded copy must not raise the level above that of the voter itself. */
+  get levels(): ReadonlyMap<number, number> {
+    const counted = [...this.incoming].filter(([id]) => !this.options.gate.isExcluded(id));
+    return new Map(counted.map(([id, { level }]) => [id, level]));
   }
 
   get ownLevel(): number {
@@ -227,7 +259,7 @@ export class Peers implements PeerPort {
   }
 
   private dial(member: PeerAddress): void {
-    const { io, clock, serverId, identity, clusterId, line } = this.options;
+    const { io, clock, serverId, identity, process, clusterId, line, gate } = this.options;
     const id = member.serverId;
     const hello = {
       purpose: Purpose.messages,
@@ -237,6 +269,7 @@ export class Peers implements PeerPort {
       toServerId: id,
       line,
       serverLines: this.options.serverLines,
+      process,
     };
     const link = new OutLink({
       io,
@@ -246,59 +279,74 @@ export class Peers implements PeerPort {
       level: () => this.ownLevel,
       identity: member.identity,
       seenAt: () => this.options.seenAt?.(member) ?? [],
-      onOpen: () => this.replica?.inbox.onConnected(id),
-      onClosed: () => this.replica?.inbox.onDisconnected(id),
+      check: (welcome) => gate.checkWelcome(id, welcome),
+      keepalive: (writer) => {
+        writer.bool(this.options.hasRoom());
+        writer.i32(this.ownLevel);
+        gate.report(writer, id);
+      },
+      onOpen: () => {
+        gate.changed(id);
+        this.replica?.inbox.onConnected(id);
+      },
+      onClosed: () => {
+        gate.changed(id);
+        this.replica?.inbox.onDisconnected(id);
+      },
     });
     this.outgoing.set(id, link);
   }
 
   private accept(hello: Greeting, frames: FrameStream): FrameHandler | string {
-    const reason = this.options.refuse(hello);
+    const { gate, identity, process, onCaller } = this.options;
+    const reason = gate.checkCaller(hello);
     if (reason !== null) return reason;
     const id = hello.serverId;
-    // What an older connection still holds must not come in between.
     const older = this.incoming.get(id);
-    this.incoming.set(id, frames);
-    if (older !== undefined) this.replace(id, older, frames);
-    this.levels.set(id, hello.level);
-    frames.begin(FrameType.welcome).raw(this.options.identity);
+    const caller = { hello, frames, level: hello.level };
+    this.incoming.set(id, caller);
+    // Frames that are still in the older connection must not arrive between the new ones.
+    older?.frames.destroy();
+    gate.changed(id);
+    const writer = frames.begin(FrameType.welcome);
+    writer.raw(identity);
+    writer.raw(process);
+    gate.welcome(writer, hello);
     frames.end();
-    this.options.onLearner(hello, true);
+    onCaller(hello, true);
     this.outgoing.get(id)?.hurry();
     return {
       poolsFrames: true,
-      onFrame: (type, payload, buffer) => this.receive(id, type, payload, buffer),
+      onFrame: (type, payload, buffer) => this.receive(caller, type, payload, buffer),
       onClose: () => {
-        if (this.incoming.get(id) !== frames) return;
+        if (this.incoming.get(id) !== caller) return;
         this.incoming.delete(id);
-        this.levels.delete(id);
         this.withDiskSpace.delete(id);
-        this.options.onLearner(hello, false);
+        gate.changed(id);
+        onCaller(hello, false);
         this.replica?.inbox.onDisconnected(id);
       },
     };
   }
 
-  private replace(id: number, older: FrameStream, newer: FrameStream): void {
-    older.destroy();
-    const { logger, nowMs } = this.options.io;
-    const isAlive = nowMs() - older.heardMs < ALIVE_MS;
-    if (!isAlive || !this.duplicateIds.replaced(id, nowMs())) return;
-    logger.warn({ server: id, from: newer.stream.remoteAddress }, DUPLICATE_ID);
-  }
-
-  private receive(from: number, type: number, payload: Reader, buffer?: Writer): void {
+  private receive(caller: Caller, type: number, payload: Reader, buffer?: Writer): void {
     const { replica } = this;
+    const { gate } = this.options;
+    const from = caller.hello.serverId;
     if (replica === null) return;
     switch (type) {
       case FrameType.alive:
         if (payload.bool()) this.withDiskSpace.add(from);
         else this.withDiskSpace.delete(from);
-        if (payload.remaining > 0) this.levels.set(from, payload.i32());
+        if (payload.remaining > 0) caller.level = payload.i32();
+        if (payload.remaining > 0) gate.onReport(from, payload);
         return;
-      case FrameType.message:
-        replica.inbox.onMessage(from, decodeMessage(payload), buffer);
+      case FrameType.message: {
+        const message = decodeMessage(payload);
+        if (message.type === 'accepted') gate.onAccepted(from, message);
+        replica.inbox.onMessage(from, message, buffer);
         return;
+      }
       case FrameType.forward:
         receiveChunk(replica, from, payload, buffer);
         return;
@@ -318,6 +366,7 @@ export class Peers implements PeerPort {
         replica.inbox.onReadIndex(payload.f64(), payload.f64());
         return;
       case FrameType.digests:
+        if (gate.isExcluded(from)) return;
         replica.inbox.onDigests(from, takeBallot(payload), takeDigests(payload));
         return;
       case FrameType.digestMismatch:
@@ -333,15 +382,15 @@ export class Peers implements PeerPort {
     // After a stall of this process signs of life wait in the sockets: they are heard first.
     const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
-    for (const frames of this.incoming.values()) {
+    for (const { frames } of this.incoming.values()) {
       frames.begin(FrameType.alive);
       frames.end();
     }
     if (wasStalled) return;
-    for (const frames of [...this.incoming.values()]) {
+    for (const { frames } of [...this.incoming.values()]) {
       if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
     }
-    for (const link of this.outgoing.values()) link.check(nowMs, this.options.hasRoom());
+    for (const link of this.outgoing.values()) link.check(nowMs);
     this.options.listener.sweep();
   }
 }

@@ -1,4 +1,5 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { readFile as readBytes, stat } from 'node:fs/promises';
 import { totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { decodeTextFile } from '../../base/text-file.ts';
@@ -8,12 +9,21 @@ const FILE_BYTES_MAX = 1_048_576;
 
 /** The text of a configuration file. */
 export function readFile(path: string): string {
-  const stats = statSync(path);
-  if (!stats.isFile()) throw new Error('not a file');
-  if (stats.size > FILE_BYTES_MAX) throw new Error(`longer than ${FILE_BYTES_MAX} bytes`);
+  checkSize(statSync(path));
   const bytes = readFileSync(path);
   const asUtf8 = bytes.toString('utf8');
   return namesLossyDirectory(asUtf8) ? asUtf8 : decodeTextFile(bytes);
+}
+
+/** The same for a running server, whose event loop must not wait for the disk. */
+export async function readFileAsync(path: string): Promise<string> {
+  checkSize(await stat(path));
+  return decodeTextFile(await readBytes(path));
+}
+
+function checkSize(stats: Stats): void {
+  if (!stats.isFile()) throw new Error('not a file');
+  if (stats.size > FILE_BYTES_MAX) throw new Error(`longer than ${FILE_BYTES_MAX} bytes`);
 }
 
 /** Older versions decoded Latin-1 as UTF-8, and may have stored their data under that name. */

@@ -3,6 +3,7 @@ import { load } from '../../config/load.test-helper.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Meta } from '../../gossip/member.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { MemberRole } from '../roles/member.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
@@ -41,7 +42,7 @@ function replicaOf(voters: readonly number[], role: 'leader' | 'follower' = 'fol
 
 function located(...lines: string[]) {
   const config = configOf(...lines);
-  const io = { clock: new SimClock() } as never;
+  const io = { clock: new SimClock(), secrets: new NodeSecrets() } as never;
   const { ensemble } = config;
   const role =
     ensemble === null
@@ -104,9 +105,11 @@ describe('where gossip is', () => {
       ...{ number: 2, version: 1, members, hierarchical: false },
       ...{ electionSize: 0, writeSize: 0 },
     };
-    expect(voterAddresses(role, membership)).toEqual(['zk4:3888']);
+    const trusting = ({ servers }: typeof role) => ({ servers, trustsLog: true });
+    expect(voterAddresses(trusting(role), membership)).toEqual(['zk4:3888']);
     const moved = located('server.2=here:1:2', 'server.4=there:2888:3888').role;
-    expect(voterAddresses(moved, membership)).toEqual(['zk4:3888', 'there:3888']);
+    expect(voterAddresses(trusting(moved), membership)).toEqual(['zk4:3888', 'there:3888']);
+    expect(voterAddresses(moved, membership)).toEqual(['here:2', 'there:3888']);
     expect(voterAddresses(located().role, null)).toEqual([]);
   });
 });

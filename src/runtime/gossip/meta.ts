@@ -28,6 +28,8 @@ export interface GossipRole {
   /** No configuration names the server, and it cannot become a member. */
   readonly isDynamic: boolean;
   readonly hasPeers: boolean;
+  /** False while the addresses in the log may be those of another ensemble. */
+  readonly trustsLog: boolean;
   /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
   turn(): Turn;
   canGossip(gossip: GossipConfig): boolean;
@@ -77,9 +79,12 @@ export function memberEndpoint(config: EnsembleConfig, advertised?: string): Gos
  * Gossip addresses of the configured voters: from the log where it knows them, and then from the
  * files, too, which alone know where they are when all have moved at once.
  */
-export function voterAddresses(role: GossipRole, membership: Membership | null): string[] {
+export function voterAddresses(
+  role: Pick<GossipRole, 'servers' | 'trustsLog'>,
+  membership: Membership | null,
+): string[] {
   const named = role.servers;
-  const members = membership?.members ?? named;
+  const members = (role.trustsLog ? membership?.members : undefined) ?? named;
   const all = members
     .filter(({ role }) => role === 'participant')
     .flatMap((member) => [member, ...named.filter(({ id }) => id === member.id)])

@@ -61,6 +61,7 @@ export function createReplica(
       damaged: storage.isDamaged || isIncomplete,
       lacksStopSign: isIncomplete,
       isOutside: role.isDynamic,
+      isHeld: peering.admissionStatus !== undefined,
     }),
     store: new ReplicaStore({ storage, clock, logger }),
     peers: peering.peers,

@@ -16,6 +16,7 @@ export class LocalConfiguration {
   private readonly io: Io;
   private readonly config: EnsembleConfig;
   private readonly peers: PeerListener;
+  private readonly trustsLog: () => boolean;
   private readonly configured: NamedServer;
   private servers: readonly NamedServer[];
   private previous: Membership | null = null;
@@ -26,7 +27,8 @@ export class LocalConfiguration {
   private lastErrors = '';
   private isClosed = false;
 
-  constructor(io: Io, config: EnsembleConfig, peers: PeerListener) {
+  constructor(io: Io, config: EnsembleConfig, peers: PeerListener, trustsLog: () => boolean) {
+    this.trustsLog = trustsLog;
     this.io = io;
     this.config = config;
     this.peers = peers;
@@ -62,7 +64,14 @@ export class LocalConfiguration {
 
   private async adopt(membership: Membership): Promise<void> {
     const { previous, servers } = this;
-    const { members, hierarchical, version } = membership;
+    const { hierarchical, version } = membership;
+    // A copy's file must not get the addresses of the ensemble that it was copied from.
+    const isInherited = (member: NamedServer): boolean =>
+      !servers.some(({ id }) => id === member.id) &&
+      (previous ?? membership).members.some(
+        (old) => old.id === member.id && sameAddresses(old, member),
+      );
+    const members = membership.members.filter((one) => this.trustsLog() || !isInherited(one));
     this.previous = membership;
     const own = this.ownIn(members);
     // A learner or a removed server needs its own line to start again.

@@ -1,10 +1,15 @@
 import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
+import type { Anchor } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { PeeringOptions } from './peering.ts';
 
 /** What others may fetch from this replica. */
-export function fetchSource(replica: Replica, options: PeeringOptions): FetchSource {
+export function fetchSource(
+  replica: Replica,
+  options: PeeringOptions,
+  anchorUpTo: (slot: number) => Anchor | null = () => null,
+): FetchSource {
   const { storage, writeSnapshot, io } = options;
   return {
     clock: io.clock,
@@ -15,5 +20,6 @@ export function fetchSource(replica: Replica, options: PeeringOptions): FetchSou
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     openNewestSnapshot: () => storage.openNewestSnapshot(),
     writeSnapshot,
+    anchorUpTo,
   };
 }

@@ -1,4 +1,8 @@
 import { hexOf } from '../../base/bytes.ts';
+import { quorumAddresses } from '../../cluster/admission/addresses.ts';
+import { distinct } from '../../cluster/admission/directory.ts';
+import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
@@ -11,7 +15,9 @@ import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { Quorums } from '../../paxos/quorum.ts';
@@ -21,6 +27,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
+import { MemberAdmission } from './member-admission.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { SplitGuard } from './split-guard.ts';
@@ -40,6 +47,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
     readonly line: string;
     readonly serverLines: ServerLines | null;
     readonly nonMembers: NonMembers;
+    readonly memory: PeerMemory;
   };
 }
 
@@ -47,6 +55,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
 export class MemberPeering implements Peering {
   readonly peers: Peers;
   readonly splitGuard: SplitGuard;
+  readonly admission: MemberAdmission;
   private readonly observers: Observers;
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
@@ -56,6 +65,7 @@ export class MemberPeering implements Peering {
   private reconciler: Reconciler | null = null;
   private stops: (() => void)[] = [];
   private checksWithoutLeader = 0;
+  private checksWithoutSync = 0;
   private readonly learners = new Map<number, PeerAddress>();
   /** Everyone who holds a connection to this replica. */
   private readonly connected = new Map<number, Hello>();
@@ -63,17 +73,26 @@ export class MemberPeering implements Peering {
   constructor(options: MemberPeeringOptions) {
     this.options = options;
     const { role, io, storage } = options;
-    const { peerIo, listener, identity, line } = role;
+    const { peerIo, listener, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
     this.splitGuard = new SplitGuard(options, role.config);
     this.target = new ReplicaTarget(options);
+    this.admission = new MemberAdmission({
+      ...options,
+      connections: () => this.peers,
+      refuse: (hello) => this.refuse(hello),
+      onTrust: () => {
+        this.dialMembers();
+        this.gossip?.membersChanged();
+      },
+    });
     this.fetcher = new Fetcher({
       io: peerIo,
       clock: io.clock,
       hello: { clusterId, serverId, identity, line },
-      // Those that are no members as far as this replica's log goes may know better, and all of it.
-      peers: () => [...this.others(), ...this.learners.values()],
+      peers: () => this.fetchSources(),
+      conflicts: (from, address, decided) => this.admission.conflicts(from, address, decided),
       target: this.target,
     });
     this.peers = new Peers({
@@ -82,11 +101,12 @@ export class MemberPeering implements Peering {
       listener,
       serverId,
       identity,
+      process,
       clusterId,
       line,
       serverLines: role.serverLines === null ? undefined : encodeServerLines(role.serverLines),
-      refuse: (hello) => this.refuse(hello),
-      onLearner: (hello, isHere) => this.onConnection(hello, isHere),
+      gate: this.admission.gate,
+      onCaller: (hello, isHere) => this.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
       seenAt: (member) => this.seenAt(member),
       levelLimit: () => this.observers.levelLimit.value,
@@ -114,6 +134,10 @@ export class MemberPeering implements Peering {
     return leader === null || isSelf || this.isConnected(leader);
   }
 
+  get admissionStatus(): AdmissionStatus {
+    return this.admission.status;
+  }
+
   get hasMembershipMismatch(): boolean {
     return this.reconciler?.hasMismatch === true;
   }
@@ -127,9 +151,11 @@ export class MemberPeering implements Peering {
     this.gossip = gossip;
     this.replica = this.target.replica = replica;
     const { role, io } = this.options;
+    this.admission.start(replica, config);
     this.peers.start(replica);
     this.observers.start(replica);
     this.membersChanged();
+    this.admission.tick();
     const { storage } = this.options;
     this.reconciler = new Reconciler({
       self: role,
@@ -138,35 +164,33 @@ export class MemberPeering implements Peering {
       lines: role.serverLines,
       autoReplace: role.config.autoReplace,
       connected: this.connected,
-      members: () => this.others(),
+      isExcluded: (id) => this.admission.gate.isExcluded(id),
+      members: () => this.configuredOthers(),
       hasRoom: () => storage.log.hasRoom,
     });
-    const source = fetchSource(replica, this.options);
+    const source = fetchSource(replica, this.options, (slot) => this.admission.anchorUpTo(slot));
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
     this.stops = [
       io.clock.every(TICK_MS, () => replica.tick(TICK_MS)),
       io.clock.every(heartbeatMs, () => replica.reportTouches()),
       io.clock.every(QUORUM_CHECK_INTERVAL_MS, () => {
-        this.catchUpWithoutQuorum(replica);
+        this.catchUpIfStuck(replica);
         this.logUnreachableVoters(replica);
       }),
     ];
   }
 
   /**
-   * One that has entered knows who votes, but the addresses are in the log: its files may name none
-   * of them. Whoever they name has the log, or had it once. And those that were away while all
-   * others were replaced reach each other only: they take the rest for strangers until they have
-   * the log that says so. Where an election can be won it brings what is missing.
+   * Fetches from the peers in turn while no election brings this server up to date. It may lack the
+   * log that names the current members, or have a conflicting history, which a fetch reveals.
    */
-  private catchUpWithoutQuorum(replica: Replica): void {
-    if (replica.hasLeader) return;
-    const reached = this.others().filter(({ serverId }) => this.isConnected(serverId));
-    const ids = [this.options.role.config.serverId, ...reached.map(({ serverId }) => serverId)];
-    const quorums = new Quorums(replica.paxos.configuration.quorums);
-    const canElect = quorums.isElectionQuorum(new Set(ids));
-    if (!this.hasCurrentMembership || !canElect) this.fetcher.start(ANY_PEER);
+  private catchUpIfStuck(replica: Replica): void {
+    const { paxos, hasLeader } = replica;
+    const isFollowing = hasLeader && sameBallot(paxos.accepted, paxos.ballot);
+    this.checksWithoutSync = isFollowing ? 0 : this.checksWithoutSync + 1;
+    const isStranded = !hasLeader && (!this.hasCurrentMembership || !this.canElect(replica));
+    if (isStranded || this.checksWithoutSync > 1) this.fetcher.start(paxos.leaderId ?? ANY_PEER);
   }
 
   /** Whoever waits for a leader in vain has to hear whom this server misses, and where it looks. */
@@ -197,12 +221,13 @@ export class MemberPeering implements Peering {
     const giveUpMs = clock.monotonicMs() + TRANSFER_MS_MAX;
     for (let ticks = 0; replica.isLeading && clock.monotonicMs() < giveUpMs; ticks++) {
       if (ticks % TRANSFER_EVERY_TICKS === 0) replica.handOver();
-      await new Promise<void>((resolve) => clock.after(TICK_MS, resolve));
+      await sleep(clock, TICK_MS);
     }
   }
 
   disconnect(): void {
     this.reconciler?.stop();
+    this.admission.stop();
     this.peers.stop();
     this.observers.stop();
   }
@@ -216,16 +241,18 @@ export class MemberPeering implements Peering {
 
   decided(entries: readonly Entry[]): void {
     this.observers.decided(entries);
+    this.admission.decided(entries);
   }
 
   membersChanged(): void {
+    this.admission.membersChanged();
     const members = this.members();
     for (const { serverId } of members) {
       // As a member it is followed anyway; a learner it would stay when it is removed and gone.
       if (this.learners.delete(serverId)) this.replica?.paxos.removeLearner(serverId);
     }
     this.replica?.paxos.replaced(this.isReplaced(members));
-    this.peers.setMembers([...members, ...this.learners.values()]);
+    this.dialMembers();
     // Whoever was removed runs on and follows without a vote, as a server of ZooKeeper does.
     const ids = new Set(members.map(({ serverId }) => serverId));
     for (const [id, hello] of this.connected) {
@@ -235,6 +262,14 @@ export class MemberPeering implements Peering {
       else if (!ids.has(id) && !this.learners.has(id)) this.addLearner(hello);
     }
     this.options.role.listener.reauthorize();
+    this.admission.gate.review();
+  }
+
+  private dialMembers(): void {
+    const members = this.members();
+    const learners = [...this.learners.values()];
+    const isMember = (id: number): boolean => members.some(({ serverId }) => serverId === id);
+    this.peers.setMembers([...members, ...learners.filter(({ serverId }) => !isMember(serverId))]);
   }
 
   /** False while the log of old is applied: those of today may be strangers there. */
@@ -260,42 +295,64 @@ export class MemberPeering implements Peering {
   }
 
   private members(): PeerAddress[] {
-    return peerAddresses(this.options.role.config.servers, this.options.membership());
+    return this.admission.directory.members();
   }
 
+  /** The other members, with every address at which they may be dialled. */
   others(): PeerAddress[] {
-    const self = this.options.role.config.serverId;
-    const others = this.members().filter(({ serverId }) => serverId !== self);
-    return others.map((member) => {
-      const addresses = [...member.addresses, ...this.seenAt(member)];
-      return { ...member, addresses };
-    });
+    return this.configuredOthers().map((member) => ({
+      ...member,
+      addresses: distinct([...member.addresses, ...this.seenAt(member)]),
+    }));
+  }
+
+  /** The other members, at the addresses in the log and the files. */
+  private configuredOthers(): PeerAddress[] {
+    const { directory } = this.admission;
+    return this.members()
+      .filter(({ serverId }) => serverId !== this.options.role.serverId)
+      .map((member) => ({ ...member, addresses: directory.configured(member.serverId) }));
   }
 
   /**
-   * A voter may have moved without a reconfig. Whoever is found there has to be that replica. When
-   * all have moved at once, neither the log nor gossip knows where to: only the files do.
+   * An unlisted address may be a copy's, with another history. It is used only if the listed voters
+   * cannot elect a leader, as when all of them moved or were replaced while this server was away.
+   */
+  private fetchSources(): PeerAddress[] {
+    const { replica } = this;
+    const ahead = this.admission.status.serverAhead;
+    const files = peerAddresses(this.options.role.servers, null);
+    const named = files.filter(({ serverId }) => serverId === ahead);
+    const isStranded = replica === null || !this.hasCurrentMembership || !this.canElect(replica);
+    const learners = [...this.learners.values()];
+    if (isStranded) return [...named, ...this.others(), ...learners];
+    const counted = learners.filter(({ serverId }) => this.admission.gate.counts(serverId));
+    return [...named, ...this.configuredOthers(), ...counted];
+  }
+
+  private canElect({ paxos }: Replica): boolean {
+    const { role } = this.options;
+    const reached = this.members().filter(
+      ({ serverId }) => this.isConnected(serverId) && this.admission.gate.counts(serverId),
+    );
+    const ids = [role.serverId, ...reached.map(({ serverId }) => serverId)];
+    return new Quorums(paxos.configuration.quorums).isElectionQuorum(new Set(ids));
+  }
+
+  /**
+   * Where else to look for a member that may have moved: the files, gossip, and its own hello.
+   * Only the files make it count.
    */
   private seenAt({ serverId, addresses, identity }: PeerAddress): Peer[] {
     const row = identity === null ? undefined : this.gossip?.driver?.find(hexOf(identity));
     const seen = parseAddress(row?.meta.bulkAddress ?? '');
-    const files = peerAddresses(this.options.role.config.servers, null);
-    const named = files.find((server) => server.serverId === serverId)?.addresses ?? [];
-    const known = new Set(addresses.map(addressText));
-    return [...(seen === null ? [] : [seen]), ...named, ...this.announcedBy(serverId)].filter(
-      (address) => {
-        const isNew = !known.has(addressText(address));
-        known.add(addressText(address));
-        return isNew;
-      },
-    );
-  }
-
-  /** During a rolling address change, only the moved server's own files have its new address. */
-  private announcedBy(serverId: number): Peer[] {
     const line = parseServerLine(this.connected.get(serverId)?.line ?? '');
-    if (typeof line === 'string') return [];
-    return line.addresses.map(({ host, quorumPort: port }) => ({ host, port }));
+    return distinct([
+      ...addresses,
+      ...this.admission.directory.configured(serverId),
+      ...(seen === null ? [] : [seen]),
+      ...(typeof line === 'string' ? [] : quorumAddresses(line)),
+    ]).filter((one) => !addresses.includes(one));
   }
 
   private refuse(hello: Hello): string | null {
@@ -336,10 +393,12 @@ export class MemberPeering implements Peering {
     const line = parseServerLine(hello.line);
     if (typeof line === 'string') return;
     this.options.role.nonMembers.note(hello);
-    const addresses = line.addresses.map(({ host, quorumPort: port }) => ({ host, port }));
+    const addresses = quorumAddresses(line);
     const { serverId, identity } = hello;
     this.learners.set(serverId, { serverId, addresses, identity });
     this.replica?.paxos.addLearner(serverId);
     this.membersChanged();
+    // It may be the only way to the log that names the current members.
+    if (!this.hasCurrentMembership) this.fetcher.start(serverId);
   }
 }

@@ -1,3 +1,7 @@
+import { assert } from '../../base/assert.ts';
+import { pointsAtLog } from '../../cluster/admission/addresses.ts';
+import { initialNotes } from '../../cluster/admission/initial-notes.ts';
+import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import {
   EnsembleBootstrap,
   type KnownMember,
@@ -22,6 +26,7 @@ import {
   configurationOf,
   lineOf,
   peerAddresses,
+  serversInFiles,
 } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
@@ -63,17 +68,27 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private cancelHandoffTimer = (): void => {};
   private readonly text: string;
   private bootstrapper: EnsembleBootstrap | null = null;
+  private peerMemory: PeerMemory | null = null;
 
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
     super(io, config, identity, dataDir);
     this.startSecurity(false);
-    this.local = new LocalConfiguration(io, config, this.listener);
+    this.local = new LocalConfiguration(io, config, this.listener, () => this.trustsLog);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
 
   get hasPeers(): boolean {
     return this.config.servers.length > 1;
+  }
+
+  get trustsLog(): boolean {
+    return this.peerMemory?.trustsLog === true;
+  }
+
+  get memory(): PeerMemory {
+    assert(this.peerMemory !== null, 'the notes about peers are not loaded yet');
+    return this.peerMemory;
   }
 
   private get reconciles(): boolean {
@@ -100,6 +115,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     if (plan.kind === 'convert') {
       result = await convertStandaloneData({ role: this, io, storage, dataDir }, recovered);
     }
+    await this.loadMemory({ plan, found, storage, recovered });
     if (this.reconciles) {
       const { inheritedLines } = found;
       this.serverLines = await loadServerLines(io.disk, dataDir, config, result, inheritedLines);
@@ -110,6 +126,23 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     }
     logVoterMismatch(io.logger, config, result);
     return result;
+  }
+
+  private async loadMemory({ found, storage, recovered }: Preparing): Promise<void> {
+    const { io, dataDir, config, text } = this;
+    const { peerNotes, inheritedLines } = found;
+    const hasSameLines = inheritedLines === text;
+    const hasChanged = (recovered.state.membership?.number ?? 1) > 1;
+    const notes = initialNotes(peerNotes, io.checksums, {
+      clusterId: storage.identity.clusterId,
+      files: serversInFiles(config),
+      hasSameLines,
+      wasReconfigured: hasChanged && (hasSameLines || inheritedLines === null),
+    });
+    const { disk, checksums, clock, logger } = io;
+    this.peerMemory = new PeerMemory({ disk, checksums, clock, logger, dataDir }, notes);
+    // Before the inherited lines are rewritten: a start without notes would call them unchanged.
+    if (peerNotes === null && !hasSameLines) await this.peerMemory.flush();
   }
 
   needsCatchUp(recovered: Recovered): boolean {
@@ -160,7 +193,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
-    serveProbes(this, clusterId, (hello) => this.bootstrapper?.noteMember(hello));
+    serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
     const result = await this.negotiate();
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {
@@ -196,10 +229,14 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       };
     };
     serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
-    serveProbes(this, clusterId);
+    serveProbes(this, clusterId, { configurationId: () => membership()?.number ?? 0 });
     serveJoining(listener, () => {
       const present = known();
-      const text = present === null ? printEnsemble(this.config, 0) : membershipText(present);
+      // An observer of a copied ensemble must not be sent to the original.
+      const isOurs =
+        present !== null &&
+        (this.trustsLog || pointsAtLog(this.servers, present.members, this.serverId));
+      const text = isOurs ? membershipText(present) : printEnsemble(this.config, 0);
       return { clusterId, membershipText: text, ...slotOne };
     });
   }
@@ -219,6 +256,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     this.cancelHandoffTimer();
     await this.local.close();
     await this.listener.close();
+    await this.peerMemory?.flush();
   }
 }
 

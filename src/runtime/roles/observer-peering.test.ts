@@ -23,6 +23,7 @@ function observer(
   const role = {
     ...{
       identity: id,
+      trustsLog: true,
       config: { serverId: 300, servers: [] },
       listener: { serve: () => {}, sweep: () => {} },
     },

@@ -1,3 +1,4 @@
+import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
@@ -29,7 +30,7 @@ const ANY = NO_SERVER;
 const SWEEP_MS = 500;
 
 export interface ObserverPeeringOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble> };
+  readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble>; trustLog(): void };
 }
 
 /** What an observer that nobody has configured has to do with the members: one link, and bulk. */
@@ -116,6 +117,8 @@ export class ObserverPeering implements Peering {
         ? null
         : 'cluster id mismatch: the peer belongs to another ensemble';
     serveFetches(listener, fetchSource(replica, this.options), refuse, io.logger);
+    this.reviewTrust();
+    if (!role.trustsLog && role.servers.length === 0) this.rediscover();
     this.peers.start(replica);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
     this.stops = [
@@ -142,6 +145,19 @@ export class ObserverPeering implements Peering {
 
   membersChanged(): void {
     this.discovered = [];
+    this.reviewTrust();
+  }
+
+  /**
+   * After a change of the join addresses the log may be that of a copy, with the addresses of the
+   * original. Until both agree, only the members that the join addresses have named are dialled.
+   */
+  private reviewTrust(): void {
+    const { role, membership } = this.options;
+    if (role.trustsLog || !pointsAtLog(role.servers, membership()?.members ?? [], role.serverId))
+      return;
+    role.trustLog();
+    this.gossip?.membersChanged();
   }
 
   /** Nobody hangs on an observer. */
@@ -194,8 +210,8 @@ export class ObserverPeering implements Peering {
   }
 
   private members(votersOnly: boolean): readonly PeerAddress[] {
-    const membership = this.options.membership();
-    const servers = membership?.members ?? this.options.role.config.servers;
+    const { role, membership } = this.options;
+    const servers = (role.trustsLog ? membership()?.members : undefined) ?? role.config.servers;
     const chosen = votersOnly ? servers.filter(isVoter) : servers;
     // Who answered there may have been removed long ago, and know nobody that still is.
     return byId([...this.discovered, ...peerAddresses(chosen, null)]);
@@ -216,6 +232,8 @@ export class ObserverPeering implements Peering {
       }
       this.hasLoggedMismatch = false;
       this.discovered = peerAddresses(servers.filter(isVoter), null);
+      this.reviewTrust();
+      this.gossip?.membersChanged();
     });
   }
 }

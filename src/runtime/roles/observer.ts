@@ -28,7 +28,9 @@ import type { Preparing, ServerRole } from './role.ts';
 export class ObserverRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = true;
   readonly hasPeers = true;
+  trustsLog = false;
   private readonly addresses: readonly JoinAddress[];
+  private saving: Promise<void> = Promise.resolve();
   private joining: Joining | null = null;
   private fetchPort: Promise<number> | null = null;
 
@@ -65,9 +67,21 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
     const role = new ObserverRole({ io, config, addresses, identity, dataDir });
     const lines = addresses.map(printJoinAddress);
+    role.trustsLog = lines.join() === remembered?.join();
+    const marked = [...lines, UNCONFIRMED];
     // Written only on a change, so that the server also starts on a full disk.
-    if (lines.join() !== remembered?.join()) await writeJoined(disk, dataDir, lines);
+    if (!role.trustsLog && marked.join() !== remembered?.join())
+      await writeJoined(disk, dataDir, marked);
     return role;
+  }
+
+  /** The join addresses lead to the members that the log names. */
+  trustLog(): void {
+    const { io, dataDir, addresses } = this;
+    this.trustsLog = true;
+    this.saving = writeJoined(io.disk, dataDir, addresses.map(printJoinAddress)).catch(
+      (error: unknown) => io.logger.warn({ error }, 'cannot save the join addresses'),
+    );
   }
 
   /** Without server lines, the voters come from the state, or else from the join addresses. */
@@ -156,8 +170,11 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   async close(): Promise<void> {
     this.joining?.stop();
     await this.listener.close();
+    await this.saving;
   }
 }
 
+/** Follows new join addresses until they have led to the members in the log. Not an address. */
+const UNCONFIRMED = '# not confirmed by the log';
 const OTHER_ENSEMBLE =
   'data directory belongs to a different ensemble than the one at the join addresses';

@@ -1,3 +1,4 @@
+import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
@@ -34,6 +35,8 @@ export interface PeeringOptions {
 export interface Peering {
   readonly peers: PeerPort;
   readonly splitGuard?: { readonly isSplit: boolean };
+  /** Absent: not a member. */
+  readonly admissionStatus?: AdmissionStatus;
   isConnected(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others?(): readonly PeerAddress[];

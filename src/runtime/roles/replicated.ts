@@ -16,6 +16,9 @@ export abstract class ReplicatedRole {
   readonly isReplicated = true;
   config: EnsembleConfig;
   readonly identity: Uint8Array;
+  /** See `Hello.process`. */
+  readonly process: Uint8Array;
+  abstract readonly trustsLog: boolean;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   protected readonly io: Io;
@@ -26,6 +29,7 @@ export abstract class ReplicatedRole {
     this.io = io;
     this.config = config;
     this.identity = identity;
+    this.process = io.secrets.randomBytes(16);
     this.dataDir = dataDir;
     this.peerIo = createPeerIo(io);
     this.listener = new PeerListener(this.peerIo, config.serverId);
@@ -78,6 +82,7 @@ export abstract class ReplicatedRole {
     io.peerSecurity?.start(
       { io: createPeerIo(io, true), listener, serverId, isDynamic },
       () => this.servers,
+      () => this.trustsLog,
     );
   }
 

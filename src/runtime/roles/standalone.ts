@@ -32,6 +32,7 @@ export class StandaloneRole implements ServerRole {
   readonly isReplicated = false;
   readonly isDynamic = false;
   readonly hasPeers = false;
+  readonly trustsLog = false;
   readonly timing: ServerRole['timing'] = { heartbeatIntervalMs: 100, electionTimeoutMs: 800 };
   readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
   private readonly io: Io;

@@ -1,3 +1,4 @@
+import { readPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { isExported } from '../../datadir/export-fence.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
@@ -27,6 +28,7 @@ export interface Found {
   readonly joined: readonly string[] | null;
   readonly hasRunAsMember: boolean;
   readonly inheritedLines: string | null;
+  readonly peerNotes: Uint8Array | null;
   /** Where ZooKeeper's log ended when it was taken over. */
   readonly zooKeeperEnd: FencedEnd | null;
   readonly zooKeeper: ZooKeeperFiles;
@@ -49,6 +51,7 @@ export const NOTHING_FOUND: Found = {
   joined: null,
   hasRunAsMember: false,
   inheritedLines: null,
+  peerNotes: null,
   zooKeeperEnd: null,
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
 };
@@ -69,6 +72,7 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     joined: await readJoined(disk, dataDir),
     hasRunAsMember: await hasRunAsMember(disk, dataDir),
     inheritedLines: await readInheritedLines(disk, dataDir),
+    peerNotes: await readPeerNotes(disk, dataDir),
   };
   // A directory that never had to do with ZooKeeper starts even if `version-2` is unreadable.
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {

@@ -86,17 +86,20 @@ function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Pro
 
 /** The server listens at the address that the log has kept for it. */
 function ensembleOfOne(
-  { join, standaloneId }: ServerConfig,
+  { join, standaloneLine }: ServerConfig,
   voter: Member,
   members: readonly Member[],
 ): EnsembleConfig {
   const { addresses: _, ...settings } = join;
   const servers = [{ ...voter, weight: 1, group: 0 }];
   // If all servers get the same line, they ask for the server that it names.
-  const remaining = members.filter(isVoterLine).find(({ id }) => id === standaloneId) ?? voter;
+  const remaining =
+    members.filter(isVoterLine).find(({ id }) => id === standaloneLine?.id) ?? voter;
   const desiredServers = [{ ...remaining, weight: 1, group: 0 }];
   const quorums = { hierarchical: false, electionQuorumSize: 0, writeQuorumSize: 0 };
-  return { ...settings, ...quorums, serverId: voter.id, servers, desiredServers };
+  const isOther = standaloneLine !== undefined && standaloneLine.id !== voter.id;
+  const other = isOther ? { remainingServer: standaloneLine } : {};
+  return { ...settings, ...quorums, ...other, serverId: voter.id, servers, desiredServers };
 }
 
 function planMember(

@@ -68,7 +68,7 @@ it('a wiped server is reached in time although most of its addresses are dead', 
   const dead = ['d1', 'd2', 'd3', 'd4'];
   for (const host of dead) scene.network.addHost(host);
   scene.network.links.split(dead, ['s2', 's3']);
-  const stale = `server.1=${dead.map((host) => `${host}:2888:3888`).join('|')};2181`;
+  const stale = `server.1=${[...dead, 's1'].map((host) => `${host}:2888:3888`).join('|')};2181`;
   for (const id of [2, 3]) scene.start(id, [...file(2, 3), stale]);
   await scene.world.run(1_000_000);
   scene.start(1, file(1));

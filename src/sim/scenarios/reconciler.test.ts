@@ -168,10 +168,13 @@ describe('edited server lines', () => {
 
   it('change addresses, and never log a wildcard host', async () => {
     const scene = await ensemble(THREE);
+    const fileOf = (id: number) =>
+      files([], ...THREE.map((other) => line(other, other === id ? '0.0.0.0' : undefined, 2999)));
+    for (const id of THREE) scene.files.set(id, fileOf(id));
     for (const id of THREE) {
-      const lines = THREE.map((other) => line(other, other === id ? '0.0.0.0' : undefined, 2999));
-      await roll(scene, [id], files([], ...lines));
+      await roll(scene, [id], fileOf(id));
       await scene.follow(...THREE);
+      await scene.until(() => THREE.every((one) => scene.isServing(one)));
     }
     await converges(scene, THREE);
     expect(

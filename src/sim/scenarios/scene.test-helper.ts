@@ -1,4 +1,5 @@
 import type { ServerStatus } from '../../admin/status.ts';
+import { serverLinesIn } from '../../config/server-lines.ts';
 import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
@@ -31,6 +32,8 @@ export class Scene {
   readonly network: NetworkWorld;
   private readonly servers = new Map<number, SimServer>();
   private readonly reached = new Map<number, number>();
+  /** The configuration file of each machine, which may be edited while its server runs. */
+  readonly files = new Map<number, readonly string[]>();
   private readonly ends = new Map<number, unknown>();
 
   constructor(seed = 1) {
@@ -42,6 +45,7 @@ export class Scene {
   start(id: number, lines: readonly string[], machine: number = id): void {
     const before = this.servers.get(machine);
     before?.kill();
+    this.files.set(machine, lines);
     const { world, network } = this;
     const platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
     const server = new SimServer(
@@ -52,6 +56,7 @@ export class Scene {
         setup: {
           messageSizes: SIZES,
           prepare: (state) => void this.states.set(machine, state),
+          readServerLines: async () => serverLinesIn(this.files.get(machine)?.join('\n') ?? ''),
           onStatus: (status) => this.statuses.set(machine, status),
         },
         hooks: {

@@ -1,0 +1,52 @@
+import type { Peer } from '../../io/network.ts';
+import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { hasWildcard, type ServerLine } from '../../protocol/server-line.ts';
+
+export function quorumAddresses({ addresses }: ServerLine): Peer[] {
+  return addresses.map(({ host, quorumPort: port }) => ({ host, port }));
+}
+
+export function sameAddress(a: Peer, b: Peer): boolean {
+  return a.port === b.port && a.host === b.host;
+}
+
+/** The quorum addresses that these lines give for one server. */
+export function addressesOf(servers: readonly NamedServer[], id: number): Peer[] {
+  return servers.filter((server) => server.id === id).flatMap(quorumAddresses);
+}
+
+/** The quorum addresses in the files, as one text. */
+export function addressLines(servers: readonly NamedServer[]): string {
+  return servers.map((server) => JSON.stringify([server.id, quorumAddresses(server)])).join('\n');
+}
+
+/**
+ * True if the files point at the ensemble that the log describes: they name another member, and
+ * each member that they name at one of its logged addresses. The files of a copy that was given
+ * addresses of its own do not, and neither does a file that lists only the server itself.
+ */
+export function pointsAtLog(
+  files: readonly NamedServer[],
+  members: readonly NamedServer[],
+  self: number,
+): boolean {
+  const named = members.filter(({ id }) => id !== self && files.some((line) => line.id === id));
+  const agrees = (member: NamedServer): boolean =>
+    addressesOf(files, member.id).some((listed) =>
+      quorumAddresses(member).some((logged) => sameAddress(listed, logged)),
+    );
+  return named.length > 0 && named.every(agrees);
+}
+
+/** True if the log has no other member, and no other address for this one than its file. */
+export function isAloneAtOwnAddress(
+  files: readonly NamedServer[],
+  members: readonly NamedServer[],
+  self: number,
+): boolean {
+  const [only, ...others] = members;
+  if (only?.id !== self || others.length > 0) return false;
+  const own = addressesOf(files, self);
+  const isOwn = (logged: Peer): boolean => own.some((one) => sameAddress(one, logged));
+  return hasWildcard(only) || quorumAddresses(only).every(isOwn);
+}

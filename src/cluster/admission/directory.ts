@@ -1,0 +1,114 @@
+import { utf8Encode } from '../../base/utf8.ts';
+import type { Checksums } from '../../io/checksums.ts';
+import type { Peer } from '../../io/network.ts';
+import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { type Membership, membershipText } from '../../state/membership.ts';
+import type { PeerAddress } from '../transport/peers.ts';
+import { peerAddresses } from '../voters.ts';
+import { addressesOf, isAloneAtOwnAddress, pointsAtLog, sameAddress } from './addresses.ts';
+import type { PeerMemory } from './peer-memory.ts';
+
+export interface DirectoryOptions {
+  readonly serverId: number;
+  /** The server lines of the configuration files. */
+  readonly files: readonly NamedServer[];
+  readonly membership: () => Membership | null;
+  readonly memory: Pick<PeerMemory, 'trustsLog' | 'trustLog'>;
+  readonly checksums: Checksums;
+  /** The addresses in the log may be dialled from now on. */
+  readonly onTrust: () => void;
+}
+
+/**
+ * Where the other members are. The log of a copied directory has the addresses of the ensemble that
+ * it was copied from, so after a change of the server lines those are not dialled until there is
+ * evidence that the operator means that ensemble.
+ */
+export class Directory {
+  private readonly options: DirectoryOptions;
+  private summed: { readonly membership: Membership; readonly checksum: number } | null = null;
+  /** The server lines as they are on disk now, which an operator edits before a rolling restart. */
+  edited: readonly NamedServer[] = [];
+
+  constructor(options: DirectoryOptions) {
+    this.options = options;
+  }
+
+  /** All members, each with the addresses that are dialled first. There may be none. */
+  members(): PeerAddress[] {
+    const { files, membership, memory } = this.options;
+    const members = peerAddresses(files, membership());
+    if (memory.trustsLog) return members;
+    return members.map((one) => ({ ...one, addresses: addressesOf(files, one.serverId) }));
+  }
+
+  /** The addresses from the log and the files at which a server may be dialled. */
+  configured(id: number): Peer[] {
+    const logged = this.options.memory.trustsLog ? this.logged(id) : [];
+    return distinct([...logged, ...this.inFiles(id)]);
+  }
+
+  /** True if the files or the log have this address for the server. */
+  lists(id: number, address: Peer): boolean {
+    return [...this.logged(id), ...this.inFiles(id)].some((one) => sameAddress(one, address));
+  }
+
+  /** Identifies the membership whose addresses this server dials; 0 if it dials none. */
+  get trustedMembership(): number {
+    return this.options.memory.trustsLog ? this.checksum() : 0;
+  }
+
+  /**
+   * Trusts the log if the files point at it. A sole member has no peer to compare; once it
+   * leads, every later address is its own ensemble's decision.
+   */
+  review(isLeading: boolean): void {
+    const { files, membership, memory, serverId } = this.options;
+    const members = membership()?.members;
+    if (memory.trustsLog || members === undefined) return;
+    const isAlone = isLeading && isAloneAtOwnAddress(files, members, serverId);
+    if (isAlone || pointsAtLog(files, members, serverId)) this.trust();
+  }
+
+  /**
+   * A connected member that dials the addresses of the same membership shows that this server is
+   * part of that ensemble: it has called, or the files name it. Released versions (null) dial
+   * whatever their log has.
+   */
+  vouchedBy(trustedMembership: number | null): void {
+    const own = this.checksum();
+    if (own !== 0 && (trustedMembership ?? own) === own) this.trust();
+  }
+
+  private trust(): void {
+    const { memory, onTrust } = this.options;
+    if (memory.trustsLog) return;
+    memory.trustLog();
+    onTrust();
+  }
+
+  private inFiles(id: number): Peer[] {
+    return addressesOf([...this.options.files, ...this.edited], id);
+  }
+
+  private logged(id: number): Peer[] {
+    return addressesOf(this.options.membership()?.members ?? [], id);
+  }
+
+  private checksum(): number {
+    const membership = this.options.membership();
+    if (membership === null) return 0;
+    if (this.summed?.membership !== membership) {
+      const text = utf8Encode(membershipText(membership));
+      const checksum = this.options.checksums.crc32(text, 0, text.length, 0) | 1;
+      this.summed = { membership, checksum };
+    }
+    return this.summed.checksum;
+  }
+}
+
+export function distinct(addresses: readonly Peer[]): Peer[] {
+  return addresses.filter(
+    (one, i) => addresses.findIndex((other) => sameAddress(one, other)) === i,
+  );
+}

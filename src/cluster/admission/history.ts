@@ -1,0 +1,29 @@
+import { equalBytes } from '../../base/bytes.ts';
+import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Paxos } from '../../paxos/paxos.ts';
+import type { PeerMemory } from './peer-memory.ts';
+
+export interface HistoryOptions {
+  readonly paxos: Pick<Paxos, 'deliveredSlot' | 'hashAt'>;
+  readonly memory: Pick<PeerMemory, 'openingUpTo'>;
+  readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
+}
+
+/**
+ * A decided entry at or before `slot` for a peer to compare. Two histories part at the first entry
+ * of some leader, so the latest of those is as good as `slot` itself once the log is trimmed.
+ */
+export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anchor | null {
+  const last = Math.min(slot, paxos.deliveredSlot);
+  const hash = paxos.hashAt(last);
+  return hash === null ? memory.openingUpTo(last) : { slot: last, hash };
+}
+
+/** True if another entry than `theirs` is decided here. False if that cannot be told. */
+export async function contradicts(history: HistoryOptions, theirs: Anchor): Promise<boolean> {
+  const { slot } = theirs;
+  if (slot === 0 || slot > history.paxos.deliveredSlot) return false;
+  const known = anchorUpTo(history, slot);
+  const own = known?.slot === slot ? known : (await history.readLog(slot, 1))?.[0];
+  return own !== undefined && !equalBytes(own.hash, 0, theirs.hash, 0, own.hash.length);
+}

@@ -1,0 +1,40 @@
+import type { Checksums } from '../../io/checksums.ts';
+import { isVoter, type NamedServer } from '../../protocol/ensemble-text.ts';
+import { sameId } from '../transport/hello.ts';
+import { addressLines } from './addresses.ts';
+import { type PeerNotes, parsePeerNotes } from './peer-notes.ts';
+
+export interface StartFacts {
+  readonly clusterId: Uint8Array;
+  readonly files: readonly NamedServer[];
+  /**
+   * For the directory of a released version, which has no notes: its membership has changed since
+   * the bootstrap, and its server lines have not controlled that.
+   */
+  readonly wasReconfigured: boolean;
+  /** The released version ran with the same server lines. */
+  readonly hasSameLines: boolean;
+}
+
+/** The notes with which a server starts, from those on its disk. */
+export function initialNotes(
+  file: Uint8Array | null,
+  checksums: Checksums,
+  facts: StartFacts,
+): PeerNotes {
+  const { clusterId, wasReconfigured } = facts;
+  const stored = file === null ? null : parsePeerNotes(file, checksums);
+  const lines = addressLines(facts.files);
+  const listed = facts.files.filter(isVoter).map(({ id }) => id);
+  if (stored === null || !sameId(stored.clusterId, clusterId)) {
+    const knownVoters = wasReconfigured ? listed : [];
+    const trustsLog = file === null && facts.hasSameLines;
+    return { clusterId, lines, trustsLog, knownVoters, voters: new Map(), openings: [] };
+  }
+  return {
+    ...stored,
+    lines,
+    trustsLog: stored.trustsLog && stored.lines === lines,
+    knownVoters: stored.knownVoters.filter((id) => listed.includes(id)),
+  };
+}

@@ -1,0 +1,117 @@
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Anchor } from '../../paxos/entry.ts';
+import { hasGoneBack, highestStanding, type Standing } from '../../paxos/standing.ts';
+import { sameId } from '../transport/hello.ts';
+import { type NotesPlace, type PeerNotes, type VoterNote, writePeerNotes } from './peer-notes.ts';
+
+/** Under load the notes change all the time, and each write costs two fsyncs. */
+const SAVE_INTERVAL_MS = 10_000;
+const OPENINGS_MAX = 128;
+
+export interface PeerMemoryOptions extends NotesPlace {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Keeps the `PeerNotes` of a running server, and saves them in the background. */
+export class PeerMemory {
+  private readonly options: PeerMemoryOptions;
+  private notes: PeerNotes;
+  private saved: PeerNotes | null = null;
+  private savedMs: number;
+  private isUrgent = true;
+  private saving: Promise<void> | null = null;
+  private hasFailed = false;
+
+  constructor(options: PeerMemoryOptions, notes: PeerNotes) {
+    this.options = options;
+    this.notes = notes;
+    this.savedMs = options.clock.monotonicMs();
+  }
+
+  /** Call every second. A save at the moment of a leader's death would slow the election. */
+  saveIfDue(): void {
+    const ageMs = this.options.clock.monotonicMs() - this.savedMs;
+    if (this.isUrgent || ageMs >= SAVE_INTERVAL_MS) this.save();
+  }
+
+  /** False while the addresses in the log may be those of another ensemble. */
+  get trustsLog(): boolean {
+    return this.notes.trustsLog;
+  }
+
+  trustLog(): void {
+    this.update({ trustsLog: true });
+  }
+
+  get knownVoters(): readonly number[] {
+    return this.notes.knownVoters;
+  }
+
+  noteVoters(ids: readonly number[]): void {
+    const added = ids.filter((id) => !this.knownVoters.includes(id));
+    if (added.length > 0) this.update({ knownVoters: [...this.knownVoters, ...added] });
+  }
+
+  standingOf(id: number, identity: Uint8Array): Standing | null {
+    const note = this.notes.voters.get(id);
+    return note !== undefined && sameId(note.identity, identity) ? note.standing : null;
+  }
+
+  /** Adds to what is remembered of a voter. */
+  raiseStanding(id: number, { identity, standing }: VoterNote): void {
+    const known = this.standingOf(id, identity);
+    if (known !== null && !hasGoneBack(known, standing)) return;
+    this.setStanding(id, { identity, standing: highestStanding(known ?? standing, standing) });
+  }
+
+  setStanding(id: number, note: VoterNote): void {
+    this.notes = { ...this.notes, voters: new Map(this.notes.voters).set(id, note) };
+  }
+
+  noteOpening({ slot, hash }: Anchor): void {
+    const earlier = this.notes.openings.filter((opening) => opening.slot < slot);
+    this.update({ openings: [...earlier, { slot, hash: hash.slice() }].slice(-OPENINGS_MAX) });
+  }
+
+  /** The latest known first entry of a leader, at or before `slot`. */
+  openingUpTo(slot: number): Anchor | null {
+    return this.notes.openings.findLast((opening) => opening.slot <= slot) ?? null;
+  }
+
+  /** Call when a voter disconnects: it may return from an older volume. */
+  saveSoon(): void {
+    this.isUrgent = true;
+  }
+
+  async flush(): Promise<void> {
+    await this.saving;
+    this.save();
+    await this.saving;
+  }
+
+  private update(change: Partial<PeerNotes>): void {
+    this.notes = { ...this.notes, ...change };
+    this.isUrgent = true;
+  }
+
+  private save(): void {
+    const { notes, options } = this;
+    if (notes === this.saved || this.saving !== null) return;
+    this.isUrgent = false;
+    this.savedMs = options.clock.monotonicMs();
+    this.saving = writePeerNotes(options, notes).then(
+      () => {
+        this.saved = notes;
+        this.hasFailed = false;
+        this.saving = null;
+      },
+      (error: unknown) => {
+        if (!this.hasFailed) options.logger.warn({ error }, 'cannot save the notes about peers');
+        this.hasFailed = true;
+        this.saving = null;
+      },
+    );
+  }
+}

@@ -1,0 +1,129 @@
+import { viewOf } from '../../base/bytes.ts';
+import { DecodeError, Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import type { Checksums } from '../../io/checksums.ts';
+import { type Disk, isDiskError } from '../../io/disk.ts';
+import type { Anchor } from '../../paxos/entry.ts';
+import type { Standing } from '../../paxos/standing.ts';
+import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
+import { takeBytes } from '../transport/fields.ts';
+import { takeId } from '../transport/hello.ts';
+import { putStanding, takeStanding } from './report.ts';
+
+const NAME = 'peers';
+const VERSION = 1;
+const FILE_BYTES_MAX = 262_144;
+const HASH_BYTES = 32;
+
+export interface VoterNote {
+  readonly identity: Uint8Array;
+  readonly standing: Standing;
+}
+
+/**
+ * What a server remembers about its peers and its own files, in `<dataDir>/quoll/peers`. An old or
+ * missing file makes the server know less, never something false, so it is written lazily.
+ */
+export interface PeerNotes {
+  readonly clusterId: Uint8Array;
+  /** The peer addresses in the server's configuration when `trustsLog` was decided. */
+  readonly lines: string;
+  /** The server may dial the addresses in its log. */
+  readonly trustsLog: boolean;
+  /** Servers in the file that have been voters since the file first listed them. */
+  readonly knownVoters: readonly number[];
+  readonly voters: ReadonlyMap<number, VoterNote>;
+  /** The first entries of the latest leaders, oldest first. They outlast the log. */
+  readonly openings: readonly Anchor[];
+}
+
+export interface NotesPlace {
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+  readonly dataDir: string;
+}
+
+/** Null if there is no such file; empty if it cannot be read. */
+export async function readPeerNotes(disk: Disk, dataDir: string): Promise<Uint8Array | null> {
+  try {
+    return await withFile(disk, `${pathsOf(dataDir).own}/${NAME}`, async (file) => {
+      const bytes = new Uint8Array(Math.min(await file.size(), FILE_BYTES_MAX));
+      return bytes.subarray(0, await file.read(bytes, 0));
+    });
+  } catch (error) {
+    if (isDiskError(error, 'ENOENT')) return null;
+    if (isDiskError(error, 'EIO')) return new Uint8Array(0);
+    throw error;
+  }
+}
+
+/** Null if the file is corrupt or of a later version. */
+export function parsePeerNotes(bytes: Uint8Array, checksums: Checksums): PeerNotes | null {
+  const { length } = bytes;
+  if (length < 4 || viewOf(bytes).getUint32(0) !== checksums.crc32(bytes, 4, length, 0))
+    return null;
+  try {
+    return decodeNotes(new Reader(bytes.slice(4)));
+  } catch (error) {
+    if (error instanceof DecodeError) return null;
+    throw error;
+  }
+}
+
+export function writePeerNotes(place: NotesPlace, notes: PeerNotes): Promise<void> {
+  const { disk, checksums, dataDir } = place;
+  const writer = new Writer(1_024);
+  writer.i32(0);
+  encodeNotes(writer, notes);
+  writer.patchI32(0, checksums.crc32(writer.bytes, 4, writer.at, 0) | 0);
+  const bytes = writer.written();
+  return createWhole(disk, pathsOf(dataDir).own, NAME, (file) => writeAll(file, [bytes], 0));
+}
+
+/**
+ * ```
+ * file := crc32:u32 version:i32 clusterId:16 lines:ustring trustsLog:bool count:i32 (id:i32)*
+ *         count:i32 (id:i32 identity:16 standing)* count:i32 (slot:f64 hash:32)*
+ * ```
+ */
+function encodeNotes(writer: Writer, notes: PeerNotes): void {
+  writer.i32(VERSION);
+  writer.raw(notes.clusterId);
+  writer.ustring(notes.lines);
+  writer.bool(notes.trustsLog);
+  writer.i32(notes.knownVoters.length);
+  for (const id of notes.knownVoters) writer.i32(id);
+  writer.i32(notes.voters.size);
+  for (const [id, { identity, standing }] of notes.voters) {
+    writer.i32(id);
+    writer.raw(identity);
+    putStanding(writer, standing);
+  }
+  writer.i32(notes.openings.length);
+  for (const { slot, hash } of notes.openings) {
+    writer.f64(slot);
+    writer.raw(hash);
+  }
+}
+
+function decodeNotes(reader: Reader): PeerNotes | null {
+  if (reader.i32() !== VERSION) return null;
+  const list = <T>(take: () => T): T[] => {
+    const items: T[] = [];
+    for (let left = reader.i32(); left > 0; left--) items.push(take());
+    return items;
+  };
+  const takeVoter = (): [number, VoterNote] => {
+    const [id, identity, standing] = [reader.i32(), takeId(reader), takeStanding(reader)];
+    if (standing === null) throw new DecodeError(`no standing for server ${id}`);
+    return [id, { identity, standing }];
+  };
+  return {
+    clusterId: takeId(reader),
+    lines: reader.ustring() ?? '',
+    trustsLog: reader.bool(),
+    knownVoters: list(() => reader.i32()),
+    voters: new Map(list(takeVoter)),
+    openings: list(() => ({ slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES) })),
+  };
+}

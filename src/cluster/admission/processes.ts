@@ -1,0 +1,132 @@
+import { hexOf } from '../../base/bytes.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Probes } from '../reconciler/probe.ts';
+import type { Connections, Welcome } from '../transport/gate.ts';
+import { type Greeting, sameId } from '../transport/hello.ts';
+import type { Directory } from './directory.ts';
+
+export const DUPLICATE_ID =
+  'duplicate server id: another process runs under this id; stop the copy, or correct its myid';
+const PROBE_INTERVAL_MS = 500;
+/** A refused process dials again twice a second. */
+const DUPLICATE_MS_MAX = 3_000;
+
+interface Sender {
+  readonly process?: Uint8Array | undefined;
+}
+
+/** All processes of released versions have the same name. */
+export function processName({ process }: Sender): string {
+  return process === undefined ? 'released' : hexOf(process);
+}
+
+export interface ProcessesOptions {
+  readonly clock: Clock;
+  readonly connections: () => Connections;
+  readonly directory: Directory;
+  readonly probes: Pick<Probes, 'ask' | 'stop'>;
+  readonly onVerified: (id: number) => void;
+}
+
+/**
+ * Decides which process speaks for each server id. Any copy of a data directory presents the right
+ * identity, so a process is *verified* only once this server has itself reached it at an address
+ * from its own files or log.
+ */
+export class Processes {
+  private readonly options: ProcessesOptions;
+  private readonly verified = new Map<number, string>();
+  private readonly probedMs = new Map<number, number>();
+  private readonly refusedMs = new Map<number, number>();
+
+  constructor(options: ProcessesOptions) {
+    this.options = options;
+  }
+
+  isVerified(id: number, sender: Sender | null): boolean {
+    return sender !== null && this.verified.get(id) === processName(sender);
+  }
+
+  /** The ids under which a second process has recently been refused. */
+  get duplicates(): number[] {
+    const nowMs = this.options.clock.monotonicMs();
+    return [...this.refusedMs].filter(([, ms]) => nowMs - ms < DUPLICATE_MS_MAX).map(([id]) => id);
+  }
+
+  /** A second process never displaces a running one, unless only the second is verified. */
+  checkCaller(hello: Greeting): string | null {
+    const id = hello.serverId;
+    const connections = this.options.connections();
+    if (this.isVerified(id, hello)) return null;
+    const earlier = connections.callerOf(id);
+    if (earlier !== null && processName(earlier) === processName(hello)) return null;
+    const isTaken =
+      connections.isCallerAlive(id) ||
+      this.isVerified(id, earlier) ||
+      this.isVerified(id, connections.welcomeOf(id));
+    if (!isTaken) return null;
+    this.refusedMs.set(id, this.options.clock.monotonicMs());
+    this.probe(hello);
+    return DUPLICATE_ID;
+  }
+
+  checkWelcome(id: number, welcome: Welcome): string | null {
+    const connections = this.options.connections();
+    if (this.options.directory.lists(id, welcome.address)) this.verify(id, welcome);
+    const caller = connections.callerOf(id);
+    if (caller === null || processName(caller) === processName(welcome)) return null;
+    return this.isVerified(id, welcome) || !connections.isCallerAlive(id) ? null : DUPLICATE_ID;
+  }
+
+  /** Makes the connections in both directions lead to one process, the verified one if it can. */
+  reconcile(id: number): void {
+    const connections = this.options.connections();
+    const welcome = connections.welcomeOf(id);
+    if (welcome === null) return;
+    if (this.options.directory.lists(id, welcome.address)) this.verify(id, welcome);
+    const caller = connections.callerOf(id);
+    if (caller === null) return;
+    if (processName(caller) === processName(welcome)) {
+      // The connection may have found it by gossip while its name still had the old address.
+      if (!this.isVerified(id, caller)) this.probe(caller);
+    } else if (this.isVerified(id, welcome) || !connections.isCallerAlive(id)) {
+      connections.letGo(id);
+    } else {
+      connections.redial(id);
+    }
+  }
+
+  stop(): void {
+    this.options.probes.stop();
+  }
+
+  /** False if another verified process is still running. */
+  private verify(id: number, sender: Sender): boolean {
+    const connections = this.options.connections();
+    const caller = connections.callerOf(id);
+    if (this.isVerified(id, sender)) return true;
+    if (this.isVerified(id, caller) && connections.isCallerAlive(id)) return false;
+    this.verified.set(id, processName(sender));
+    return true;
+  }
+
+  /** Looks for the caller at the listed addresses, whose names are resolved again. */
+  private probe(hello: Greeting): void {
+    const { clock, directory, probes, connections, onVerified } = this.options;
+    const id = hello.serverId;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
+    this.probedMs.set(id, nowMs);
+    void probes.ask(id, directory.configured(id)).then((replies) => {
+      const isThere = replies.some(
+        (reply) =>
+          processName(reply) === processName(hello) && sameId(reply.identity, hello.identity),
+      );
+      if (!isThere || !this.verify(id, hello)) return;
+      const [caller, welcome] = [connections().callerOf(id), connections().welcomeOf(id)];
+      if (caller !== null && !this.isVerified(id, caller)) connections().letGo(id);
+      if (welcome !== null && !this.isVerified(id, welcome)) connections().redial(id);
+      onVerified(id);
+    });
+  }
+}

@@ -1,0 +1,79 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
+import type { Standing } from '../../paxos/standing.ts';
+import { putBallot, takeBallot } from '../transport/fields.ts';
+
+/** What a member appends to each keepalive. Released versions send none. */
+export interface PeerReport {
+  /** The sender counts the receiver's votes. */
+  readonly countsReceiver: boolean;
+  /** The sender has found that the receiver's decided entries differ from its own. */
+  readonly conflictsWithReceiver: boolean;
+  /** The sender leads, and a quorum has accepted its log. */
+  readonly isLeading: boolean;
+  readonly isRolledBack: boolean;
+  /** The checksum of the sender's membership if it dials those addresses; otherwise 0. */
+  readonly trustedMembership: number;
+  readonly standing: Standing | null;
+}
+
+/** What a member appends to its welcome, if it has seen the caller's replica vote before. */
+export interface Recollection {
+  readonly standing: Standing;
+  /** The configuration of the member that remembers. */
+  readonly configurationId: number;
+}
+
+export function encodeReport(writer: Writer, report: PeerReport): void {
+  writer.bool(report.countsReceiver);
+  writer.bool(report.conflictsWithReceiver);
+  writer.bool(report.isLeading);
+  writer.bool(report.isRolledBack);
+  writer.i32(report.trustedMembership);
+  putStanding(writer, report.standing);
+}
+
+export function decodeReport(reader: Reader): PeerReport {
+  return {
+    countsReceiver: reader.bool(),
+    conflictsWithReceiver: reader.bool(),
+    isLeading: reader.bool(),
+    isRolledBack: reader.bool(),
+    trustedMembership: reader.i32(),
+    standing: takeStanding(reader),
+  };
+}
+
+export function encodeRecollection(writer: Writer, recollection: Recollection | null): void {
+  putStanding(writer, recollection?.standing ?? null);
+  if (recollection !== null) writer.f64(recollection.configurationId);
+}
+
+export function decodeRecollection(reader: Reader): Recollection | null {
+  const standing = reader.remaining > 0 ? takeStanding(reader) : null;
+  return standing === null ? null : { standing, configurationId: count(reader.f64()) };
+}
+
+/** `isThere:bool [configurationId:f64 accepted:ballot slot:f64 promised:ballot]` */
+export function putStanding(writer: Writer, standing: Standing | null): void {
+  writer.bool(standing !== null);
+  if (standing === null) return;
+  writer.f64(standing.configurationId);
+  putBallot(writer, standing.accepted);
+  writer.f64(standing.slot);
+  putBallot(writer, standing.promised);
+}
+
+export function takeStanding(reader: Reader): Standing | null {
+  if (!reader.bool()) return null;
+  const configurationId = count(reader.f64());
+  const [accepted, slot, promised] = [takeBallot(reader), count(reader.f64()), takeBallot(reader)];
+  count(accepted.round);
+  count(promised.round);
+  return { configurationId, accepted, slot, promised };
+}
+
+function count(value: number): number {
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw new DecodeError(`invalid count ${value}`);
+}

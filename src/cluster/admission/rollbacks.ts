@@ -1,0 +1,79 @@
+import { equalBytes } from '../../base/bytes.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Accepted } from '../../paxos/messages.ts';
+import type { Paxos } from '../../paxos/paxos.ts';
+import { compareAccepted } from '../../paxos/standing.ts';
+import type { PeerMemory } from './peer-memory.ts';
+import type { PeerReport, Recollection } from './report.ts';
+
+export const ROLLED_BACK =
+  'data directory was rolled back: a peer remembers votes that it lacks; this server does not count in elections until a leader has repaired it';
+
+export interface RollbacksOptions {
+  readonly paxos: Paxos;
+  readonly memory: PeerMemory;
+  readonly logger: Logger;
+  /** Without fsync a power failure shortens every log, and nobody could be elected. */
+  readonly forceSync: boolean;
+}
+
+/**
+ * Remembers what the other voters have on disk, and checks this one against what they remember.
+ * Each server judges only itself: its state never goes back while it runs, so a delayed message
+ * cannot cause a false alarm.
+ */
+export class Rollbacks {
+  private readonly options: RollbacksOptions;
+  /** Acknowledgements are frequent, so only the latest is kept and examined later. */
+  private readonly acknowledged = new Map<number, Accepted>();
+
+  constructor(options: RollbacksOptions) {
+    this.options = options;
+  }
+
+  onAccepted(id: number, message: Accepted): void {
+    this.acknowledged.set(id, message);
+  }
+
+  /** Remembers the latest acknowledgement of a server, or discards it if `identity` is null. */
+  collect(id: number, identity: Uint8Array | null): void {
+    const message = this.acknowledged.get(id);
+    this.acknowledged.delete(id);
+    if (message === undefined || identity === null) return;
+    const { paxos, memory } = this.options;
+    const { configurationId, ballot } = message;
+    const hash = paxos.hashAt(message.slot);
+    const isShared = hash !== null && equalBytes(hash, 0, message.hash, 0, hash.length);
+    const slot = isShared ? Math.min(message.slot, paxos.decidedSlot) : 0;
+    const standing = { configurationId, accepted: ballot, slot, promised: ballot };
+    memory.raiseStanding(id, { identity, standing });
+  }
+
+  onReport(id: number, identity: Uint8Array, report: PeerReport): void {
+    const { memory } = this.options;
+    const { standing } = report;
+    if (standing === null) return;
+    const known = memory.standingOf(id, identity);
+    // It has seen what is remembered here and has been repaired, in an ensemble that went back as
+    // a whole. The old note would mark it again at each reconnection.
+    const isRepaired = report.countsReceiver && !report.isRolledBack;
+    if (isRepaired && known !== null && compareAccepted(standing, known) < 0)
+      memory.setStanding(id, { identity, standing });
+    else memory.raiseStanding(id, { identity, standing });
+  }
+
+  recollectionOf(id: number, identity: Uint8Array): Recollection | null {
+    const { memory, paxos } = this.options;
+    const standing = memory.standingOf(id, identity);
+    return standing === null ? null : { standing, configurationId: paxos.configuration.id };
+  }
+
+  /** Compares this server with what a verified peer remembers of it. */
+  check(peer: number, { standing, configurationId }: Recollection): void {
+    const { paxos, logger, forceSync } = this.options;
+    const fields = { peer, remembered: standing, here: paxos.standing };
+    const wasKnown = paxos.isRolledBack;
+    const remembered = forceSync ? standing : { ...standing, slot: 0 };
+    if (paxos.recall(remembered, configurationId) && !wasKnown) logger.error(fields, ROLLED_BACK);
+  }
+}

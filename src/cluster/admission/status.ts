@@ -1,0 +1,19 @@
+/** What the checks on the peer port have found. Each list holds server ids. */
+export interface AdmissionStatus {
+  /** Voters that follow without a vote, because they are not at an address that is listed here. */
+  readonly unlisted: readonly number[];
+  /** Voters that have not found this voter at an address that they list. */
+  readonly unlistedBy: readonly number[];
+  /** Ids under which a second process is being refused. */
+  readonly duplicates: readonly number[];
+  /** Peers whose decided entries differ from this server's. */
+  readonly conflicts: readonly number[];
+  /** This server has less than a peer remembers, and no leader has repaired it yet. */
+  readonly isRolledBack: boolean;
+  /** Voters of the file whose answers this server needs before it takes part in elections. */
+  readonly awaited: readonly number[];
+  /** A voter of the file whose later configuration keeps this server from leading. */
+  readonly serverAhead: number | null;
+  /** False while this server dials only the addresses in its files. */
+  readonly trustsLog: boolean;
+}

@@ -1,0 +1,46 @@
+import type { Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
+import type { Peer } from '../../io/network.ts';
+import type { Accepted } from '../../paxos/messages.ts';
+import type { Greeting } from './hello.ts';
+
+/** The answer to this server's own connection. */
+export interface Welcome {
+  /** The address that was dialled. */
+  readonly address: Peer;
+  readonly identity: Uint8Array;
+  /** See `Hello.process`. */
+  readonly process: Uint8Array | undefined;
+  /** What the peer's `Gate.welcome` wrote. */
+  readonly extra: Uint8Array;
+}
+
+/** The decisions about members' connections that `Peers` leaves to `cluster/admission`. */
+export interface Gate {
+  /** The reason for refusing a caller; null accepts it, in place of any earlier connection. */
+  checkCaller(hello: Greeting): string | null;
+  /** The reason for closing this server's own connection; null keeps it. */
+  checkWelcome(id: number, welcome: Welcome): string | null;
+  /** A connection to or from the server has opened or closed. */
+  changed(id: number): void;
+  welcome(writer: Writer, hello: Greeting): void;
+  /** Appends to a keepalive. */
+  report(writer: Writer, id: number): void;
+  onReport(id: number, reader: Reader): void;
+  onAccepted(id: number, message: Accepted): void;
+  /** True for a voter that follows without a vote. */
+  isExcluded(id: number): boolean;
+}
+
+/** What a `Gate` sees of the connections, and can do to them. */
+export interface Connections {
+  callerOf(id: number): Greeting | null;
+  /** The caller has sent something as recently as a running process does. */
+  isCallerAlive(id: number): boolean;
+  welcomeOf(id: number): Welcome | null;
+  /** The server has answered, or an attempt at each of its configured addresses has failed. */
+  hasTried(id: number): boolean;
+  letGo(id: number): void;
+  redial(id: number): void;
+  sendKeepalive(id: number): void;
+}

@@ -1,0 +1,198 @@
+import { sameAddress } from '../../cluster/admission/addresses.ts';
+import { Admission } from '../../cluster/admission/admission.ts';
+import { Directory } from '../../cluster/admission/directory.ts';
+import { ElectionHold } from '../../cluster/admission/election-hold.ts';
+import { FileQuorum } from '../../cluster/admission/file-quorum.ts';
+import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
+import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { AdmissionStatus } from '../../cluster/admission/status.ts';
+import { Probes } from '../../cluster/reconciler/probe.ts';
+import type { Connections } from '../../cluster/transport/gate.ts';
+import type { Hello } from '../../cluster/transport/hello.ts';
+import { configurationOf, serversInFiles } from '../../cluster/voters.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { setAside } from '../../datadir/set-aside.ts';
+import type { Peer } from '../../io/network.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { type PeeringOptions, TICK_MS } from './peering.ts';
+import type { ReplicatedRole } from './replicated.ts';
+
+const POLL_INTERVAL_MS = 500;
+const SAVE_CHECK_INTERVAL_MS = 1_000;
+const REJOINING =
+  'conflicting history: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
+
+export interface MemberAdmissionOptions extends PeeringOptions {
+  readonly role: ReplicatedRole & { readonly memory: PeerMemory };
+  readonly connections: () => Connections;
+  readonly refuse: (hello: Hello) => string | null;
+  /** The addresses in the log may be dialled from now on. */
+  readonly onTrust: () => void;
+}
+
+/** Runs `cluster/admission` for one replica instance of a member. */
+export class MemberAdmission {
+  readonly directory: Directory;
+  readonly gate: Admission;
+  private readonly options: MemberAdmissionOptions;
+  private readonly holds = new Set<() => boolean>();
+  private running: {
+    readonly replica: Replica;
+    readonly fileQuorum: FileQuorum;
+    readonly hold: ElectionHold;
+    readonly history: HistoryOptions;
+  } | null = null;
+  private stops: (() => void)[] = [];
+  private wasLeading = false;
+  private isReading = false;
+
+  constructor(options: MemberAdmissionOptions) {
+    this.options = options;
+    const { role, io, membership, connections, refuse, onTrust } = options;
+    const { memory, serverId } = role;
+    const { clock, logger, checksums } = io;
+    const files = serversInFiles(role.config);
+    this.directory = new Directory({ serverId, files, membership, memory, checksums, onTrust });
+    const { directory } = this;
+    const probes = new Probes(role, clock);
+    this.gate = new Admission({ clock, logger, connections, probes, directory, memory, refuse });
+  }
+
+  get status(): AdmissionStatus {
+    const { gate, running } = this;
+    const paxos = running?.replica.paxos;
+    const votes = (id: number): boolean => paxos !== undefined && isVoter(paxos.configuration, id);
+    return {
+      unlisted: gate.unlisted,
+      unlistedBy: votes(this.options.role.serverId) ? gate.unlistedBy.filter(votes) : [],
+      duplicates: gate.duplicates,
+      conflicts: gate.conflicts,
+      isRolledBack: paxos?.isRolledBack === true,
+      awaited: running?.fileQuorum.awaited ?? [],
+      serverAhead: running?.fileQuorum.serverAhead ?? null,
+      trustsLog: this.options.role.memory.trustsLog,
+    };
+  }
+
+  /** Keeps this server out of elections while `isHeld` returns true. It is asked every tick. */
+  holdWhile(isHeld: () => boolean): void {
+    this.holds.add(isHeld);
+  }
+
+  start(replica: Replica, config: ServerConfig): void {
+    const { role, io, storage, connections } = this.options;
+    const { memory, serverId, servers } = role;
+    const { clock } = io;
+    const { paxos } = replica;
+    const fileQuorum = new FileQuorum({
+      serverId,
+      servers,
+      clock,
+      clusterId: storage.identity.clusterId,
+      probes: new Probes(role, clock),
+      quorums: configurationOf(role.config).quorums,
+      knownVoters: () => memory.knownVoters,
+      configuration: () => paxos.configuration,
+      onAnswer: () => this.running?.hold.update(),
+    });
+    const hold = new ElectionHold({
+      replica,
+      clock,
+      fileQuorum,
+      hasTried: (id) => connections().hasTried(id),
+      counts: (id) => this.gate.counts(id),
+      isHeldElsewhere: () => [...this.holds].some((isHeld) => isHeld()),
+    });
+    const history = { paxos, memory, readLog: storage.readLog.bind(storage) };
+    this.running = { replica, fileQuorum, hold, history };
+    this.gate.start(replica, config.forceSync);
+    this.stops = [
+      clock.every(TICK_MS, () => this.tick()),
+      clock.every(POLL_INTERVAL_MS, () => this.poll(replica, config)),
+      clock.every(SAVE_CHECK_INTERVAL_MS, () => memory.saveIfDue()),
+    ];
+  }
+
+  stop(): void {
+    for (const stop of this.stops) stop();
+    this.running?.fileQuorum.stop();
+    this.running = null;
+    this.gate.stop();
+  }
+
+  tick(): void {
+    if (this.running === null) return;
+    const { replica, hold } = this.running;
+    hold.update();
+    if (replica.isLeading && !this.wasLeading) this.directory.review(true);
+    this.wasLeading = replica.isLeading;
+  }
+
+  /** Call before the new members are dialled. */
+  membersChanged(): void {
+    const { role, membership } = this.options;
+    this.directory.review(this.running?.replica.isLeading === true);
+    const voters = membership()?.members.filter((one) => one.role === 'participant') ?? [];
+    const listed = role.servers.filter(({ id }) => voters.some((voter) => voter.id === id));
+    role.memory.noteVoters(listed.map(({ id }) => id));
+  }
+
+  decided(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      if (entry.kind === EntryKind.opening) this.options.role.memory.noteOpening(entry);
+    }
+  }
+
+  anchorUpTo(slot: number): Anchor | null {
+    return this.running === null ? null : anchorUpTo(this.running.history, slot);
+  }
+
+  /** True if the entry that the server at `address` has decided contradicts the log here. */
+  async conflicts(id: number, address: Peer, decided: Anchor): Promise<boolean> {
+    if (this.running === null || !(await contradicts(this.running.history, decided))) return false;
+    // Any other address may be a copy's, which says nothing about the server itself.
+    const reached = this.options.connections().welcomeOf(id)?.address;
+    const isReached = reached !== undefined && sameAddress(reached, address);
+    if (isReached || this.directory.lists(id, address)) this.gate.noteConflict(id);
+    return true;
+  }
+
+  /** A voter that is missing may have moved to an address that is in the file by now. */
+  private async rereadFiles({ paxos }: Replica): Promise<void> {
+    const { io, role } = this.options;
+    const { file } = role.config;
+    if (file === undefined || io.readServerLines === undefined || this.isReading) return;
+    const { voters } = paxos.configuration.quorums;
+    if (voters.every(({ id }) => id === role.serverId || this.gate.counts(id))) return;
+    this.isReading = true;
+    // An unreadable or half-written file is no reason to forget the addresses.
+    this.directory.edited = await io.readServerLines(file).catch(() => this.directory.edited);
+    this.isReading = false;
+  }
+
+  /**
+   * The history that a quorum follows wins. Two ensembles that both serve are left alone, and so
+   * are two histories of which neither has a quorum.
+   */
+  private poll(replica: Replica, config: ServerConfig): void {
+    const { io, startOver, mayRestart } = this.options;
+    this.gate.poll();
+    void this.rereadFiles(replica);
+    const leader = this.gate.conflictingLeader;
+    if (leader === null || replica.hasLeader || !mayRestart()) return;
+    const { decidedSlot } = replica.paxos;
+    const cause = {
+      reason: 'conflicting-history',
+      detail: `decided up to slot ${decidedSlot}; server ${leader} leads another history`,
+    };
+    const change = async (): Promise<void> => {
+      const { dataDir } = await setAside(io, config, cause);
+      io.logger.error({ leader, decidedSlot, directory: dataDir }, REJOINING);
+    };
+    startOver({ reason: cause.reason, change }).catch((error: unknown) => {
+      io.logger.error({ error }, 'conflicting history: cannot set the data aside');
+    });
+  }
+}
