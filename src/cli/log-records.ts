@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import { printable } from '../base/printable.ts';
-import type { LogRecord } from '../datadir/log/record.ts';
+import { type LogRecord, ROLLED_BACK } from '../datadir/log/record.ts';
 import { zxidText } from '../datadir/zookeeper/format.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Identity } from '../state/identities.ts';
 
 const ERROR_NAMES = new Map<number, string>(
-  Object.entries(Err).map(([name, code]) => [code, name]),
+  Object.entries({ ...Err, rolledBack: ROLLED_BACK }).map(([name, code]) => [code, name]),
 );
 
 export interface RecordFormat {
@@ -26,6 +26,7 @@ export function formatRecord(record: LogRecord, format: RecordFormat): string {
   };
   const details = {
     error: error === 0 ? undefined : (ERROR_NAMES.get(error) ?? String(error)),
+    failedOperation: record.failedOperation || undefined,
     cause,
     bytes: data?.length,
     identities: identities.length === 0 ? undefined : identities.map(identityText),

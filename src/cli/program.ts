@@ -1,10 +1,10 @@
-import { Command, CommanderError } from 'commander';
+import type { Command } from 'commander';
 import type { CommandContext } from './command.ts';
 import { COMMANDS } from './commands/index.ts';
-import { ExitCode, explain } from './exit-code.ts';
+import { newProgram, runProgram } from './run-program.ts';
 import { translateShellArguments } from './shell/start-options.ts';
 import type { Stdio } from './stdio.ts';
-import { printFailure, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 import { VERSION } from './version.ts';
 
 const EXAMPLES = `
@@ -25,49 +25,25 @@ Exit codes: 0 success, 1 unexpected error, 2 invalid arguments or configuration,
 error, 14 cannot bind the quorum port, 20 state diverged from the majority.`;
 
 /** Runs one command line; the result is the exit code. */
-export async function runCommandLine(
+export function runCommandLine(
   args: readonly string[],
   terminal: Terminal,
   stdio: Stdio = process,
 ): Promise<number> {
-  let code: number = ExitCode.ok;
-  const program = createProgram({
-    terminal,
-    stdio,
-    setExitCode: (result) => {
-      code = result;
-    },
+  return runProgram(terminal, (setExitCode) => {
+    const program = createProgram({ terminal, stdio, setExitCode });
+    return program.parseAsync(translateShellArguments(program, args), { from: 'user' });
   });
-  try {
-    await program.parseAsync(translateShellArguments(program, args), { from: 'user' });
-    return code;
-  } catch (error) {
-    // Commander has printed its own errors, and throws for --help and --version too.
-    if (error instanceof CommanderError) {
-      return error.exitCode === 0 ? ExitCode.ok : ExitCode.invocation;
-    }
-    const failure = explain(error);
-    printFailure(terminal, failure.message);
-    return failure.code;
-  }
 }
 
 export function createProgram(context: CommandContext): Command {
   const { terminal } = context;
-  const program = new Command('quoll')
+  const program = newProgram(terminal)
     .description('The ZooKeeper you do not have to operate: one process, every ZooKeeper client.')
     .version(VERSION, '-V, --version', 'print the version')
     .helpCommand('help [command]', 'show help for a command')
     .addHelpText('after', EXAMPLES)
-    .exitOverride()
-    .showSuggestionAfterError()
-    .showHelpAfterError("(see 'quoll --help')")
-    .configureOutput({
-      writeOut: (text) => terminal.out(text),
-      writeErr: (text) => terminal.err(text),
-      getOutHasColors: () => terminal.outColours,
-      getErrHasColors: () => terminal.errColours,
-    });
+    .showHelpAfterError("(see 'quoll --help')");
   for (const register of COMMANDS) register(program, context);
   return program;
 }

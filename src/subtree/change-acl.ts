@@ -4,7 +4,7 @@ import { isRedacted } from './digest.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
 import { compareNatural } from './order.ts';
 import { checkPath } from './paths.ts';
-import { type ListOptions, listSubtree } from './read.ts';
+import { type Listed, type ListOptions, listSubtree } from './read.ts';
 import { Steps } from './steps.ts';
 import type { Tree } from './tree.ts';
 import { asConflict } from './write.ts';
@@ -37,6 +37,13 @@ export interface AclReport {
   readonly unchanged: number;
 }
 
+/** In natural order. */
+export async function listAcls(tree: Tree, root: string, options: AclOptions): Promise<Listed[]> {
+  checkPath(root);
+  if (options.recursive === false) return [{ path: root, ...(await tree.getAcl(root)) }];
+  return (await listSubtree(tree, root, options)).sort((a, b) => compareNatural(a.path, b.path));
+}
+
 /** Reads every ACL before it changes one, because the new ACL may deny reading. */
 export async function changeAcls(
   tree: Tree,
@@ -44,28 +51,21 @@ export async function changeAcls(
   edit: AclEdit,
   options: AclOptions = {},
 ): Promise<AclReport> {
-  checkPath(root);
-  const listed =
-    options.recursive === false ? [{ path: root }] : await listSubtree(tree, root, options);
-  const changes: (AclChange & { aversion: number })[] = [];
-  let unchanged = 0;
-  await new Steps(options, 'compare', listed.length).each(listed, async ({ path }) => {
-    const found = await (path === root ? tree.getAcl(path) : unless(tree.getAcl(path), 'noNode'));
-    if (found === null) return;
-    if (found.acl.some(isRedacted) && edit.mode !== 'set') {
+  const listed = await listAcls(tree, root, options);
+  const changes = listed.flatMap(({ path, acl, stat }) => {
+    if (acl.some(isRedacted) && edit.mode !== 'set') {
       throw requestError(Err.noAuth, 'set the ACL of', path);
     }
-    const after = edited(found.acl, edit);
+    const after = edited(acl, edit);
     if (after.length === 0) {
       throw new SubtreeError(
         'invalidACL',
         `the ACL of ${path} would be empty; nothing was changed`,
       );
     }
-    if (isSameAcl(after, found.acl)) unchanged++;
-    else changes.push({ path, before: found.acl, after, aversion: found.stat.aversion });
+    return isSameAcl(after, acl) ? [] : { path, before: acl, after, aversion: stat.aversion };
   });
-  changes.sort((a, b) => compareNatural(a.path, b.path));
+  const unchanged = listed.length - changes.length;
   // Children go first, so that the rest of an interrupted change can still be listed.
   const childrenFirst = options.dryRun ? [] : [...changes].reverse();
   await new Steps(options, 'acl', changes.length).each(childrenFirst, ({ path, after, aversion }) =>

@@ -1,8 +1,7 @@
 /** The dump format of docs/operating/editing.md. Every later release must read version 1. */
-import { isUtf8 } from 'node:buffer';
 import { printable } from '../base/printable.ts';
-import { decodeTextFile } from '../base/text-file.ts';
 import { type Acl, entryText, parseEntry } from './acl.ts';
+import { decodeBase64, decodeDataFile, isText, lineAt } from './encoding.ts';
 import { SubtreeError } from './errors.ts';
 import { compareNatural } from './order.ts';
 import { isPath, isWithin, parentOf } from './paths.ts';
@@ -40,10 +39,6 @@ function fieldsOf({ path, data, acl, isEphemeral }: Znode): string[] {
   if (acl !== null) fields.push(`"acl": [${acl.map(entryText).map(quoted).join(', ')}]`);
   if (isEphemeral) fields.push('"ephemeral": true');
   return fields;
-}
-
-export function isText(data: Uint8Array): boolean {
-  return isUtf8(data) && !data.includes(0);
 }
 
 /** Also escapes the characters that an editor, a terminal or `decodeTextFile` would act on. */
@@ -84,12 +79,8 @@ export function parseDump(bytes: Uint8Array): Subtree {
 
 function parseJson(bytes: Uint8Array): unknown {
   if (bytes.length > DUMP_BYTES_MAX) throw badFile('the file is larger than 500 MiB');
-  const text = decodeTextFile(bytes);
+  const text = decodeDataFile(bytes);
   if (text.trim() === '') throw badFile('the file is empty');
-  const lineAt = (at: number): number => text.slice(0, at).split('\n').length;
-  // A dump escapes these. Here they come from a legacy code page, which cannot be identified.
-  const undecoded = text.search(/[\u0080-\u009f]/);
-  if (undecoded >= 0) throw badFile(`line ${lineAt(undecoded)} is not UTF-8; save it as UTF-8`);
   try {
     return JSON.parse(text);
   } catch (error) {
@@ -97,7 +88,7 @@ function parseJson(bytes: Uint8Array): unknown {
     const [, problem = message, at] = /^(.*?)(?: in JSON)? at position (\d+)/s.exec(message) ?? [];
     const isCutOff = /end of JSON/.test(message) || Number(at) >= text.trimEnd().length;
     if (isCutOff) throw badFile('the file is incomplete');
-    throw badFile(`invalid JSON${at ? ` in line ${lineAt(Number(at))}` : ''}: ${problem}`);
+    throw badFile(`invalid JSON${at ? ` in line ${lineAt(text, Number(at))}` : ''}: ${problem}`);
   }
 }
 
@@ -132,13 +123,6 @@ function dataOf({ text, base64 }: Fields, path: string): Data {
   const data = typeof base64 === 'string' ? decodeBase64(base64) : null;
   if (data === null) throw badFile(`"base64" of ${path} is not valid base64`);
   return data;
-}
-
-/** Null for text that `Buffer.from` would decode only in part. */
-export function decodeBase64(text: string): Buffer | null {
-  const data = Buffer.from(text, 'base64');
-  const digits = (all: string): string => all.replace(/\s/g, '').replace(/={1,2}$/, '');
-  return digits(data.toString('base64')) === digits(text) ? data : null;
 }
 
 function aclOf({ acl }: Fields, path: string): Acl | null {

@@ -24,6 +24,13 @@ export class SubtreeError extends Error {
   }
 }
 
+/** Another client wrote during the operation. */
+export class RaceError extends SubtreeError {
+  constructor(message: string) {
+    super('conflict', message);
+  }
+}
+
 const EXPLANATIONS: Partial<Record<SubtreeErrorCode, string>> = {
   noNode: 'the znode or its parent does not exist',
   noAuth: 'the ACL denies it',

@@ -1,4 +1,4 @@
-import { hasCode, SubtreeError, unless } from './errors.ts';
+import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
 import { Guards, isGuard } from './guards.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byLevel, checkWritable, parentOf, somePaths } from './paths.ts';
@@ -94,14 +94,14 @@ async function moveAtomically(
   try {
     await new Steps(options, 'compare', doomed.length).each(doomed, async (znode) => {
       if ((await guards.check(znode)) === 'same') return;
-      throw new SubtreeError('conflict', `another client changed ${znode.path} meanwhile`);
+      throw new RaceError(`another client changed ${znode.path} meanwhile`);
     });
     if (!fitsOneRequest(tree, changes())) return false;
     return (await unless(guards.commit(changes(), doomed), 'noAuth')) !== null;
   } catch (error) {
     const failure = asConflict(error);
     if (!hasCode(failure, 'conflict')) throw failure;
-    throw new SubtreeError('conflict', `${failure.message}; nothing was moved`);
+    throw new RaceError(`${failure.message}; nothing was moved`);
   } finally {
     await guards.remove();
   }

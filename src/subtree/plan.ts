@@ -1,6 +1,6 @@
 import { type Acl, isSameAcl, OPEN_ACL } from './acl.ts';
 import { lacksHash } from './digest.ts';
-import { SubtreeError, unless } from './errors.ts';
+import { hasCode, SubtreeError, unless } from './errors.ts';
 import { byLevel, checkPath, checkWritable, parentOf, rebase, somePaths } from './paths.ts';
 import { findZnode, isSameData, type LiveZnode, type Subtree, type Znode } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
@@ -124,14 +124,20 @@ async function readExisting(
 async function missingAncestors(tree: Tree, root: Znode): Promise<Znode[]> {
   const missing: Znode[] = [];
   for (let path = parentOf(root.path); path !== '/'; path = parentOf(path)) {
-    const found = await unless(
-      unless(tree.getAcl(path), 'noAuth').then(() => true),
-      'noNode',
-    );
-    if (found) break;
+    if (await exists(tree, path)) break;
     missing.unshift({ ...root, path, data: new Uint8Array() });
   }
   return missing;
+}
+
+async function exists(tree: Tree, path: string): Promise<boolean> {
+  try {
+    await unless(tree.getAcl(path), 'noAuth');
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'noNode')) return false;
+    throw error;
+  }
 }
 
 function targetOf(znode: Znode, current: LiveZnode | null, { existing }: PlanOptions): Target {

@@ -39,6 +39,7 @@ export interface ReadOptions extends ListOptions {
 
 export interface Listed {
   readonly path: string;
+  readonly acl: Acl;
   readonly stat: Stat;
 }
 
@@ -47,7 +48,7 @@ export interface Listed {
  * snapshot: it skips znodes that are deleted meanwhile. An unreadable znode fails it.
  */
 export function listSubtree(tree: Tree, root: string, options: ListOptions): Promise<Listed[]> {
-  return walk(tree, root, options, async (path) => ({ path, ...(await tree.getChildren(path)) }));
+  return walk(tree, root, options, async (path) => ({ path, ...(await tree.getAcl(path)) }));
 }
 
 /** Reads the data and ACLs of what `listSubtree` lists, in natural order. */
@@ -68,8 +69,7 @@ export async function readSubtree(
     if (bytes > bytesMax) {
       throw new SubtreeError('tooLarge', `${root} has more than ${bytesMax} bytes of data`);
     }
-    const children = znode.stat.numChildren === 0 ? [] : (await tree.getChildren(path)).children;
-    return { ...znode, children };
+    return znode;
   });
   return { root, znodes: znodes.sort((a, b) => compareNatural(a.path, b.path)) };
 }
@@ -93,28 +93,30 @@ export function isSameData(a: Data, b: Data): boolean {
   return a === null || b === null ? !(a?.length || b?.length) : Buffer.compare(a, b) === 0;
 }
 
-async function walk<T extends { readonly children: readonly string[] }>(
+async function walk<T extends { readonly stat: Stat }>(
   tree: Tree,
   root: string,
   options: ListOptions,
   visit: (path: string) => Promise<T>,
-): Promise<Omit<T, 'children'>[]> {
+): Promise<T[]> {
   const { znodesMax = Number.POSITIVE_INFINITY } = options;
   checkPath(root);
   await tree.sync();
   const steps = new Steps(options, 'read', null);
-  const found: Omit<T, 'children'>[] = [];
+  const found: T[] = [];
   let known = 1;
   for (let level = [root]; level.length > 0; ) {
     const next: string[] = [];
     await steps.each(level, async (path) => {
       if (path !== root && isReserved(tree, path) && !isReserved(tree, root)) return;
       try {
-        const { children, ...znode } = await visit(path);
-        known += children.length;
+        const znode = await visit(path);
+        const { numChildren } = znode.stat;
+        known += numChildren;
         if (known > znodesMax) {
           throw new SubtreeError('tooLarge', `${root} has more than ${znodesMax} znodes`);
         }
+        const children = numChildren === 0 ? [] : (await tree.getChildren(path)).children;
         found.push(znode);
         for (const name of children) next.push(childPath(path, name));
       } catch (error) {

@@ -29,6 +29,7 @@ export class Steps {
   async each<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
     for (let from = 0; from < items.length; from += WINDOW) {
       this.options.signal?.throwIfAborted();
+      if (this.progress.done === 0) this.options.onProgress?.(this.progress);
       const outcomes = await Promise.allSettled(items.slice(from, from + WINDOW).map(step));
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
       this.progress = { ...this.progress, done: this.progress.done + outcomes.length };

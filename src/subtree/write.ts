@@ -1,5 +1,5 @@
 import { type Counter, planCounters, raiseCounter } from './counters.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
+import { hasCode, RaceError, unless } from './errors.ts';
 import { byLevel, parentOf } from './paths.ts';
 import { dataChanges, needsSetAcl, type Plan, type PlanOptions, planWrite } from './plan.ts';
 import { type ReadOptions, readSubtree, type Subtree } from './read.ts';
@@ -88,7 +88,9 @@ export async function applyPlan(
     const isWritten =
       changes.length === 0 ||
       (fitsOneRequest(tree, changes) && (await unless(tree.commit(changes), 'noAuth')) !== null);
-    if (!isWritten) await writeLevels(tree, changes, temporary, options);
+    if (isWritten)
+      options.onProgress?.({ phase: 'write', done: changes.length, total: changes.length });
+    else await writeLevels(tree, changes, temporary, options);
     const report = await raiseCounters(tree, plan, options);
     const targets = plan.targets.filter((one) => temporary.has(one.path) || needsSetAcl(one));
     const steps = new Steps(options, 'acl', targets.length);
@@ -104,7 +106,7 @@ export async function applyPlan(
 /** The plan ruled these errors out, so they mean that another client has written since. */
 export function asConflict(error: unknown): unknown {
   if (!hasCode(error, 'nodeExists', 'badVersion', 'noNode', 'notEmpty')) return error;
-  return new SubtreeError('conflict', `${error.message}; another client changed it meanwhile`);
+  return new RaceError(`${error.message}; another client changed it meanwhile`);
 }
 
 export async function raiseCounters(

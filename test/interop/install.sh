@@ -7,6 +7,7 @@ export DEBIAN_FRONTEND=noninteractive
 missing=''
 for package in \
   chromium \
+  fish \
   gcc \
   krb5-admin-server \
   krb5-kdc \
@@ -27,7 +28,8 @@ for package in \
   strace \
   tmux \
   zookeeper \
-  zookeeper-bin; do
+  zookeeper-bin \
+  zsh; do
   status=$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null || true)
   [ "$status" = installed ] || missing="$missing $package"
 done

@@ -1,5 +1,5 @@
-// The terminal commands against Quoll and Apache ZooKeeper. Needs a build, Java and tmux.
-// Arguments select checks by name.
+// The terminal commands against Quoll and Apache ZooKeeper. Needs a build, Java, tmux, zsh
+// and fish. Arguments select checks by name.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,6 +8,9 @@ import { join } from 'node:path';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { quoll } from './commands.mjs';
+import { checkCompletion } from './completion.mjs';
+import { checkEditing } from './editing.mjs';
+import { checkLock } from './lock.mjs';
 import { checkEnsembleStatus } from './status.mjs';
 import { checkTerminal } from './tmux.mjs';
 import { compareWithZkCli } from './zkcli.mjs';
@@ -61,6 +64,9 @@ async function forAll(items, check) {
 const checks = {
   zkcli: async () => compareWithZkCli(...(await servers())),
   tmux: async () => forAll(await servers(), checkTerminal),
+  editing: async () => checkEditing(await servers(), directory),
+  lock: async () => forAll(await servers(), checkLock),
+  completion: async () => checkCompletion((await servers())[1], directory),
   'one-shots': async () => forAll(await servers(), checkOneShots),
   status: () => forAll(kinds, checkEnsembleStatus),
 };

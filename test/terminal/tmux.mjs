@@ -5,11 +5,9 @@ import { join } from 'node:path';
 import { eventually } from '../lib/waiting.mjs';
 import { binary, execute, quoll } from './commands.mjs';
 
-export async function checkTerminal({ address, kind }, directory) {
-  const history = join(directory, `${kind}.history`);
-  const env = { QUOLL_HISTORY: history, QUOLL_SERVER: address };
-  const tmux = (...args) =>
-    execute('tmux', ['-S', join(directory, `${kind}.tmux`), '-f', '/dev/null', ...args], '', env);
+/** Starts a program in a terminal. `type` sends keys, and waits until the screen matches. */
+export async function openTerminal(socket, words, env) {
+  const tmux = (...args) => execute('tmux', ['-S', socket, '-f', '/dev/null', ...args], '', env);
   const screen = async () => (await tmux('capture-pane', '-p')).out.trimEnd();
   const type = async (keys, pattern) => {
     if (keys.length > 0) await tmux('send-keys', ...keys);
@@ -17,28 +15,23 @@ export async function checkTerminal({ address, kind }, directory) {
       async () => assert.match(await screen(), pattern),
     );
   };
+  const started = await tmux('new-session', '-d', '-x', '100', '-y', '80', ...words);
+  assert.equal(started.code, 0, `cannot start tmux: ${started.err}`);
+  return { type, close: () => tmux('kill-server') };
+}
+
+export async function checkTerminal({ address, kind }, directory) {
+  const history = join(directory, `${kind}.history`);
+  const editor = `sh -c 'printf "text? "; read -r text; echo "$text" > "$0"'`;
+  const env = { QUOLL_HISTORY: history, QUOLL_SERVER: address, VISUAL: editor };
+  const twice = '"$@"; echo "exit $?"; "$@"';
+  const words = ['sh', '-c', twice, 'sh', process.execPath, binary, 'shell'];
+  const { type, close } = await openTerminal(join(directory, `${kind}.tmux`), words, env);
   // Readline treats a tab within a burst of input as pasted text.
   const tab = async (text, pattern) => {
     await type([text], new RegExp(`${text}$`));
     await type(['Tab'], pattern);
   };
-  const twice = '"$@"; echo "exit $?"; "$@"';
-  const started = await tmux(
-    'new-session',
-    '-d',
-    '-x',
-    '100',
-    '-y',
-    '80',
-    'sh',
-    '-c',
-    twice,
-    'sh',
-    process.execPath,
-    binary,
-    'shell',
-  );
-  assert.equal(started.code, 0, `cannot start tmux: ${started.err}`);
   try {
     await type([], /\(CONNECTED\) 0\]$/);
     await type(['create /fruit\rcreate /fruit/apple red\rcreate /fruit/apricot\r'], /3\]$/);
@@ -56,9 +49,15 @@ export async function checkTerminal({ address, kind }, directory) {
     await type(['C-d'], /exit 0\n.* 0\]$/s);
     await type(['Up'], /0\] get -w \/fruit\/apple$/);
     await type(['Enter'], /\n\\u001b\[2Jgreen\n/);
+    await type(['edit /fruit/apricot', 'Enter'], /text\?$/);
+    await type(['orange', 'Enter'], /saved \/fruit\/apricot as version 1\n.*2\]$/);
+    await type(["lock /fruit-lock -- sh -c 'echo held; exec sleep 600'", 'Enter'], /\nheld$/);
+    await type(['C-c'], /3\]$/);
+    await tab('get /fruit/apr', /apricot$/);
+    await type(['Enter'], /\norange\n/);
     assert.doesNotMatch(readFileSync(history, 'utf8'), /secret/);
     assert.equal(statSync(history).mode & 0o777, 0o600);
   } finally {
-    await tmux('kill-server');
+    await close();
   }
 }

@@ -216,7 +216,16 @@ describe('quoll log', () => {
       .create('/n/e', 'x', { ephemeral: true, sequential: true })
       .commit();
     await expect(zk.multi().check('/n', { version: 0 }).delete('/n').commit()).rejects.toThrow();
+    await zk.create('/m');
+    const failing = zk.multi().setData('/m', '1').check('/m', { version: 7 }).delete('/m');
+    await expect(failing.commit()).rejects.toThrow();
     await zk.close();
+    expect(await records(into, '--path', '/m')).toMatchObject([
+      { operation: 'create' },
+      { operation: 'setData', error: 'rolledBack' },
+      { operation: 'check', error: 'badVersion' },
+      { operation: 'delete', error: 'rolledBack' },
+    ]);
     expect(await records(into, '--path', '/n', '--data', '--since', '1h')).toMatchObject([
       {
         operation: 'create',

@@ -1,14 +1,18 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { registerBackup } from './backup.ts';
+import { registerBench } from './bench.ts';
 import { registerCerts } from './certs.ts';
 import { registerCheck } from './check.ts';
+import { registerCompletion } from './completion.ts';
 import { registerConfig } from './config.ts';
 import { registerCutover } from './cutover.ts';
+import { registerEditing } from './editing.ts';
 import { registerEnsemble } from './ensemble.ts';
 import { registerExport } from './export.ts';
 import { registerFourLetterWord } from './four-letter-word.ts';
 import { registerImport } from './import.ts';
+import { registerLock } from './lock.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
 import { registerPreflight } from './preflight.ts';
@@ -43,4 +47,8 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerVersion,
   registerShell,
   registerZnodes,
+  registerEditing,
+  registerLock,
+  registerBench,
+  registerCompletion,
 ];

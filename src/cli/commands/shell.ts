@@ -10,10 +10,12 @@ import {
 } from '../connection/servers.ts';
 import { ExitCode } from '../exit-code.ts';
 import { runInteractive } from '../shell/interactive.ts';
+import { runOneShot } from '../shell/one-shots.ts';
 import { scriptLines } from '../shell/script.ts';
 import { Shell } from '../shell/shell.ts';
 import { loadShellConnection } from '../shell/start-options.ts';
 import { Output } from '../stdio.ts';
+import { ZNODE_GROUP } from '../znodes/run.ts';
 
 const HELP = `
 Also accepts zkCli's -server, -timeout, -waitforconnection and -client-configuration.
@@ -39,7 +41,7 @@ interface ShellArguments extends ConnectionArguments {
 export function registerShell(program: Command, context: CommandContext): void {
   const command = program
     .command('shell [command...]')
-    .helpGroup('Znode commands:')
+    .helpGroup(ZNODE_GROUP)
     .description('run zkCli commands, interactively or from a script')
     .addOption(serversOption())
     .option('--timeout <ms>', 'session timeout', integerParser(1), 30_000)
@@ -74,6 +76,8 @@ async function runShell(
     output,
     terminal,
     connect: (servers) => connectOnce(servers, connection, options),
+    runOneShot: (line, session) =>
+      runOneShot(line, { terminal, stdout: stdio.stdout, session }, args.maxRequestBytes),
   });
   const isInteractive = stdio.stdin.isTTY && output.isTerminal;
   output.line(`Connecting to ${args.server}`);

@@ -1,8 +1,7 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { AclEntry } from '../../client/reply.ts';
-import { parseAcl } from '../../subtree/acl.ts';
+import { type Command, Option } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
+import { aclOption, digestOption } from '../znodes/acl.ts';
 import { get, list, showStat, watch } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
 import { dataUsage, find, tree } from '../znodes/subtree.ts';
@@ -14,7 +13,7 @@ export function registerZnodes(program: Command, context: CommandContext): void 
   registerTraversals(program, context);
 }
 
-function examples(...lines: string[]): string {
+export function examples(...lines: string[]): string {
   return `\nExamples:\n  ${lines.join('\n  ')}\n\nExit codes: 0 success, 1 failed, 2 invalid arguments.`;
 }
 
@@ -48,12 +47,6 @@ function registerReads(program: Command, context: CommandContext): void {
   znodeAction(watchCommand, context, watch);
 }
 
-function aclArgument(text: string): AclEntry[] {
-  return parseAcl(text, (problem) => {
-    throw new InvalidArgumentError(problem);
-  });
-}
-
 function registerWrites(program: Command, context: CommandContext): void {
   const withData = (name: string): Command =>
     program
@@ -69,13 +62,17 @@ function registerWrites(program: Command, context: CommandContext): void {
     .option('-s, --sequential', 'append a sequence number')
     .addOption(new Option('-c, --container', 'create a container').conflicts(['sequential', 'ttl']))
     .option('-t, --ttl <ms>', 'create a TTL znode', integerParser(1, 2 ** 40 - 1))
-    .option('--acl <scheme:id:perms,...>', 'the default is world:anyone:cdrwa', aclArgument)
+    .addOption(aclOption('--acl', 'the default is world:anyone:cdrwa'))
+    .addOption(digestOption())
     .addHelpText('after', examples('quoll create -p /app/config v1', "quoll create /locks ''"));
   znodeAction(createCommand, context, create);
 
   const setCommand = withData('set')
     .description('replace the data of a znode')
-    .addOption(ifVersion())
+    .addOption(ifVersion().conflicts('create'))
+    .option('-c, --create', 'create the znode and its parents if they are missing')
+    .addOption(aclOption('--acl', 'for the znodes that --create creates'))
+    .addOption(digestOption())
     .addHelpText(
       'after',
       examples('quoll set /app/config v2 --if-version 0', 'gzip < big.json | quoll set /app/big'),
@@ -87,6 +84,7 @@ function registerWrites(program: Command, context: CommandContext): void {
     .description('delete a znode')
     .option('-r, --recursive', 'delete its descendants too')
     .option('-f, --force', 'succeed if it does not exist')
+    .option('-n, --dry-run', 'with --recursive, only count the znodes')
     .addOption(ifVersion().conflicts('recursive'))
     .addHelpText('after', examples('quoll rm -r /app'));
   znodeAction(rmCommand, context, remove);

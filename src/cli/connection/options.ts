@@ -42,8 +42,35 @@ export function addConnectionOptions(command: Command): Command {
   const tls = new Option('--tls', 'use TLS; implied by any --tls-* option or QUOLL_TLS=true');
   command.addOption(tls.helpGroup(GROUP));
   for (const [flags, help] of Object.entries(OPTIONS)) {
-    const option = new Option(flags, help).helpGroup(GROUP);
-    command.addOption(option.env(`QUOLL_${option.name().toUpperCase().replaceAll('-', '_')}`));
+    command.addOption(withVariable(new Option(flags, help).helpGroup(GROUP)));
   }
   return command;
+}
+
+function withVariable(option: Option): Option {
+  return option.env(`QUOLL_${option.name().toUpperCase().replaceAll('-', '_')}`);
+}
+
+/** Adds `--to-auth` and the like, which `destinationConnection` reads. */
+export function addDestinationOptions(command: Command): Command {
+  command.addOption(new Option('--to-tls').hideHelp());
+  for (const flags of Object.keys(OPTIONS)) {
+    command.addOption(withVariable(new Option(flags.replace('--', '--to-')).hideHelp()));
+  }
+  return command.option('--to-plain', 'reach the second ensemble without TLS and credentials');
+}
+
+/** The options and variables with the prefix `to`, or null if the second ensemble has none. */
+export function destinationConnection(
+  args: object,
+  env: Environment,
+): { readonly args: ConnectionArguments; readonly env: Environment } | null {
+  const variables = Object.entries(env).flatMap(([name, value]) =>
+    name.startsWith('QUOLL_TO_') ? [[name.replace('_TO_', '_'), value] as const] : [],
+  );
+  const given = Object.entries(args).flatMap(([name, value]) =>
+    /^to[A-Z]/.test(name) ? [[name.charAt(2).toLowerCase() + name.slice(3), value] as const] : [],
+  );
+  if (given.length + variables.length === 0) return null;
+  return { args: Object.fromEntries(given), env: Object.fromEntries(variables) };
 }

@@ -22,6 +22,8 @@ export interface ShellCommand {
   /** See `parseWords`. */
   readonly options?: string;
   readonly operandsMin: number;
+  /** The default is `operandsMin`. As in zkCli, further operands are ignored. */
+  readonly operandsMax?: number;
   readonly run: (call: Invocation) => Promise<void>;
 }
 

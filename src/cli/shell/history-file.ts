@@ -5,7 +5,7 @@ import { printable } from '../../base/printable.ts';
 
 export const HISTORY_LINES_MAX = 1_000;
 /** A leading space, or a line that can hold credentials: addauth, and ACLs with a password. */
-const PRIVATE = /^\s|^$|addauth|\bdigest\b|\bauth:/i;
+const PRIVATE = /^\s|^$|addauth|\bdigest\b|\bauth:|--to-auth\b/i;
 
 function historyPath(): string {
   const { QUOLL_HISTORY } = process.env;

@@ -1,4 +1,5 @@
 import { type AsyncCompleter, clearScreenDown, createInterface, moveCursor } from 'node:readline';
+import type { ReadStream } from 'node:tty';
 import type { Stdio } from '../stdio.ts';
 import { complete } from './completion.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history-file.ts';
@@ -31,6 +32,19 @@ export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Pr
     // Readline moves up by the rows of a wrapped line before it redraws.
     print(text + '\n'.repeat(rows));
     prompt();
+  };
+  shell.lendTerminal = async (run) => {
+    const terminal = stdin as ReadStream;
+    // Readline has closed, and restored the terminal, if Ctrl-D followed this line.
+    if (isClosed) return run();
+    editor.pause();
+    terminal.setRawMode(false);
+    try {
+      return await run();
+    } finally {
+      terminal.setRawMode(true);
+      editor.resume();
+    }
   };
   editor.on('close', () => {
     isClosed = true;

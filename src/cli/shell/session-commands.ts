@@ -19,6 +19,7 @@ export const SESSION_COMMANDS: ShellCommands = {
   addauth: {
     usage: 'scheme auth',
     operandsMin: 1,
+    operandsMax: 2,
     run: ({ zk, operands: [scheme = '', auth = ''] }) => zk.addAuth(scheme, auth),
   },
   whoami: {
@@ -32,6 +33,7 @@ export const SESSION_COMMANDS: ShellCommands = {
   getEphemerals: {
     usage: 'path',
     operandsMin: 0,
+    operandsMax: 1,
     run: async ({ zk, operands, output }) =>
       output.line(`[${(await zk.getEphemerals(operands[0])).join(', ')}]`),
   },

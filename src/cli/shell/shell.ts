@@ -7,6 +7,7 @@ import { escapeForTerminal, type Output } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
 import { CONFIG_COMMANDS } from './config-commands.ts';
 import { failureText } from './errors.ts';
+import { ONE_SHOT_NAMES, oneShotHelp } from './one-shots.ts';
 import { QUOTA_COMMANDS } from './quota-commands.ts';
 import { SESSION_COMMANDS } from './session-commands.ts';
 import { parseWords, splitWords } from './syntax.ts';
@@ -32,12 +33,17 @@ const HELP = [
 const COMMAND_NOT_FOUND = 127;
 const HISTORY_SHOWN = 11;
 
-export const COMMAND_NAMES: readonly string[] = USAGES.map((usage) => usage.replace(/ .*/, ''));
+export const COMMAND_NAMES: readonly string[] = [
+  ...USAGES.map((usage) => usage.replace(/ .*/, '')),
+  ...ONE_SHOT_NAMES,
+].sort();
 
 export interface ShellHost {
   readonly output: Output;
   readonly terminal: Terminal;
   connect(servers: string): Promise<Client>;
+  /** Resolves to the exit code. */
+  runOneShot(words: readonly string[], zk: Client): Promise<number>;
 }
 
 /** Interprets zkCli's command language. */
@@ -48,6 +54,8 @@ export class Shell {
   zk: Client | null = null;
   /** Prints a watch event, which can arrive while the user is typing. */
   printEvent: (text: string) => void;
+  /** Runs a command that may start an editor or another program. */
+  lendTerminal = (run: () => Promise<number>): Promise<number> => run();
   private readonly host: ShellHost;
   private readonly history: string[] = [];
   private servers: string;
@@ -99,7 +107,7 @@ export class Shell {
     const [first] = words;
     switch (name) {
       case 'help':
-        return output.line(HELP);
+        return output.line(`${HELP}\n${oneShotHelp()}`);
       case 'version':
         return output.line(`ZooKeeper CLI version: ${versionText(VERSION, BUILT_AT)}`);
       case 'connect':
@@ -127,7 +135,7 @@ export class Shell {
     const { zk, watches, note } = this;
     const { output } = this.host;
     const command = COMMANDS.get(name);
-    if (command === undefined) {
+    if (command === undefined && !ONE_SHOT_NAMES.includes(name)) {
       this.exitCode = COMMAND_NOT_FOUND;
       return note(`${HELP}\nCommand not found: Command not found ${name}`);
     }
@@ -135,8 +143,19 @@ export class Shell {
       this.exitCode = ExitCode.unexpected;
       return output.line('Not connected');
     }
+    if (command === undefined) {
+      await output.flush();
+      this.exitCode = await this.lendTerminal(() => this.host.runOneShot([name, ...words], zk));
+      return;
+    }
     const { operands, options } = parseWords(words, command.options ?? '');
     if (operands.length < command.operandsMin) throw new CommandError(`${name} ${command.usage}`);
+    const dropped = operands.slice(command.operandsMax ?? command.operandsMin);
+    if (dropped.length > 0) {
+      const what =
+        name === 'addauth' ? 'the words after the credentials' : `"${dropped.join(' ')}"`;
+      note(`warning: ${name} ignores ${what}; put an argument with spaces in quotes`);
+    }
     await command.run({ zk, path: operands[0] ?? '', operands, options, watches, output, note });
   }
 

@@ -1,11 +1,13 @@
 import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import { Err } from '../../protocol/constants.ts';
-import { parseAcl, permsText } from '../../subtree/acl.ts';
+import { type Acl, parseAcl, permsText } from '../../subtree/acl.ts';
+import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
+import { childPath } from '../../subtree/paths.ts';
 import { CommandError } from '../exit-code.ts';
 import { hexDump, statText } from '../znodes/format.ts';
-import { childPath, statOf, traverse } from '../znodes/traverse.ts';
-import { removeSubtree } from '../znodes/write.ts';
+import { statOf, traverse } from '../znodes/traverse.ts';
+import { removeSubtree, setOrCreate } from '../znodes/write.ts';
 import {
   expectedVersion,
   type Invocation,
@@ -21,12 +23,14 @@ export const ZNODE_COMMANDS: ShellCommands = {
     usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl]',
     options: 's e c t:',
     operandsMin: 1,
+    operandsMax: 3,
     run: create,
   },
   delete: {
     usage: '[-v version] path',
     options: 'v:',
     operandsMin: 1,
+    operandsMax: 2,
     run: ({ zk, path, options, operands }) =>
       zk.delete(path, expectedVersion(options.get('v') ?? operands[1])),
   },
@@ -36,13 +40,20 @@ export const ZNODE_COMMANDS: ShellCommands = {
     operandsMin: 1,
     run: ({ zk, path }) => removeSubtree(zk, path),
   },
-  get: { usage: '[-s] [-w] [-b] [-x] path', options: 's w b x', operandsMin: 1, run: get },
-  set: { usage: 'path data [-s] [-v version] [-b]', options: 's v: b', operandsMin: 2, run: set },
-  ls: { usage: '[-s] [-w] [-R] path', options: 's w R', operandsMin: 1, run: list },
+  get: {
+    usage: '[-s] [-w] [-b] [-x] path',
+    options: 's w b x',
+    operandsMin: 1,
+    operandsMax: 2,
+    run: get,
+  },
+  set: { usage: 'path data [-s] [-v version] [-b]', options: 's v: b c', operandsMin: 2, run: set },
+  ls: { usage: '[-s] [-w] [-R] path', options: 's w R', operandsMin: 1, operandsMax: 2, run: list },
   stat: {
     usage: '[-w] path',
     options: 'w',
     operandsMin: 1,
+    operandsMax: 2,
     run: async (call) =>
       call.output.line(statText(await statOf(call.zk, call.path, watchIfAsked(call, 'data')))),
   },
@@ -76,10 +87,21 @@ function createMode({ options }: Invocation): NodeOptions {
   throw new CommandError(`TTLs cannot be used with ${kind} znodes`);
 }
 
+/** zkCli would store a password as if it were its hash, which locks that user out. */
+function shellAcl(text: string, note: Invocation['note']): Acl {
+  return parseAcl(text, note).flatMap((entry) => {
+    // The server rejects an id without a colon, with the message that scripts expect.
+    if (!lacksHash(entry) || !entry.id.includes(':')) return entry;
+    const hashed = hashPasswords([entry]);
+    note(`warning: using the SHA-1 hash of the password of ${entry.id.split(':')[0]}`);
+    return hashed;
+  });
+}
+
 async function create(call: Invocation): Promise<void> {
   const { zk, path, note } = call;
   const [, data = null, aclText] = call.operands;
-  const acl = aclText === undefined ? zk.defaultAcl : parseAcl(aclText, note);
+  const acl = aclText === undefined ? zk.defaultAcl : shellAcl(aclText, note);
   try {
     // Java's client rejects an empty ACL itself, without a path.
     if (acl.length === 0) throw errorOf({ code: Err.invalidACL, operation: 'create', path: null });
@@ -111,7 +133,11 @@ async function set(call: Invocation): Promise<void> {
   const [, text = ''] = call.operands;
   if (options.has('b') && !isBase64(text)) throw new CommandError('-b data must be base64');
   const data = Buffer.from(text, options.has('b') ? 'base64' : 'utf8');
-  printStatIfAsked(call, await zk.setData(path, data, expectedVersion(options.get('v'))));
+  if (options.has('c') && options.has('v')) throw new CommandError('-c cannot be combined with -v');
+  const stat = options.has('c')
+    ? await setOrCreate(zk, path, data, zk.defaultAcl)
+    : await zk.setData(path, data, expectedVersion(options.get('v')));
+  printStatIfAsked(call, stat);
 }
 
 async function list(call: Invocation): Promise<void> {
@@ -145,7 +171,7 @@ async function getAcl(call: Invocation): Promise<void> {
 
 async function setAcl(call: Invocation): Promise<void> {
   const { zk, path, options, operands, note } = call;
-  const acl = parseAcl(operands[1] ?? '', note);
+  const acl = shellAcl(operands[1] ?? '', note);
   const version = expectedVersion(options.get('v'));
   if (!options.has('R')) return printStatIfAsked(call, await zk.setACL(path, acl, version));
   const failures: Error[] = [];

@@ -5,6 +5,10 @@ export function hex(value: number | bigint): string {
   return `0x${BigInt.asUintN(64, BigInt(value)).toString(16)}`;
 }
 
+export function count(amount: number, noun: string): string {
+  return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
+}
+
 /** Local time as `java.util.Date` prints it: `Mon Nov 23 03:40:55 UTC 2026`. */
 function javaDate(ms: number): string {
   const date = new Date(ms);

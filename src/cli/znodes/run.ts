@@ -1,37 +1,43 @@
 import type { Command } from 'commander';
-import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { printable } from '../../base/printable.ts';
 import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
+import { SubtreeError } from '../../subtree/errors.ts';
 import type { CommandContext } from '../command.ts';
-import { ConnectError, connectOnce } from '../connect-once.ts';
-import { loadConnection } from '../connection/load.ts';
-import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
-import { REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
-import { ExitCode } from '../exit-code.ts';
+import { ConnectError } from '../connect-once.ts';
+import { addConnectionOptions } from '../connection/options.ts';
+import { serversOption } from '../connection/servers.ts';
+import { CommandError, ExitCode } from '../exit-code.ts';
 import { Output, type Stdio } from '../stdio.ts';
 import { printFailure, type Terminal } from '../terminal.ts';
+import { type SessionArguments, Sessions } from './sessions.ts';
 
-interface CommonArguments extends ConnectionArguments {
-  readonly server: string;
-  readonly json?: boolean;
-  readonly maxRequestBytes?: number;
-}
+export const ZNODE_GROUP = 'Znode commands:';
 
 /** What a one-shot znode command works with. */
-export interface ZnodeRun {
-  readonly zk: Client;
-  readonly path: string;
-  /** The arguments after the path. */
+export interface Run {
+  readonly sessions: Sessions;
   readonly operands: readonly string[];
   readonly json: boolean;
   readonly stdin: Stdio['stdin'];
   readonly output: Output;
   readonly terminal: Terminal;
   /** Reports an error and sets the exit code, without ending the command. */
-  readonly fail: (error: ZooKeeperError) => void;
+  readonly fail: (error: Error) => void;
+  readonly setExitCode: (code: number) => void;
 }
+
+/** The run of a command whose first argument is a path on `--server`. */
+export interface ZnodeRun extends Run {
+  readonly zk: Client;
+  readonly path: string;
+  /** The arguments after the path. */
+  readonly operands: readonly string[];
+}
+
+const WITHOUT_JSON = ['dump', 'edit', 'lock'];
+const FAILURES = [ZooKeeperError, ConnectError, SubtreeError, CommandError];
 
 const EXPLANATIONS = new Map<number, string>([
   [Err.noNode, 'the znode does not exist'],
@@ -47,36 +53,53 @@ function describe(error: Error): string {
   return printable(advice === undefined || hasNote ? error.message : `${error.message}; ${advice}`);
 }
 
-/** Adds the common options, and runs `action` in a session of its own. */
-export function znodeAction<A>(
+/** Adds the common options, and runs `action` with sessions that open on demand. */
+export function sessionsAction<A>(
   command: Command,
-  { terminal, setExitCode, stdio = process }: CommandContext,
-  action: (run: ZnodeRun, args: A) => Promise<void>,
+  { terminal, setExitCode, stdio = process, session }: CommandContext,
+  action: (run: Run, args: A) => Promise<void>,
+  failureCode: number = ExitCode.unexpected,
 ): void {
   const fail = (error: Error): void => {
     printFailure(terminal, describe(error));
-    setExitCode(ExitCode.unexpected);
+    setExitCode(failureCode);
   };
-  command.helpGroup('Znode commands:').addOption(serversOption()).option('--json', 'print JSON');
-  addConnectionOptions(command).action(async () => {
-    const args = command.opts<A & CommonArguments>();
-    const { server, json = false, maxRequestBytes = JUTE_MAXBUFFER_DEFAULT } = args;
-    const [given = '/', ...operands] = command.args;
-    // In `rm -r /app/$name` a trailing slash means an unset variable, so writes keep it.
-    const isWrite = ['create', 'set', 'rm'].includes(command.name());
-    const path = isWrite ? given : given.replace(/([^/])\/$/, '$1');
+  command.helpGroup(ZNODE_GROUP);
+  if (session === undefined) addConnectionOptions(command.addOption(serversOption()));
+  if (!WITHOUT_JSON.includes(command.name())) command.option('--json', 'print JSON');
+  command.action(async () => {
+    const args = command.opts<A & SessionArguments & { json?: boolean }>();
+    const { json = false } = args;
     const output = new Output(stdio.stdout);
-    const options = { maxRequestBytes, maxFrameBytes: REPLY_BYTES_MAX };
-    let zk: Client | undefined;
+    const sessions = new Sessions(args, session);
+    const streams = { stdin: stdio.stdin, output, terminal };
     try {
-      zk = await connectOnce(server, await loadConnection(args), options);
-      await action({ zk, path, operands, json, stdin: stdio.stdin, output, terminal, fail }, args);
+      await action({ sessions, operands: command.args, json, ...streams, fail, setExitCode }, args);
     } catch (error) {
-      if (!(error instanceof ZooKeeperError || error instanceof ConnectError)) throw error;
-      fail(error);
+      if (!FAILURES.some((kind) => error instanceof kind)) throw error;
+      fail(error as Error);
     } finally {
-      await zk?.close();
+      await sessions.close();
     }
     await output.flush();
   });
+}
+
+/** Like `sessionsAction`, with the session for `--server` open. */
+export function znodeAction<A>(
+  command: Command,
+  context: CommandContext,
+  action: (run: ZnodeRun, args: A) => Promise<void>,
+): void {
+  sessionsAction<A>(command, context, async (run, args) => {
+    const [given = '/', ...operands] = run.operands;
+    const isWrite = ['create', 'set', 'rm', 'acl', 'edit', 'lock'].includes(command.name());
+    const path = isWrite ? given : withoutTrailingSlash(given);
+    await action({ ...run, zk: await run.sessions.client(), path, operands }, args);
+  });
+}
+
+/** Only for reads: in `rm -r /app/$name` a trailing slash means an unset variable. */
+export function withoutTrailingSlash(path: string): string {
+  return path.replace(/([^/])\/$/, '$1');
 }

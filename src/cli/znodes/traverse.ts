@@ -3,6 +3,7 @@ import { errorOf, NoAuthError, NoNodeError } from '../../client/errors.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Stat } from '../../protocol/records.ts';
+import { childPath } from '../../subtree/paths.ts';
 
 /** Siblings that are requested together. */
 const WINDOW = 256;
@@ -23,10 +24,6 @@ export interface TraverseOptions {
   readonly read?: ReadOptions;
   /** Without it, an unreadable znode ends the traversal with its error. */
   readonly onDenied?: (error: NoAuthError) => void;
-}
-
-export function childPath(parent: string, name: string): string {
-  return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }
 
 /** Like `exists`, but throws NoNodeError. */

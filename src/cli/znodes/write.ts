@@ -1,14 +1,20 @@
-import { createReadStream } from 'node:fs';
-import { errorOf } from '../../base/error-of.ts';
-import { NoNodeError } from '../../client/errors.ts';
+import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import type { AclEntry } from '../../client/reply.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { deleteSubtree } from '../../subtree/delete.ts';
+import { hasCode } from '../../subtree/errors.ts';
+import { parentOf } from '../../subtree/paths.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
-import { statJson } from './format.ts';
+import { type DigestArguments, usableAcl } from './acl.ts';
+import { count, statJson } from './format.ts';
+import { readInput, requestLimit } from './input.ts';
 import type { ZnodeRun } from './run.ts';
+import { withSteps } from './steps.ts';
 import { statOf } from './traverse.ts';
 
-interface DataArguments {
+interface DataArguments extends DigestArguments {
+  readonly acl?: readonly AclEntry[];
   readonly file?: string;
   readonly maxRequestBytes: number;
 }
@@ -23,31 +29,15 @@ async function readData(
     return Buffer.from(text);
   }
   if (file === undefined && stdin.isTTY) return Buffer.alloc(0);
-  const isFile = file !== undefined && file !== '-';
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of isFile ? createReadStream(file) : stdin) {
-      chunks.push(chunk);
-      length += chunk.length;
-      if (length > maxRequestBytes) {
-        throw new Error(
-          `data exceeds ${maxRequestBytes} bytes; raise jute.maxbuffer on the servers and --max-request-bytes`,
-        );
-      }
-    }
-  } catch (error) {
-    const source = isFile ? file : 'standard input';
-    throw new InvocationError(`cannot read ${source}: ${errorOf(error).message}`);
-  }
-  return Buffer.concat(chunks);
+  return readInput(file ?? '-', stdin, requestLimit(maxRequestBytes));
 }
 
 export async function set(
   run: ZnodeRun,
-  args: DataArguments & { ifVersion?: number },
+  args: DataArguments & { ifVersion?: number; create?: boolean },
 ): Promise<void> {
   const { zk, path, operands, json, output } = run;
+  if (args.acl && !args.create) throw new InvocationError('--acl needs --create');
   const data = await readData(run, args);
   // A failed command earlier in a pipeline must not erase the znode.
   if (data.length === 0 && operands.length === 0 && args.file === undefined) {
@@ -55,8 +45,53 @@ export async function set(
       "no data given: pass it as an argument, with --file or on standard input; pass '' to store empty data",
     );
   }
-  const stat = await zk.setData(path, data, { version: args.ifVersion ?? -1 });
+  const stat = args.create
+    ? await setOrCreate(zk, path, data, aclOf(run, args))
+    : await zk.setData(path, data, { version: args.ifVersion ?? -1 });
   if (json) output.json({ path, stat: statJson(stat) });
+}
+
+export async function setOrCreate(
+  zk: ZnodeRun['zk'],
+  path: string,
+  data: Uint8Array,
+  acl: readonly AclEntry[],
+): Promise<Stat> {
+  // Each further round means that another client has created or deleted the znode meanwhile.
+  for (;;) {
+    try {
+      return await zk.setData(path, data);
+    } catch (error) {
+      if (!(error instanceof NoNodeError)) throw error;
+    }
+    try {
+      return await createWithParents(zk, path, data, acl);
+    } catch (error) {
+      if (!(error instanceof NodeExistsError)) throw error;
+    }
+  }
+}
+
+/** Takes the stat from the reply, because the ACL may deny reading. */
+async function createWithParents(
+  zk: ZnodeRun['zk'],
+  path: string,
+  data: Uint8Array,
+  acl: readonly AclEntry[],
+): Promise<Stat> {
+  try {
+    return (await zk.createWithStat(path, data, { acl })).stat;
+  } catch (error) {
+    if (!(error instanceof NoNodeError) || parentOf(path) === '/') throw error;
+  }
+  await zk.createRecursive(parentOf(path), '', { acl }).catch((error: unknown) => {
+    if (!(error instanceof NodeExistsError)) throw error;
+  });
+  return (await zk.createWithStat(path, data, { acl })).stat;
+}
+
+function aclOf({ zk, terminal }: ZnodeRun, args: DataArguments): readonly AclEntry[] {
+  return args.acl ? usableAcl(args.acl, args, terminal) : zk.defaultAcl;
 }
 
 export interface CreateArguments extends DataArguments {
@@ -64,7 +99,6 @@ export interface CreateArguments extends DataArguments {
   readonly sequential?: boolean;
   readonly container?: boolean;
   readonly ttl?: number;
-  readonly acl?: readonly AclEntry[];
 }
 
 export async function create(run: ZnodeRun, args: CreateArguments): Promise<void> {
@@ -73,7 +107,7 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
   const options: NodeOptions = {
     mode: args.container ? 'container' : 'persistent',
     sequential: args.sequential ?? false,
-    acl: args.acl ?? zk.defaultAcl,
+    acl: aclOf(run, args),
     ...(args.ttl === undefined ? {} : { ttlMs: args.ttl }),
   };
   const path = await zk[args.parents ? 'createRecursive' : 'create'](run.path, data, options);
@@ -82,18 +116,28 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
 }
 
 export async function remove(
-  { zk, path, json, output }: ZnodeRun,
-  args: { recursive?: boolean; force?: boolean; ifVersion?: number },
+  run: ZnodeRun,
+  args: { recursive?: boolean; force?: boolean; ifVersion?: number; dryRun?: boolean },
 ): Promise<void> {
+  const { zk, path, json, output } = run;
+  if (args.dryRun && !args.recursive) throw new InvocationError('--dry-run needs --recursive');
   let deleted = true;
   try {
+    if (args.dryRun) return await countSubtree(run);
     if (args.recursive) await removeSubtree(zk, path);
     else await zk.delete(path, { version: args.ifVersion ?? -1 });
   } catch (error) {
-    if (!(args.force && error instanceof NoNodeError)) throw error;
+    if (!(args.force && (error instanceof NoNodeError || hasCode(error, 'noNode')))) throw error;
     deleted = false;
   }
   if (json) output.json({ path, deleted });
+}
+
+async function countSubtree({ sessions, path, json, output }: ZnodeRun): Promise<void> {
+  const tree = await sessions.tree();
+  const found = await withSteps((steps) => deleteSubtree(tree, path, { ...steps, dryRun: true }));
+  if (json) output.json({ path, deleted: false, ...found });
+  else output.line(`would delete ${count(found.znodes, 'znode')} (${found.ephemerals} ephemeral)`);
 }
 
 /** Throws NoNodeError. A subtree may take any time, but a lost session ends the deletion. */

@@ -9,7 +9,13 @@ import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { StoredLog } from '../stored-log.ts';
 import { longText, zxidText } from '../zookeeper/format.ts';
-import { dataOf, type LogRecord, operationName, type RecordVisitor } from './record.ts';
+import {
+  dataOf,
+  type LogRecord,
+  operationName,
+  type RecordVisitor,
+  ROLLED_BACK,
+} from './record.ts';
 
 const COMMAND_NAMES: Readonly<Record<number, string>> = {
   [CommandKind.openSession]: 'createSession',
@@ -19,7 +25,7 @@ const COMMAND_NAMES: Readonly<Record<number, string>> = {
   [CommandKind.setMembership]: 'reconfig',
 };
 
-type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause'>;
+type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause' | 'error'>;
 
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
 export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Promise<void> {
@@ -61,15 +67,25 @@ function visitCommand(state: State, command: Reader, visitor: RecordVisitor): vo
     zxid: state.zxid,
     timeMs: state.timeMs,
     session: longText(outcome.sessionHigh, outcome.sessionLow),
-    error: errorOf(outcome),
+    error: outcome.error,
     identities: identities.list,
   };
   for (const part of partsOf(outcome, command)) visitor.onRecord({ ...common, ...part });
 }
 
-function partsOf({ kind, opcode, changes, closedSession }: Outcome, body: Reader): Part[] {
+function partsOf(outcome: Outcome, body: Reader): Part[] {
+  const { kind, opcode, changes, closedSession } = outcome;
   const name = COMMAND_NAMES[kind] ?? operationName(opcode);
-  const requests = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
+  const all = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
+  const failure = multiFailure(outcome);
+  if (failure !== null) {
+    if (all.length === 0) return [{ operation: name, error: failure.error }];
+    return all.flatMap((part, i) => {
+      if (i === failure.index) return { ...part, error: failure.error };
+      return part.operation === 'check' ? [] : { ...part, error: ROLLED_BACK };
+    });
+  }
+  const requests = all.filter(({ operation }) => operation !== 'check');
   if (changes.count === 0) return requests.length > 0 ? requests : [{ operation: name }];
   const parts: Part[] = closedSession ? [{ operation: name }] : [];
   for (let i = 0; i < changes.count; i++) {
@@ -86,14 +102,15 @@ function pathOf({ bytes, pathFrom, pathTo }: Changes, i: number): string {
   return utf8Decode(bytes[i] as Uint8Array, pathFrom[i] as number, pathTo[i] as number);
 }
 
-/** The operations that change a znode if they succeed, in order. */
 function decodeRequests(opcode: number, body: Reader): Part[] {
   if (opcode === Op.closeSession || opcode === Op.reconfig) return [];
   const request = new WriteRequest();
   const describe = (): Part => ({
     operation: operationName(request.opcode),
     path: utf8Decode(body.bytes, request.pathFrom, request.pathTo),
-    ...(request.opcode === Op.delete ? {} : dataOf(body.bytes, request)),
+    ...(request.opcode === Op.delete || request.opcode === Op.check
+      ? {}
+      : dataOf(body.bytes, request)),
   });
   try {
     if (opcode !== Op.multi) {
@@ -101,9 +118,7 @@ function decodeRequests(opcode: number, body: Reader): Part[] {
       return [describe()];
     }
     const parts: Part[] = [];
-    while (request.decodeOfMulti(body)) {
-      if (request.opcode !== Op.check) parts.push({ ...describe(), cause: 'multi' });
-    }
+    while (request.decodeOfMulti(body)) parts.push({ ...describe(), cause: 'multi' });
     return parts;
   } catch (error) {
     // The outcome already says that the request was malformed.
@@ -113,13 +128,13 @@ function decodeRequests(opcode: number, body: Reader): Part[] {
 }
 
 /** A failed multi has its error in the results, not in the reply header. */
-function errorOf({ opcode, error, body }: Outcome): number {
-  if (opcode !== Op.multi || error !== 0) return error;
+function multiFailure({ opcode, error, body }: Outcome): { index: number; error: number } | null {
+  if (opcode !== Op.multi || error !== 0) return null;
   const results = new Reader(body.written());
-  while (results.i32() === Op.error && !results.bool()) {
+  for (let index = 0; results.i32() === Op.error && !results.bool(); index++) {
     const code = results.i32();
-    if (code !== 0) return code;
+    if (code !== 0) return { index, error: code };
     results.skip(4);
   }
-  return 0;
+  return null;
 }

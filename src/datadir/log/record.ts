@@ -2,6 +2,9 @@ import { Op } from '../../protocol/constants.ts';
 import type { Identity } from '../../state/identities.ts';
 import type { OnProgress } from '../progress.ts';
 
+/** The error of the operations of a multi that another of its operations failed. */
+export const ROLLED_BACK = 1;
+
 /** One operation in Quoll's or ZooKeeper's log. Those of one transaction share a zxid. */
 export interface LogRecord {
   readonly zxid: number;
@@ -16,6 +19,8 @@ export interface LogRecord {
   readonly cause?: string;
   /** Nonzero if the request failed and changed nothing. */
   readonly error?: number;
+  /** Which operation failed a multi, from 1. ZooKeeper does not log its path. */
+  readonly failedOperation?: number;
   /** Only Quoll logs these. */
   readonly identities?: readonly Identity[];
 }

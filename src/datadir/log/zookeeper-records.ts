@@ -36,7 +36,7 @@ export async function visitZooKeeperLog(
 }
 
 function visitTransaction(transaction: Transaction, visitor: RecordVisitor): void {
-  const { bytes, zxid, timeMs, type, error, operations } = transaction;
+  const { bytes, zxid, timeMs, type, error, failedOperation, operations } = transaction;
   const common = {
     zxid,
     timeMs,
@@ -44,7 +44,7 @@ function visitTransaction(transaction: Transaction, visitor: RecordVisitor): voi
   };
   const name = operationName(type);
   if (operations.length === 0 || type === Op.closeSession)
-    visitor.onRecord({ ...common, operation: name, error });
+    visitor.onRecord({ ...common, operation: name, error, failedOperation });
   for (const part of operations) {
     visitor.onRecord({
       ...common,

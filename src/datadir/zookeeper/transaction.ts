@@ -37,6 +37,8 @@ export class Transaction {
   /** Of createSession. */
   timeoutMs = 0;
   error = 0;
+  /** Which operation failed a multi, from 1. Otherwise 0. */
+  failedOperation = 0;
   /** Empty if it failed. For closeSession, the deletes that ZooKeeper 3.6 and later record. */
   operations: Operation[] = [];
   digest: ZxidDigest | null = null;
@@ -53,6 +55,7 @@ export class Transaction {
     this.timeMs = readExactLong(body);
     this.type = body.i32();
     this.error = 0;
+    this.failedOperation = 0;
     this.operations = [];
     if (this.type === Op.createSession) this.timeoutMs = body.i32();
     else if (this.type === Op.closeSession) this.decodeClose(body);
@@ -73,12 +76,14 @@ export class Transaction {
 
   private decodeMulti(body: Reader): void {
     let failed = false;
-    for (let count = body.i32(); count > 0; count--) {
+    const count = body.i32();
+    for (let number = 1; number <= count; number++) {
       const type = body.i32();
       const from = body.span();
       this.part.reset(body.bytes, body.view, from, body.at);
       this.decodeOperation(type, this.part);
       failed ||= type === Op.error;
+      if (this.error !== 0) this.failedOperation ||= number;
     }
     if (failed) this.operations = [];
   }

@@ -1,0 +1,166 @@
+import { type Command, Option } from 'commander';
+import type { CommandContext } from '../command.ts';
+import { addDestinationOptions } from '../connection/options.ts';
+import { maxRequestOption } from '../connection/servers.ts';
+import { ExitCode } from '../exit-code.ts';
+import { aclOption, digestOption, showOrChangeAcl } from '../znodes/acl.ts';
+import { copy, load, move } from '../znodes/copy.ts';
+import { diff } from '../znodes/diff.ts';
+import { dump } from '../znodes/dump.ts';
+import { edit } from '../znodes/edit.ts';
+import { sessionsAction, znodeAction } from '../znodes/run.ts';
+import { transact } from '../znodes/transaction.ts';
+import { examples } from './znodes.ts';
+
+const TWO_ENSEMBLES = `
+A znode is /path on --server, or host:port/path on another ensemble. Both use the connection
+options, unless the second has its own with the prefix --to-, such as --to-auth or --to-tls-ca.`;
+
+const NOT_COPIED = `
+Copies are persistent znodes with new versions and times, also those of containers and TTL znodes.
+A parent's sequence counter is raised past the sequential children that are copied.
+`;
+
+const TRANSACTION = `
+The file has one operation per line. All of them are applied, or none.
+
+  check PATH [VERSION]
+  create [-s|-c] [-b|-f] PATH [DATA] [ACL]     -s sequential, -c container
+  set [-v VERSION] [-b|-f] PATH DATA           -b DATA is base64, -f DATA names a file
+  delete PATH [VERSION]
+
+Put data with spaces in single or double quotes. A line that starts with # is a comment.
+`;
+
+const DIFF = `${TWO_ENSEMBLES}
+Any other argument is a dump file. Write file:/tmp/app.json for an absolute file name.
+
+Prints "- path" for a znode that only the left has, "+ path" for the right, and "~ path" if both
+differ. Paths are relative to the two roots.
+
+Examples:
+  quoll diff /app zk-staging:2181/app
+  quoll diff app.json /app
+
+Exit codes: 0 no differences, 1 differences, 2 failed.`;
+
+export function registerEditing(program: Command, context: CommandContext): void {
+  registerTransfers(program, context);
+  registerDumps(program, context);
+  registerChanges(program, context);
+}
+
+function dryRunOption(): Option {
+  return new Option('-n, --dry-run', 'show what would change, and change nothing');
+}
+
+/** Adds the options that `cp`, `mv` and `load` share. */
+function addWriteOptions(command: Command): Command {
+  const overwrite = 'like --merge, and replace the data and ACL of znodes that differ';
+  return command
+    .option('--merge', 'add to an existing destination, but fail if a znode differs')
+    .addOption(new Option('--overwrite', overwrite).conflicts('skipExisting'))
+    .option('--no-acl', 'give new znodes the open ACL, and keep existing ACLs')
+    .addOption(dryRunOption())
+    .addOption(maxRequestOption());
+}
+
+function addCopyOptions(command: Command): Command {
+  return addWriteOptions(command)
+    .option('--skip-existing', 'like --merge, and keep the znodes that differ')
+    .option(
+      '--persist-ephemerals',
+      'copy ephemeral znodes as persistent ones; by default they are skipped',
+    );
+}
+
+function registerTransfers(program: Command, context: CommandContext): void {
+  const cpCommand = addCopyOptions(program.command('cp <source> <destination>'))
+    .description('copy a subtree, also between ensembles')
+    .addOption(new Option('-r, --recursive').hideHelp())
+    .addHelpText(
+      'after',
+      `${TWO_ENSEMBLES}\n${NOT_COPIED}${examples('quoll cp /app /app-backup', 'quoll cp old:2181/app new:2181/app --dry-run')}`,
+    );
+  sessionsAction(addDestinationOptions(cpCommand), context, copy);
+
+  const mvCommand = addWriteOptions(program.command('mv <source> <destination>'))
+    .description('move a subtree, also between ensembles')
+    .option('--leave-ephemerals', 'leave ephemeral znodes and their ancestors, instead of failing')
+    .addHelpText(
+      'after',
+      `${TWO_ENSEMBLES}\n${NOT_COPIED}A source znode is deleted only if it still equals its copy.\n${examples('quoll mv /app/old-name /app/new-name')}`,
+    );
+  sessionsAction(addDestinationOptions(mvCommand), context, move);
+}
+
+function registerDumps(program: Command, context: CommandContext): void {
+  const withSelection = (name: string): Command =>
+    program
+      .command(name)
+      .option('--no-acl', 'leave out ACLs')
+      .option('--no-ephemerals', 'leave out ephemeral znodes');
+
+  const dumpCommand = withSelection('dump <path> [file]')
+    .description('write a subtree with its ACLs to a JSON file or standard output')
+    .addHelpText(
+      'after',
+      examples('quoll dump /app app.json', 'quoll dump / | gzip > all.json.gz'),
+    );
+  sessionsAction(dumpCommand, context, dump);
+
+  const loadCommand = addCopyOptions(program.command('load <file> [path]'))
+    .description('create the znodes of a dump, at its original path or another')
+    .addHelpText(
+      'after',
+      `\nThe file - is standard input. --merge is the default, so a load can be repeated.\n${NOT_COPIED}${examples('quoll load app.json', 'quoll load app.json /app-test --overwrite')}`,
+    );
+  sessionsAction(loadCommand, context, load);
+
+  const diffCommand = withSelection('diff <left> <right>')
+    .description('compare subtrees of ensembles or dump files')
+    .option('-q, --brief', 'print only the paths')
+    .addHelpText('after', DIFF);
+  sessionsAction(addDestinationOptions(diffCommand), context, diff, ExitCode.invocation);
+}
+
+function registerChanges(program: Command, context: CommandContext): void {
+  const editCommand = program
+    .command('edit <path>')
+    .description('edit the data of a znode in $VISUAL or $EDITOR')
+    .option('-c, --create', 'create the znode and its parents if they are missing')
+    .addOption(dryRunOption())
+    .addOption(maxRequestOption())
+    .addHelpText(
+      'after',
+      `\nIf another client changes the znode meanwhile, nothing is saved and your text is kept in a file.\n${examples('quoll edit /app/config')}`,
+    );
+  znodeAction(editCommand, context, edit);
+
+  const txnCommand = program
+    .command('txn <file>')
+    .description('apply the operations in a file, or - for standard input, as one transaction')
+    .addOption(dryRunOption())
+    .addOption(digestOption())
+    .addOption(maxRequestOption())
+    .addHelpText('after', TRANSACTION + examples('quoll txn release.txn --dry-run'));
+  sessionsAction(txnCommand, context, transact);
+
+  const aclCommand = program
+    .command('acl <path>')
+    .description('show or change the ACL of a znode or a subtree')
+    .addOption(aclOption('--set', 'replace the ACL').conflicts(['add', 'remove']))
+    .addOption(aclOption('--add', 'grant these permissions').conflicts('remove'))
+    .addOption(aclOption('--remove', 'revoke these permissions'))
+    .option('-r, --recursive', 'include its descendants')
+    .addOption(dryRunOption())
+    .addOption(digestOption())
+    .addHelpText(
+      'after',
+      examples(
+        'quoll acl -r /app --set digest:app:PASSWORD:cdrwa,world:anyone:r',
+        'quoll acl -r /app --remove world:anyone:r --auth digest:app:PASSWORD',
+      ),
+    );
+  znodeAction(aclCommand, context, showOrChangeAcl);
+}

@@ -1,0 +1,126 @@
+import type { Command, Option } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { compareNatural } from '../../subtree/order.ts';
+import { childPath } from '../../subtree/paths.ts';
+import { connectOnce } from '../connect-once.ts';
+import { loadConnection } from '../connection/load.ts';
+import { REPLY_BYTES_MAX } from '../connection/servers.ts';
+import { ZNODE_GROUP } from '../znodes/run.ts';
+import { type Location, parseLocation, type SessionArguments } from '../znodes/sessions.ts';
+import { splitTyped } from './words.ts';
+
+/** The terminal takes no input during a completion. */
+const TIMEOUT_MS = 2_000;
+const ZNODE_ARGUMENTS = ['path', 'source', 'destination', 'left', 'right'];
+
+export interface Candidate {
+  readonly text: string;
+  readonly description?: string;
+}
+
+export interface Completion {
+  /** The word at the cursor, and the quote that is open in it. */
+  readonly word: string;
+  readonly quote: string;
+  /** `files` leaves it to the shell. */
+  readonly candidates: readonly Candidate[] | 'files';
+}
+
+/** What can follow at the end of a command line that starts with the program's name. */
+export async function candidatesFor(program: Command, line: string): Promise<Completion> {
+  const { words, quote } = splitTyped(line);
+  const word = words.at(-1) ?? '';
+  const all = await candidatesAt(positionAfter(program, words.slice(1, -1)), word);
+  const candidates = all === 'files' ? all : all.filter(({ text }) => text.startsWith(word));
+  return { word, quote, candidates };
+}
+
+interface Position {
+  command: Command;
+  operands: number;
+  /** The option whose value is at the cursor. */
+  option: Option | undefined;
+  readonly values: Record<string, string | boolean>;
+}
+
+function positionAfter(program: Command, words: readonly string[]): Position {
+  const at: Position = { command: program, operands: 0, option: undefined, values: {} };
+  for (const word of words) {
+    const child = at.command.commands.find((one) => one.name() === word);
+    if (at.option !== undefined) {
+      at.values[at.option.attributeName()] = word;
+      at.option = undefined;
+    } else if (/^-./.test(word)) {
+      const [flag, value] = word.split(/=(.*)/s);
+      const option = at.command.options.find(({ long, short }) => flag === long || flag === short);
+      if (option?.required && value === undefined) at.option = option;
+      else if (option !== undefined) at.values[option.attributeName()] = value ?? true;
+    } else if (child !== undefined) at.command = child;
+    else at.operands++;
+  }
+  return at;
+}
+
+async function candidatesAt(at: Position, word: string): Promise<Completion['candidates']> {
+  const { command, option } = at;
+  const help = command.createHelp();
+  const choices = (texts?: readonly string[]): Completion['candidates'] =>
+    texts?.map((text) => ({ text })) ?? 'files';
+  if (option !== undefined) return choices(option.argChoices);
+  if (word.startsWith('-')) {
+    return help
+      .visibleOptions(command)
+      .map(({ long = '', description }) => ({ text: long, description }));
+  }
+  if (command.commands.length > 0) {
+    return help
+      .visibleCommands(command)
+      .map((child) => ({ text: child.name(), description: child.description() }));
+  }
+  const argument = command.registeredArguments[at.operands];
+  const name = argument?.name() ?? '';
+  if (command.helpGroup() !== ZNODE_GROUP || !ZNODE_ARGUMENTS.includes(name)) {
+    return choices(argument?.argChoices);
+  }
+  try {
+    const location = parseLocation(word || '/');
+    return location === null ? 'files' : choices(await znodePaths(location, connectionOf(at)));
+  } catch {
+    // An error message would garble the line that is being edited.
+    return [];
+  }
+}
+
+function connectionOf({ command, values }: Position): SessionArguments {
+  const inherited = command.options.map((option) => [
+    option.attributeName(),
+    process.env[option.envVar ?? ''] ?? option.defaultValue,
+  ]);
+  return { ...Object.fromEntries(inherited), ...values };
+}
+
+async function znodePaths({ servers, path }: Location, args: SessionArguments): Promise<string[]> {
+  const connection = await loadConnection(args);
+  // The credentials may be meant for --server alone.
+  const access = servers === undefined ? connection : { ...connection, authentication: {} };
+  const zk = await connectOnce(servers ?? args.server ?? '', access, {
+    connectTimeoutMs: TIMEOUT_MS,
+    requestTimeoutMs: TIMEOUT_MS,
+    maxFrameBytes: REPLY_BYTES_MAX,
+  });
+  try {
+    const parent = path.slice(0, path.lastIndexOf('/')) || '/';
+    const paths = (await zk.getChildren(parent))
+      .map((name) => childPath(parent, name))
+      .filter((one) => one.startsWith(path) && printable(one) === one)
+      .sort(compareNatural);
+    const [only] = paths;
+    // With a second candidate, the shell adds no space after a znode that has children.
+    const stat =
+      only !== undefined && paths.length === 1 && (await zk.exists(only).catch(() => null));
+    if (stat && stat.numChildren > 0) paths.push(`${only}/`);
+    return paths.map((one) => (servers ?? '') + one);
+  } finally {
+    await zk.close();
+  }
+}

@@ -1,0 +1,98 @@
+import { InvalidArgumentError, Option } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { type Acl, entryText, parseAcl } from '../../subtree/acl.ts';
+import { changeAcls, listAcls } from '../../subtree/change-acl.ts';
+import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
+import { hasCode } from '../../subtree/errors.ts';
+import { InvocationError } from '../exit-code.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
+import { count } from './format.ts';
+import type { ZnodeRun } from './run.ts';
+import { withSteps } from './steps.ts';
+
+export interface DigestArguments {
+  readonly digestAlg?: string;
+}
+
+export function aclOption(flag: string, help: string): Option {
+  return new Option(`${flag} <scheme:id:perms,...>`, help).argParser((text) =>
+    parseAcl(text, (problem) => {
+      throw new InvalidArgumentError(problem);
+    }),
+  );
+}
+
+export function digestOption(): Option {
+  const help = "the servers' digestAlg, which hashes digest:user:password (default: SHA1)";
+  return new Option('--digest-alg <name>', help).env('QUOLL_DIGEST_ALG').argParser((name) => {
+    try {
+      hashPasswords([], name);
+      return name;
+    } catch {
+      throw new InvalidArgumentError('It must be a hash such as SHA1, SHA-256 or SHA3-256.');
+    }
+  });
+}
+
+/** Hashes the passwords in an ACL that a user typed. */
+export function usableAcl(acl: Acl, { digestAlg }: DigestArguments, terminal: Terminal): Acl {
+  try {
+    return hashPasswords(acl, digestAlg).map((hashed, i) => {
+      const entry = acl[i] ?? hashed;
+      if (digestAlg !== undefined || entry === hashed || lacksHash(entry)) return hashed;
+      const user = printable(entry.id.split(':')[0] ?? '');
+      const warning = `the digest id of ${user} is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1`;
+      printWarning(terminal, warning);
+      return entry;
+    });
+  } catch (error) {
+    throw hasCode(error, 'invalidACL') ? new InvocationError(printable(error.message)) : error;
+  }
+}
+
+export interface AclArguments extends DigestArguments {
+  readonly set?: Acl;
+  readonly add?: Acl;
+  readonly remove?: Acl;
+  readonly recursive?: boolean;
+  readonly dryRun?: boolean;
+}
+
+export function aclText(acl: Acl): string {
+  return printable(acl.map(entryText).join(','));
+}
+
+export async function showOrChangeAcl(run: ZnodeRun, args: AclArguments): Promise<void> {
+  const { path, json, output, terminal } = run;
+  const { recursive = false, dryRun = false } = args;
+  const tree = await run.sessions.tree();
+  const mode = (['set', 'add', 'remove'] as const).find((one) => args[one] !== undefined);
+  if (mode === undefined) {
+    for (const found of await withSteps((steps) => listAcls(tree, path, { ...steps, recursive }))) {
+      if (json) output.json({ path: found.path, acl: found.acl.map(entryText) });
+      else output.line(`${aclText(found.acl)}${recursive ? ` ${found.path}` : ''}`);
+    }
+    return;
+  }
+  const given = args[mode] ?? [];
+  const hashed = usableAcl(given, args, terminal);
+  // An entry that holds a password from the start can then be removed too.
+  const acl = mode === 'remove' ? [...hashed, ...given] : hashed;
+  const { changed, unchanged } = await withSteps(
+    (steps) => changeAcls(tree, path, { mode, acl }, { ...steps, recursive, dryRun }),
+    recursive ? 'other ACLs may have changed; the command can be repeated' : '',
+  );
+  if (json) {
+    const changes = changed.map((change) => ({
+      path: change.path,
+      before: change.before.map(entryText),
+      after: change.after.map(entryText),
+    }));
+    return output.json({ dryRun, changed: changes, unchanged });
+  }
+  for (const { path, before, after } of dryRun ? changed : []) {
+    output.line(`${path}: ${aclText(before)} -> ${aclText(after)}`);
+  }
+  const verb = dryRun ? 'would change' : 'changed';
+  output.line(`${verb} ${count(changed.length, 'ACL')}, ${unchanged} unchanged`);
+}

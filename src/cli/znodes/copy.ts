@@ -1,0 +1,150 @@
+import { printable } from '../../base/printable.ts';
+import { RaceError, SubtreeError, type SubtreeErrorCode } from '../../subtree/errors.ts';
+import { type MoveReport, moveSubtree } from '../../subtree/move.ts';
+import { somePaths } from '../../subtree/paths.ts';
+import type { StepOptions } from '../../subtree/steps.ts';
+import {
+  copySubtree,
+  type WriteOptions,
+  type WriteReport,
+  writeSubtree,
+} from '../../subtree/write.ts';
+import { CommandError } from '../exit-code.ts';
+import { printWarning } from '../terminal.ts';
+import { readDump } from './dump.ts';
+import { count } from './format.ts';
+import { type Run, withoutTrailingSlash } from './run.ts';
+import { requireLocation } from './sessions.ts';
+import { withSteps } from './steps.ts';
+
+export interface CopyArguments {
+  readonly merge?: boolean;
+  readonly skipExisting?: boolean;
+  readonly overwrite?: boolean;
+  readonly persistEphemerals?: boolean;
+  readonly leaveEphemerals?: boolean;
+  readonly acl: boolean;
+  readonly dryRun?: boolean;
+}
+
+const ADVICE: Partial<Record<SubtreeErrorCode, string>> = {
+  nodeExists:
+    'the destination is the new path of the root; use --merge to add to an existing znode',
+  conflict: 'compare with quoll diff; --overwrite replaces what differs',
+  hasEphemerals: 'stop their clients, or use --leave-ephemerals',
+};
+
+function writeOptions(args: CopyArguments): WriteOptions {
+  const merging = args.merge ? 'merge' : 'refuse';
+  return {
+    existing: args.overwrite ? 'overwrite' : args.skipExisting ? 'skip' : merging,
+    ephemerals: args.persistEphemerals ? 'persist' : 'skip',
+    acl: args.acl,
+    dryRun: args.dryRun,
+  };
+}
+
+export async function copy(run: Run, args: CopyArguments): Promise<void> {
+  const [source = '', destination = ''] = run.operands;
+  const [left, right] = [requireLocation(source), requireLocation(destination)];
+  const from = await run.sessions.place(
+    { ...left, path: withoutTrailingSlash(left.path) },
+    'source',
+  );
+  const to = await run.sessions.place(right, 'destination');
+  await transfer(run, args, (steps) => copySubtree(from, to, { ...steps, ...writeOptions(args) }));
+}
+
+export async function move(run: Run, args: CopyArguments): Promise<void> {
+  const [source = '', destination = ''] = run.operands;
+  const [left, right] = [requireLocation(source), requireLocation(destination)];
+  const from = await run.sessions.place(left, 'source');
+  const to = await run.sessions.place(right, 'destination');
+  const { kept } = await transfer(run, args, (steps) =>
+    moveSubtree(from, to, {
+      ...steps,
+      existing: args.overwrite ? 'overwrite' : args.merge ? 'merge' : 'refuse',
+      ephemerals: args.leaveEphemerals ? 'leave' : 'refuse',
+      acl: args.acl,
+      dryRun: args.dryRun,
+    }),
+  );
+  if (kept.length === 0) return;
+  throw new CommandError(
+    `another client wrote to the source during the move, so ${somePaths(kept)} stayed there; stop that client, and run the command again with --overwrite`,
+  );
+}
+
+export async function load(run: Run, args: CopyArguments): Promise<void> {
+  const [file = '', destination] = run.operands;
+  const location = destination === undefined ? undefined : requireLocation(destination);
+  const dump = await readDump(file, run);
+  const to = await run.sessions.place(
+    location ?? { servers: undefined, path: dump.root },
+    'source',
+  );
+  const options = writeOptions({ ...args, merge: true });
+  await transfer(run, args, (steps) => writeSubtree(dump, to, { ...steps, ...options }));
+}
+
+async function transfer<R extends WriteReport>(
+  run: Run,
+  { dryRun = false }: CopyArguments,
+  work: (steps: StepOptions) => Promise<R>,
+): Promise<R> {
+  const ifPartial = 'it is partly done; run the command again with --merge or --overwrite';
+  const report = await withSteps(work, dryRun ? '' : ifPartial).catch((error: unknown) => {
+    const isRefusal = error instanceof SubtreeError && !(error instanceof RaceError);
+    const advice = isRefusal && ADVICE[error.code];
+    throw advice ? new CommandError(`${error.message}; ${advice}`) : error;
+  });
+  if (run.json) run.output.json({ dryRun, ...report });
+  else printReport(run, report, dryRun);
+  await run.output.flush();
+  printNotes(run, report);
+  return report;
+}
+
+function printReport(
+  { output }: Run,
+  report: WriteReport & Partial<MoveReport>,
+  dryRun: boolean,
+): void {
+  const { created, updated, skipped, unchanged, deleted } = report;
+  if (dryRun) {
+    for (const [verb, paths] of Object.entries({
+      create: created,
+      update: updated,
+      skip: skipped,
+    })) {
+      if (paths.length > 0) output.line(paths.map((path) => `${verb} ${path}`).join('\n'));
+    }
+  }
+  const others = Object.entries({
+    updated: updated.length,
+    unchanged,
+    'differing and skipped': skipped.length,
+    'deleted from the source': deleted ?? 0,
+  }).flatMap(([label, amount]) => (amount === 0 ? [] : `${amount} ${label}`));
+  const summary = [`${count(created.length, 'znode')} created`, ...others].join(', ');
+  output.line(dryRun ? `dry run: ${summary}` : summary);
+}
+
+function printNotes({ terminal }: Run, { skippedEphemerals, counters }: WriteReport): void {
+  const warn = (text: string): void => printWarning(terminal, printable(text));
+  if (skippedEphemerals.length > 0) {
+    const amount = count(skippedEphemerals.length, 'ephemeral znode');
+    warn(`${amount} not copied: ${somePaths(skippedEphemerals)}`);
+  }
+  const raised = counters.filter(({ isRaised }) => isRaised).map(({ path }) => path);
+  if (raised.length > 0) {
+    terminal.err(
+      `sequence numbers continue after the copied ones in ${printable(somePaths(raised))}\n`,
+    );
+  }
+  for (const { path, next } of counters.filter(({ isRaised }) => !isRaised)) {
+    warn(
+      `the sequence counter of ${path} cannot be raised to ${next}, so new sequential znodes will sort before the copied ones`,
+    );
+  }
+}

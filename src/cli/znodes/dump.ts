@@ -1,0 +1,89 @@
+import { randomUUID } from 'node:crypto';
+import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { errorOf } from '../../base/error-of.ts';
+import { DUMP_BYTES_MAX, dumpLines, parseDump } from '../../subtree/dump-file.ts';
+import { readSubtree, type Subtree } from '../../subtree/read.ts';
+import { CommandError } from '../exit-code.ts';
+import { count } from './format.ts';
+import { parseInput } from './input.ts';
+import { type Run, withoutTrailingSlash } from './run.ts';
+import { type Location, requireLocation } from './sessions.ts';
+import { withSteps } from './steps.ts';
+
+const CHUNK_CHARS = 65_536;
+
+export interface SelectionArguments {
+  readonly acl: boolean;
+  readonly ephemerals: boolean;
+}
+
+export function readDump(file: string, { stdin }: Run): Promise<Subtree> {
+  const limit = { bytes: DUMP_BYTES_MAX, problem: 'a dump is limited to 500 MiB' };
+  return parseInput(file, stdin, limit, parseDump);
+}
+
+export async function readLocation(
+  { sessions }: Run,
+  location: Location,
+  side: 'source' | 'destination',
+  { acl }: SelectionArguments,
+): Promise<Subtree> {
+  const { tree, path } = await sessions.place(location, side);
+  return withSteps((steps) => readSubtree(tree, withoutTrailingSlash(path), { ...steps, acl }));
+}
+
+/** Applies `--no-acl` and `--no-ephemerals`. The root always stays. */
+export function selected({ root, znodes }: Subtree, args: SelectionArguments): Subtree {
+  const kept = znodes.filter(
+    (znode) => args.ephemerals || !znode.isEphemeral || znode.path === root,
+  );
+  return { root, znodes: args.acl ? kept : kept.map((znode) => ({ ...znode, acl: null })) };
+}
+
+export async function dump(run: Run, args: SelectionArguments): Promise<void> {
+  const { output, terminal } = run;
+  const [source = '', file = '-'] = run.operands;
+  const subtree = selected(await readLocation(run, requireLocation(source), 'source', args), args);
+  if (file === '-') {
+    for (const chunk of chunksOf(subtree)) {
+      output.write(chunk);
+      if (!(await output.flush())) return;
+    }
+  } else {
+    await replaceFile(file, chunksOf(subtree)).catch((error: unknown) => {
+      throw new CommandError(`cannot write ${file}: ${errorOf(error).message}`);
+    });
+  }
+  const ephemerals = subtree.znodes.filter(({ isEphemeral }) => isEphemeral).length;
+  const note = ephemerals === 0 ? '' : `, of which ${ephemerals} ephemeral, which load skips`;
+  terminal.err(`dumped ${count(subtree.znodes.length, 'znode')}${note}\n`);
+}
+
+function* chunksOf(subtree: Subtree): Generator<string, void> {
+  let chunk = '';
+  for (const line of dumpLines(subtree)) {
+    chunk += line;
+    if (chunk.length < CHUNK_CHARS) continue;
+    yield chunk;
+    chunk = '';
+  }
+  yield chunk;
+}
+
+/** An earlier dump survives a failure. The file is private, because znodes often hold secrets. */
+async function replaceFile(file: string, chunks: Iterable<string>): Promise<void> {
+  const existing = await stat(file).catch(() => null);
+  const isRegular = existing?.isFile() ?? true;
+  const target = existing?.isFile() ? await realpath(file) : file;
+  const written = isRegular ? `${target}.${randomUUID()}.tmp` : target;
+  const handle = await open(written, 'w', 0o600);
+  try {
+    for (const chunk of chunks) await handle.writeFile(chunk);
+    if (!isRegular) return;
+    await handle.sync();
+    await rename(written, target);
+  } finally {
+    await handle.close();
+    if (isRegular) await rm(written, { force: true });
+  }
+}

@@ -1,0 +1,136 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { errorOf } from '../../base/error-of.ts';
+import { decodeTextFile } from '../../base/text-file.ts';
+import { BadVersionError, NoNodeError } from '../../client/errors.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { isText } from '../../subtree/encoding.ts';
+import { nameOf } from '../../subtree/paths.ts';
+import { CommandError } from '../exit-code.ts';
+import { withSignals } from '../signals.ts';
+import { dataDifference } from './diff.ts';
+import type { ZnodeRun } from './run.ts';
+
+export interface EditArguments {
+  readonly create?: boolean;
+  readonly dryRun?: boolean;
+}
+
+interface Original {
+  readonly data: Buffer;
+  /** Null if the znode does not exist. */
+  readonly stat: Stat | null;
+}
+
+export async function edit(run: ZnodeRun, args: EditArguments): Promise<void> {
+  const { path, output } = run;
+  const original = await read(run, args);
+  if (!isText(original.data)) {
+    throw new CommandError(`${path} holds binary data; use quoll get and quoll set --file`);
+  }
+  const directory = mkdtempSync(join(tmpdir(), 'quoll-edit-'));
+  const file = join(directory, fileName(path, original.data));
+  writeFileSync(file, original.data);
+  let draft = original.data;
+  try {
+    const code = await runEditor(file);
+    draft = withoutEditorArtifacts(readFileSync(file), original.data);
+    if (code !== 0) throw new Error(`the editor failed (${code}); check $VISUAL or $EDITOR`);
+    if (draft.equals(original.data)) output.line('no changes');
+    else if (args.dryRun) output.line(dataDifference(original.data, draft).join('\n'));
+    else await save(run, original, draft);
+  } catch (error) {
+    const { message } = errorOf(error);
+    if (draft.equals(original.data)) throw new CommandError(message);
+    writeFileSync(file, draft);
+    throw new CommandError(`${message}; your text is in ${file}, for quoll set --file`);
+  } finally {
+    if (draft.equals(original.data)) rmSync(directory, { recursive: true, force: true });
+  }
+  rmSync(directory, { recursive: true, force: true });
+}
+
+async function read({ zk, path }: ZnodeRun, { create }: EditArguments): Promise<Original> {
+  try {
+    await zk.sync();
+    const { data, stat } = await zk.getData(path);
+    return { data: Buffer.from(data), stat };
+  } catch (error) {
+    if (create && error instanceof NoNodeError) return { data: Buffer.alloc(0), stat: null };
+    throw error;
+  }
+}
+
+/** Editors choose their highlighting by the extension. */
+function fileName(path: string, data: Buffer): string {
+  const name =
+    nameOf(path)
+      .replace(/[^\w.-]/g, '_')
+      .slice(-100) || 'root';
+  return jsonProblem(data) === null && !name.endsWith('.json') ? `${name}.json` : name;
+}
+
+/** Null for a JSON object or array. */
+function jsonProblem(data: Buffer): string | null {
+  try {
+    return JSON.parse(data.toString()) instanceof Object ? null : 'it is no object or array';
+  } catch (error) {
+    return errorOf(error).message;
+  }
+}
+
+/** The variable may hold arguments, as in `code --wait`. Resolves to the exit code or signal. */
+function runEditor(file: string): Promise<number | string> {
+  const { VISUAL, EDITOR } = process.env;
+  const isWindows = process.platform === 'win32';
+  const editor = VISUAL || EDITOR || (isWindows ? 'notepad' : 'vi');
+  const child = isWindows
+    ? spawn(`${editor} "${file}"`, { stdio: 'inherit', shell: true })
+    : spawn('/bin/sh', ['-c', `${editor} "$1"`, 'sh', file], { stdio: 'inherit' });
+  // The terminal sends Ctrl-C to both processes, and it is meant for the editor.
+  const ignore = (): void => {};
+  return withSignals(['SIGINT'], ignore, async () => {
+    const [code, signal] = await once(child, 'exit');
+    return code ?? signal;
+  });
+}
+
+/** Undoes what an editor adds on saving: a final newline, CRLF, a byte order mark or UTF-16. */
+function withoutEditorArtifacts(saved: Buffer, original: Buffer): Buffer {
+  const before = original.toString();
+  const lineEnd = before.includes('\r\n') ? '\r\n' : '\n';
+  const normalized = (bytes: Buffer): string => decodeTextFile(bytes).replaceAll('\n', lineEnd);
+  // Data with mixed line ends or its own byte order mark would be changed by the conversion.
+  const isConvertible = normalized(original) === before;
+  if (!isConvertible && !isText(saved)) return saved;
+  const text = isConvertible ? normalized(saved) : saved.toString();
+  return Buffer.from(before.endsWith('\n') ? text : text.replace(/\r?\n$/, ''));
+}
+
+async function save(run: ZnodeRun, original: Original, draft: Buffer): Promise<void> {
+  const { zk, path, output } = run;
+  const problem = jsonProblem(original.data) === null ? jsonProblem(draft) : null;
+  if (problem !== null) throw new Error(`not saved, because it is no longer JSON: ${problem}`);
+  if (original.stat === null) {
+    await zk.createRecursive(path, draft);
+    return output.line(`created ${path}`);
+  }
+  let current = await read(run, {});
+  // The version alone would miss a znode that was deleted and created again.
+  if (current.stat?.mzxid === original.stat.mzxid) {
+    try {
+      const { version } = await zk.setData(path, draft, { version: original.stat.version });
+      return output.line(`saved ${path} as version ${version}`);
+    } catch (error) {
+      if (!(error instanceof BadVersionError)) throw error;
+      current = await read(run, {});
+    }
+  }
+  const theirs = dataDifference(original.data, current.data);
+  output.line(['the other client changed:', ...theirs].join('\n'));
+  await output.flush();
+  throw new Error(`not saved, because another client changed ${path} meanwhile`);
+}

@@ -1,0 +1,102 @@
+import { hostname } from 'node:os';
+import { errorOf } from '../../base/error-of.ts';
+import { printable } from '../../base/printable.ts';
+import { OperationTimeoutError } from '../../client/errors.ts';
+import type { Grant } from '../../recipes/grant.ts';
+import { Mutex } from '../../recipes/mutex.ts';
+import { checkPath } from '../../subtree/paths.ts';
+import { ProcessGroup } from '../process-group.ts';
+import { interruptible, STOP_SIGNALS, withSignals } from '../signals.ts';
+import { printFailure, printWarning } from '../terminal.ts';
+import type { ZnodeRun } from './run.ts';
+
+/** `EX_TEMPFAIL` and the code after it, which commands rarely use themselves. */
+const LockExit = { busy: 75, lost: 76, cannotRun: 126, notFound: 127 } as const;
+const RELEASE_MS = 5_000;
+/** A lock counts as lost with a tenth of the session timeout left. Half of that is for cleanup. */
+const GRACE_SHARE = 1 / 20;
+
+export interface LockArguments {
+  readonly timeout?: number;
+  readonly killAfter?: number;
+}
+
+export async function runLocked(run: ZnodeRun, args: LockArguments): Promise<void> {
+  const { zk, path, terminal, setExitCode } = run;
+  checkPath(path);
+  const grant = await interruptible((signal) => acquire(run, args, signal));
+  if (grant === null) {
+    printFailure(terminal, printable(`another client holds the lock ${path}`));
+    return setExitCode(LockExit.busy);
+  }
+  try {
+    setExitCode(await supervise(run, grant, args.killAfter ?? zk.sessionTimeoutMs * GRACE_SHARE));
+  } finally {
+    await grant.release({ timeoutMs: grant.isHeld ? RELEASE_MS : 1 }).catch(() => {
+      printWarning(terminal, 'cannot release the lock now; it ends with the session');
+    });
+  }
+}
+
+/** Null if the lock is still taken after `--timeout`. */
+async function acquire(
+  { zk, path, terminal }: ZnodeRun,
+  { timeout }: LockArguments,
+  signal: AbortSignal,
+): Promise<Grant | null> {
+  const mutex = new Mutex(zk, path, { data: `${hostname()} pid ${process.pid}` });
+  const grant = await mutex.tryAcquire({ signal });
+  if (grant !== null || timeout === 0) return grant;
+  terminal.err(`waiting for the lock ${printable(path)}\n`);
+  try {
+    return await mutex.acquire(timeout === undefined ? { signal } : { signal, timeoutMs: timeout });
+  } catch (error) {
+    if (error instanceof OperationTimeoutError) return null;
+    throw error;
+  }
+}
+
+/** Resolves to the exit code. */
+async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<number> {
+  const { path, operands, terminal } = run;
+  const [program = '', ...words] = operands;
+  const lost = (): number => {
+    const reason = grant.signal.aborted
+      ? errorOf(grant.signal.reason).message
+      : 'the lock was lost';
+    printFailure(terminal, printable(reason));
+    return LockExit.lost;
+  };
+  if (!grant.isHeld) return lost();
+  const group = new ProcessGroup(program, words, {
+    ...process.env,
+    QUOLL_LOCK_PATH: path,
+    QUOLL_FENCING_TOKEN: String(grant.fencingToken),
+  });
+  let stopped: Promise<void> | undefined;
+  const stop = (): void => {
+    stopped = group.stop(graceMs);
+  };
+  grant.signal.addEventListener('abort', stop);
+  // Ctrl-Z would suspend only this process, and the command would outlive the lock.
+  const forward = (signal: NodeJS.Signals): void => {
+    if (signal !== 'SIGTSTP') group.kill(signal);
+  };
+  try {
+    const signals = [...STOP_SIGNALS, 'SIGQUIT', 'SIGTSTP', 'SIGWINCH'] as const;
+    const code = await withSignals(signals, forward, () => group.exitCode);
+    await stopped;
+    return grant.isHeld ? code : lost();
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const isMissing = code === 'ENOENT';
+    printFailure(
+      terminal,
+      printable(`cannot run ${program}: ${isMissing ? 'not found' : message}`),
+    );
+    return isMissing ? LockExit.notFound : LockExit.cannotRun;
+  } finally {
+    grant.signal.removeEventListener('abort', stop);
+    group.release();
+  }
+}

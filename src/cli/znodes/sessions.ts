@@ -1,0 +1,103 @@
+import { errorOf } from '../../base/error-of.ts';
+import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
+import type { Client } from '../../client/client.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
+import type { Tree } from '../../subtree/tree.ts';
+import type { Place } from '../../subtree/write.ts';
+import { connectOnce } from '../connect-once.ts';
+import { loadConnection } from '../connection/load.ts';
+import { type ConnectionArguments, destinationConnection } from '../connection/options.ts';
+import { REPLY_BYTES_MAX } from '../connection/servers.ts';
+import { InvocationError } from '../exit-code.ts';
+import { clientTree } from './client-tree.ts';
+
+export interface SessionArguments extends ConnectionArguments {
+  /** Absent in the shell. */
+  readonly server?: string;
+  readonly maxRequestBytes?: number;
+  readonly sessionTimeout?: number;
+}
+
+/** A znode as an argument names it: `/path` on `--server`, or `host:port/path`. */
+export interface Location {
+  readonly servers: string | undefined;
+  readonly path: string;
+}
+
+/** Null for other text, such as a file name. The port tells a host from a directory. */
+export function parseLocation(text: string): Location | null {
+  const [, servers, path] = /^([^/]*:\d+)?(\/.*)$/s.exec(text) ?? [];
+  if (path === undefined) return null;
+  try {
+    if (servers !== undefined) parseConnectString(servers);
+  } catch (error) {
+    throw new InvocationError(errorOf(error).message);
+  }
+  return { servers, path };
+}
+
+export function requireLocation(text: string): Location {
+  const location = parseLocation(text);
+  if (location !== null) return location;
+  throw new InvocationError(`"${text}" is not a znode; write /path or host:port/path`);
+}
+
+interface Session {
+  readonly zk: Client;
+  readonly tree: Tree;
+}
+
+/** The sessions of one command: one for each ensemble and set of credentials. */
+export class Sessions {
+  private readonly args: SessionArguments;
+  private readonly borrowed: Client | undefined;
+  private readonly opened = new Map<string, Session>();
+
+  constructor(args: SessionArguments, borrowed: Client | undefined) {
+    this.args = args;
+    this.borrowed = borrowed;
+  }
+
+  async client(): Promise<Client> {
+    return (await this.open(undefined, 'source')).zk;
+  }
+
+  async tree(): Promise<Tree> {
+    return (await this.open(undefined, 'source')).tree;
+  }
+
+  async place({ servers, path }: Location, side: 'source' | 'destination'): Promise<Place> {
+    return { tree: (await this.open(servers, side)).tree, path };
+  }
+
+  async close(): Promise<void> {
+    const own = [...this.opened.values()].filter(({ zk }) => zk !== this.borrowed);
+    await Promise.all(own.map(({ zk }) => zk.close()));
+  }
+
+  private async open(given: string | undefined, side: 'source' | 'destination'): Promise<Session> {
+    const { args } = this;
+    const { maxRequestBytes = JUTE_MAXBUFFER_DEFAULT, sessionTimeout } = args;
+    const servers = given ?? args.server;
+    const other = side === 'destination' ? destinationConnection(args, process.env) : null;
+    const key = `${other === null ? '' : 'to '}${servers}`;
+    let session = this.opened.get(key);
+    if (session !== undefined) return session;
+    const options = {
+      maxRequestBytes,
+      maxFrameBytes: REPLY_BYTES_MAX,
+      ...(sessionTimeout === undefined ? {} : { sessionTimeoutMs: sessionTimeout }),
+    };
+    const zk =
+      servers === undefined
+        ? (this.borrowed as Client)
+        : await connectOnce(
+            servers,
+            await loadConnection(other?.args ?? args, other?.env),
+            options,
+          );
+    session = { zk, tree: clientTree(zk, maxRequestBytes) };
+    this.opened.set(key, session);
+    return session;
+  }
+}

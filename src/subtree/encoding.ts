@@ -1,0 +1,27 @@
+import { isUtf8 } from 'node:buffer';
+import { decodeTextFile } from '../base/text-file.ts';
+import { SubtreeError } from './errors.ts';
+
+export function isText(data: Uint8Array): boolean {
+  return isUtf8(data) && !data.includes(0);
+}
+
+/** Null for text that `Buffer.from` would decode only in part. */
+export function decodeBase64(text: string): Buffer | null {
+  const data = Buffer.from(text, 'base64');
+  const digits = (all: string): string => all.replace(/\s/g, '').replace(/={1,2}$/, '');
+  return digits(data.toString('base64')) === digits(text) ? data : null;
+}
+
+/** Decodes a file whose text goes into znodes. Throws `badFile`. */
+export function decodeDataFile(bytes: Uint8Array): string {
+  const text = decodeTextFile(bytes);
+  // These control characters come from a code page other than Latin-1, which cannot be identified.
+  const at = text.search(/[\u0080-\u009f]/);
+  if (at < 0) return text;
+  throw new SubtreeError('badFile', `line ${lineAt(text, at)} is not UTF-8; save it as UTF-8`);
+}
+
+export function lineAt(text: string, offset: number): number {
+  return text.slice(0, offset).split('\n').length;
+}

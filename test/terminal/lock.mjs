@@ -1,0 +1,42 @@
+// `quoll lock` with real processes and signals.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { binary, quoll } from './commands.mjs';
+
+/** The output closes only when the command's background process has ended too. */
+async function hold(address, prelude = '') {
+  const script = `${prelude} sleep 600 & echo "$QUOLL_FENCING_TOKEN"; wait`;
+  const options = ['--server', address, '--kill-after', '100', '--session-timeout', '8000'];
+  const child = spawn(process.execPath, [
+    binary,
+    'lock',
+    '/lock',
+    ...options,
+    '--',
+    'sh',
+    '-c',
+    script,
+  ]);
+  const limit = { signal: AbortSignal.timeout(60_000) };
+  const closed = once(child, 'close', limit).then(([code, signal]) => code ?? signal);
+  const [token] = await once(child.stdout, 'data', limit);
+  return { child, closed, token: Number(token) };
+}
+
+export async function checkLock({ address }) {
+  const first = await hold(address);
+  assert.equal((await quoll(address, 'lock /lock --timeout 0 -- true')).code, 75);
+  const waiting = hold(address, 'trap "" TERM;');
+  first.child.kill('SIGTERM');
+  assert.equal(await first.closed, 143);
+
+  const stubborn = await waiting;
+  assert.ok(stubborn.token > first.token);
+  await quoll(address, `rm /lock/${(await quoll(address, 'ls /lock')).out.trim()}`);
+  assert.equal(await stubborn.closed, 76);
+
+  const killed = await hold(address);
+  killed.child.kill('SIGKILL');
+  assert.equal(await killed.closed, 'SIGKILL');
+}
