@@ -1,10 +1,12 @@
 // Throughput at a million znodes, with and without a scrape and an open console's requests each
-// second. Rounds alternate on one server. It also times the scans that the console runs on demand.
+// second. Rounds alternate on one server. It also times the console's scans and subtree
+// operations, and the reads of another client meanwhile. `--rounds 0` runs only those.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { connect } from '../dist/client.js';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { environment } from './processes.mjs';
@@ -17,7 +19,20 @@ const POLLED = [
   '/api/v1/children?path=/zkload',
   '/api/v1/sessions',
 ];
-const SCANS = ['/api/v1/search?q=absent', '/api/v1/largest'];
+const SORTED = '/api/v1/children?path=/zkload&order=name';
+const SUBTREE_ZNODES = 20_000;
+const OPERATIONS = [
+  ['first sorted page', SORTED],
+  ['last sorted page', `${SORTED}&around=zzz`],
+  ['filtered sorted page', `${SORTED}&q=999`],
+  ['search', '/api/v1/search?q=absent'],
+  ['largest', '/api/v1/largest'],
+  ['export 20,000', '/api/v1/subtree/export?path=/small'],
+  ['copy 20,000', '/api/v1/subtree/copy?path=/small', { to: '/copy' }],
+  ['move 20,000', '/api/v1/subtree/move?path=/copy', { to: '/moved' }],
+  ['count all', '/api/v1/subtree/delete?path=/zkload', { dryRun: true }],
+  ['delete all', '/api/v1/subtree/delete?path=/zkload', { znodes: 2 ** 30 }],
+];
 
 const { values: options } = parseArgs({
   options: {
@@ -38,8 +53,11 @@ const config = writeConfig(directory, port, {
 const server = await startServer('quoll', config, port, { env: environment });
 
 /** `fetch` uses more CPU than the server needs to answer, and shares its cores. */
-async function get(path) {
-  const sent = request({ host: '127.0.0.1', port: httpPort, path }).end();
+async function send(path, body) {
+  const post = body && { method: 'POST', headers: { 'content-type': 'application/json' } };
+  const sent = request({ host: '127.0.0.1', port: httpPort, path, ...post }).end(
+    JSON.stringify(body),
+  );
   const [response] = await once(sent, 'response');
   await once(response.resume(), 'end');
   if (response.statusCode !== 200) throw new Error(`${path}: status ${response.statusCode}`);
@@ -47,7 +65,7 @@ async function get(path) {
 
 async function measure(readPercent, paths) {
   const requests = [];
-  const timer = setInterval(() => requests.push(...paths.map(get)), 1000);
+  const timer = setInterval(() => requests.push(...paths.map((path) => send(path))), 1000);
   const args = ['-c', 64, '-d', 16, '-r', readPercent, server.address];
   const sample = await generator
     .measure(args, { seconds: options.seconds, warmupSeconds: 0.3, pids: [] })
@@ -57,8 +75,7 @@ async function measure(readPercent, paths) {
   return sample.opsPerSecond;
 }
 
-try {
-  await generator.createKeys(server.address, options.keys);
+async function compareThroughput() {
   await measure(50, POLLED);
   console.log('| Case | Idle HTTP port | Console and scrapes | Change | Goal |');
   console.log('| --- | --- | --- | --- | --- |');
@@ -76,11 +93,46 @@ try {
     const change = (100 * (median(samples[1]) / median(samples[0]) - 1)).toFixed(1);
     console.log(`| ${title}, 64 × 16 | ${cells.join(' | ')} | ${change} % | above -5 % |`);
   }
-  for (const path of SCANS) {
+}
+
+async function timeOperations(zk) {
+  await zk.create('/small');
+  for (let from = 0; from < SUBTREE_ZNODES; from += 1000)
+    await Promise.all(
+      Array.from({ length: from ? 1000 : 999 }, (_, i) =>
+        zk.create(`/small/n-${from + i}`, 'x'.repeat(100)),
+      ),
+    );
+  console.log('| Operation | Time | Median read | Slowest read |\n| --- | --- | --- | --- |');
+  for (const [title, path, body] of OPERATIONS) {
     const startedMs = performance.now();
-    await get(path);
-    console.log(`${path}: ${formatNumber(performance.now() - startedMs)} ms`);
+    const reads = [];
+    let isDone = false;
+    const readUntilDone = async () => {
+      while (!isDone) {
+        const sentMs = performance.now();
+        await zk.exists('/');
+        reads.push(performance.now() - sentMs);
+      }
+    };
+    const operation = send(path, body).finally(() => {
+      isDone = true;
+    });
+    await Promise.all([operation, readUntilDone()]);
+    const times = [
+      performance.now() - startedMs,
+      median(reads),
+      reads.reduce((a, b) => Math.max(a, b)),
+    ];
+    console.log(`| ${title} | ${times.map((ms) => `${formatNumber(ms)} ms`).join(' | ')} |`);
   }
+}
+
+try {
+  await generator.createKeys(server.address, options.keys);
+  if (options.rounds !== '0') await compareThroughput();
+  const zk = await connect(server.address);
+  await timeOperations(zk).finally(() => zk.close());
 } finally {
   await server.stop(0);
   rmSync(directory, { recursive: true });
