@@ -115,7 +115,7 @@ test('entries are sent as far as the log reaches back', async () => {
   expect(bench.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
 });
 
-/** Found by seed 223 of a planted bug that was not planted: slot 7 had two values. */
+/** An undecided entry can still be replaced, so sending it could give a slot two values. */
 test('what was read before it was decided is read again', async () => {
   const bench = new Bench([3, 4, 5], 2, 4);
   bench.decidesWhileReading = 1;
@@ -132,8 +132,8 @@ test('a snapshot is sent to who needs more than the log has', async () => {
 });
 
 /**
- * Found by seed 253989259: slot 304 could be read, slot 303 was damaged and covered by the snapshot
- * at 303. All others had 303, so the leader had no quorum, and nothing brought the next snapshot.
+ * Slot 303 is corrupt and covered by the snapshot at 303, which all peers have reached already.
+ * They cannot get slot 304, so the leader has no quorum, and no write would trigger a new snapshot.
  */
 test('a snapshot is written when neither the log nor the newest one helps', async () => {
   const bench = new Bench([304], 303, 304);
