@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import { serverLinesIn } from '../../config/server-lines.ts';
+import { SimDisk } from '../../io/memory/disk.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { pointsAtLog } from './addresses.ts';
+import { initialNotes } from './initial-notes.ts';
+import { readPeerNotes, writePeerNotes } from './peer-notes.ts';
+
+const checksums = new NodeChecksums();
+const clusterId = new Uint8Array(16).fill(7);
+/** `a1 b2` is server 1 on host a and server 2 on host b. */
+const servers = (text: string) =>
+  serverLinesIn(text.replace(/([a-z])(\d) ?/g, 'server.$2=$1:2888:3888\n'));
+
+it.each([
+  ['the same lines', 'a1 b2 c3', true],
+  ['another own address', 'x1 b2 c3', true],
+  ['some of the members', 'a1 b2', true],
+  ['an added server', 'a1 b2 c3 d4', true],
+  ['only the own line', 'a1', false],
+  ['other addresses', 'x1 y2 z3', false],
+  ['one other address', 'a1 b2 z3', false],
+  ['only servers that are no members', 'x1 y4 z5', false],
+])('files point at the log: %s', (_, files, expected) => {
+  expect(pointsAtLog(servers(files), servers('a1 b2 c3'), 1)).toBe(expected);
+});
+
+describe('the notes at a start', () => {
+  const facts = {
+    clusterId,
+    files: servers('a1 b2 c3'),
+    hasSameLines: false,
+    wasReconfigured: false,
+  };
+  const ballot = { round: 4, replica: 2 };
+  const standing = { configurationId: 2, accepted: ballot, slot: 2 ** 33, promised: ballot };
+  const saved = {
+    ...initialNotes(null, checksums, facts),
+    ...{ trustsLog: true, knownVoters: [1, 2, 3] },
+    voters: new Map([[2, { identity: new Uint8Array(16).fill(2), standing }]]),
+    openings: [{ slot: 9, hash: new Uint8Array(32).fill(9) }],
+  };
+
+  async function file(): Promise<Uint8Array> {
+    const disk = new SimDisk();
+    await disk.makeDirectory('/d/quoll');
+    await writePeerNotes({ disk, checksums, dataDir: '/d' }, saved);
+    return (await readPeerNotes(disk, '/d')) as Uint8Array;
+  }
+
+  it('are those that were saved while the lines are the same', async () => {
+    expect(initialNotes(await file(), checksums, facts)).toEqual(saved);
+  });
+
+  it('withdraw the trust in the log when any address has changed', async () => {
+    const notes = initialNotes(await file(), checksums, { ...facts, files: servers('x1 b2') });
+    expect(notes).toMatchObject({ trustsLog: false, knownVoters: [1, 2], voters: saved.voters });
+  });
+
+  it('are empty if the file is corrupt or of another ensemble', async () => {
+    const same = { ...facts, hasSameLines: true };
+    const corrupt = (await file()).map((byte, i) => (i === 30 ? byte ^ 1 : byte));
+    const other = { ...same, clusterId: new Uint8Array(16) };
+    const empty = { trustsLog: false, voters: new Map(), openings: [] };
+    expect(initialNotes(corrupt, checksums, same)).toMatchObject(empty);
+    expect(initialNotes(await file(), checksums, other)).toMatchObject(empty);
+  });
+
+  it("take a released version's unchanged lines for trusted, and its missing voters for removed", () => {
+    const released = { ...facts, hasSameLines: true, wasReconfigured: true };
+    const notes = initialNotes(null, checksums, released);
+    expect(notes).toMatchObject({ trustsLog: true, knownVoters: [1, 2, 3] });
+  });
+});

@@ -1,0 +1,170 @@
+import { describe, expect, it } from 'vitest';
+import { Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
+import { NO_BALLOT } from './ballot.ts';
+import { decodeMessage, encodeMessage } from './codec.ts';
+import { EntryKind } from './entry.ts';
+import { decodeHardState, encodeHardState, type HardState } from './hard-state.ts';
+import { Paxos } from './paxos.ts';
+import { hasGoneBack, type Standing } from './standing.ts';
+import { testChain } from './testing/chain.ts';
+import { loneOptions } from './testing/lone.ts';
+
+const IDS = [1, 2, 3];
+const ballot = (round: number) => ({ round, replica: 1 });
+const standing = (configurationId: number, round: number, slot: number, promised = round) => ({
+  ...{ configurationId, slot },
+  ...{ accepted: ballot(round), promised: ballot(promised) },
+});
+
+/** Three cores whose disks complete at once, and whose messages pass through the codec. */
+class Trio {
+  readonly cores = new Map<number, Paxos>();
+  readonly states = new Map<number, HardState>();
+  readonly down = new Set<number>();
+  private readonly writes = new Map<number, number>();
+
+  constructor() {
+    for (const id of IDS) this.start(id);
+  }
+
+  /** With an empty log, as on the first day. */
+  start(id: number, saved?: HardState): Paxos {
+    const lone = loneOptions(testChain);
+    const { configuration } = lone.state;
+    const voters = IDS.map((one) => ({ id: one, weight: 1, group: 0 }));
+    const quorums = { ...configuration.quorums, voters };
+    const state = saved ?? { ...lone.state, configuration: { ...configuration, quorums } };
+    const random = (below: number) => (id * 7) % below;
+    const core = new Paxos({ ...lone, id, state, random, retainBytes: 1_000_000 });
+    this.cores.set(id, core);
+    this.writes.set(id, 0);
+    return core;
+  }
+
+  core(id: number): Paxos {
+    return this.cores.get(id) as Paxos;
+  }
+
+  get leaders(): number[] {
+    return IDS.filter((id) => !this.down.has(id) && this.core(id).isOpen);
+  }
+
+  run(ticks = 400): void {
+    for (let i = 0; i < ticks; i++) {
+      const up = IDS.filter((id) => !this.down.has(id));
+      for (const id of up) this.core(id).tick();
+      for (let round = 0; round < 4; round++) for (const id of up) this.step(id);
+    }
+  }
+
+  private step(id: number): void {
+    const core = this.core(id);
+    if (core.wantsOpening) core.propose(EntryKind.opening, new Uint8Array(1));
+    const { writes, sends } = core.drain();
+    for (const { to, message } of sends.filter((one) => !this.down.has(one.to))) {
+      const writer = new Writer();
+      encodeMessage(writer, message);
+      this.core(to).receive(id, decodeMessage(new Reader(writer.written())));
+    }
+    for (const write of writes) {
+      if (write.kind !== 'append')
+        this.states.set(id, decodeHardState(encodeHardState(write.state)));
+      this.writes.set(id, (this.writes.get(id) ?? 0) + 1);
+      core.written(this.writes.get(id) ?? 0);
+    }
+  }
+
+  rollBack(id: number): void {
+    const remembered = this.core(id).standing as Standing;
+    expect(this.start(id).recall(remembered, 1)).toBe(true);
+  }
+}
+
+function running(): Trio {
+  const trio = new Trio();
+  trio.run();
+  expect(trio.leaders).toHaveLength(1);
+  return trio;
+}
+
+it.each([
+  ['the same state', standing(2, 5, 10), false],
+  ['fewer slots', standing(2, 5, 9), true],
+  ['a shorter log under a higher ballot', standing(2, 6, 3), false],
+  ['a longer log under a lower ballot', standing(2, 4, 20, 5), true],
+  [
+    'a later configuration, in which the ballot restarts',
+    { ...standing(3, 5, 10), accepted: NO_BALLOT },
+    false,
+  ],
+  ['an earlier configuration', standing(1, 9, 20), true],
+  ['a lower promise', standing(3, 4, 20), true],
+])('going back in time: %s', (_, now, expected) => {
+  expect(hasGoneBack(now, standing(2, 5, 10))).toBe(expected);
+});
+
+describe('a rolled-back voter', () => {
+  it('forms no quorum with one other voter, also after a restart, and is repaired by a leader', () => {
+    const trio = running();
+    const [leader = 0] = trio.leaders;
+    const [back = 0] = IDS.filter((id) => id !== leader);
+    trio.down.add(leader);
+    trio.rollBack(back);
+    trio.run();
+    trio.start(back, trio.states.get(back));
+    trio.run();
+    expect([trio.leaders, trio.core(back).isRolledBack]).toEqual([[], true]);
+    trio.down.clear();
+    trio.run();
+    expect(trio.leaders).toHaveLength(1);
+    expect(trio.states.get(back)?.rolledBackIn).toBeUndefined();
+  });
+
+  it('counts when all voters promise, and the best log wins', () => {
+    const trio = running();
+    const [leader = 0] = trio.leaders;
+    const [intact = 0, back = 0] = IDS.filter((id) => id !== leader);
+    const first = trio.core(intact).hashAt(1);
+    trio.rollBack(leader);
+    trio.rollBack(back);
+    trio.run();
+    expect(trio.leaders).toHaveLength(1);
+    expect(trio.core(back).hashAt(1)).toEqual(first);
+    expect(IDS.filter((id) => trio.core(id).isRolledBack)).toEqual([]);
+  });
+
+  it('does not lead alone while it lacks a configuration that a peer has', () => {
+    const core = new Paxos({ ...loneOptions(testChain), isHeld: true });
+    core.recall(standing(2, 3, 9), 2);
+    core.hold(false);
+    for (let i = 0; i < 200; i++) core.tick();
+    expect(core.drain().writes.map(({ kind }) => kind)).toEqual(['state']);
+    expect(core.promised).toEqual(ballot(3));
+  });
+});
+
+it('a voter that does not count follows the leader, but decides nothing', () => {
+  const trio = running();
+  const [leader = 0] = trio.leaders;
+  const [copy = 0, other = 0] = IDS.filter((id) => id !== leader);
+  trio.down.add(other);
+  trio.core(leader).count(copy, false);
+  const slot = trio.core(leader).propose(EntryKind.batch, new Uint8Array(1));
+  trio.run(20);
+  expect(trio.core(copy).lastSlot).toBe(slot);
+  expect([leader, copy].map((id) => trio.core(id).decidedSlot)).toEqual([slot - 1, slot - 1]);
+  trio.run();
+  expect(trio.leaders).toEqual([]);
+});
+
+it('a held voter promises nothing until it is released', () => {
+  const trio = new Trio();
+  trio.down.add(3);
+  trio.core(2).hold(true);
+  trio.run();
+  expect([trio.leaders, trio.core(2).promised]).toEqual([[], NO_BALLOT]);
+  trio.core(2).hold(false);
+  trio.run();
+  expect(trio.leaders).toHaveLength(1);
+});
