@@ -24,7 +24,7 @@ const SEEDED = [
 /** Tests that start many real servers. `npm run test:servers` runs them. */
 const SERVERS = [
   'src/runtime/{deployments,ensemble-keys,gossip,honoured-keys,join}.test.ts',
-  'src/runtime/{quorum-security,read-only}.test.ts',
+  'src/runtime/{port-mapping,quorum-security,read-only}.test.ts',
   'src/{client/members,client/resilience,datadir/rescue,recipes/leaks}.test.ts',
 ];
 

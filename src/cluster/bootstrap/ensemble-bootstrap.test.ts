@@ -9,12 +9,8 @@ import { Turn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { LONE_CONFIGURATION } from '../voters.ts';
-import {
-  type Ensemble,
-  EnsembleBootstrap,
-  ReplacedError,
-  serveBootstrap,
-} from './ensemble-bootstrap.ts';
+import { EnsembleBootstrap, ReplacedError } from './ensemble-bootstrap.ts';
+import { type Ensemble, serveBootstrap } from './note.ts';
 
 const stops: (() => Promise<void> | void)[] = [];
 
@@ -115,8 +111,8 @@ async function twoBlanks(): Promise<[Blank, Blank]> {
   return [await new Blank(1).listen(), await new Blank(2).listen()];
 }
 
-describe('blank replicas', () => {
-  it('found an ensemble when all are there; the lowest id does it, with all identities', async () => {
+describe('empty replicas', () => {
+  it('create an ensemble when all answer: the lowest id does, with all identities', async () => {
     const [one, two] = await twoBlanks();
     void two.bootstrap([one]).enter();
     const result = await one.bootstrap([two]).enter();
@@ -128,7 +124,7 @@ describe('blank replicas', () => {
     ]);
   });
 
-  it('say who is not there, and whose lines are others, and found nothing', async () => {
+  it('log the unreachable voters and those with other lines, and create nothing', async () => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
     void two.bootstrap([one, three], 'another one').enter();
@@ -160,7 +156,7 @@ describe('blank replicas', () => {
     }
   });
 
-  it('ask at once whoever asks them, and not only when their next round comes', async () => {
+  it('ask a peer at once when it asks them', async () => {
     const [one, two] = await twoBlanks();
     one.clock.every = () => () => {};
     const result = one.bootstrap([two]).enter();
@@ -169,7 +165,7 @@ describe('blank replicas', () => {
     expect((await result).kind).toBe('create');
   });
 
-  it('ask again a server that took a question, hung, and lost its power before it answered', () => {
+  it('ask again a server that took a question, hung, and lost its power before it answered', async () => {
     const clock = new SimClock();
     const network = new NamedNetwork(clock);
     network.names.set('zk2', '10.0.0.2');
@@ -187,6 +183,8 @@ describe('blank replicas', () => {
     clock.advance(1_000);
     expect(network.reached).toHaveLength(1);
     clock.advance(10_000);
+    await new Promise(setImmediate);
+    clock.advance(1_000);
     expect(network.reached.length).toBeGreaterThan(1);
     bootstrap.stop();
   });
@@ -198,7 +196,7 @@ describe('blank replicas', () => {
     await expect(two.bootstrap([one]).enter()).rejects.toThrow(ReplacedError);
   });
 
-  it('found nothing where an observer knows of an ensemble that others of their ids have founded', async () => {
+  it('create nothing if an observer knows an ensemble with other replicas under their ids', async () => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
     const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
@@ -219,7 +217,7 @@ describe('blank replicas', () => {
   it.each([
     ['that is being started has said what it knows', []],
     ['with a dead address has said what it knows at the other', [{ host: '127.0.0.1', port: 1 }]],
-  ])('found nothing before an observer %s', async (_, deadAddresses) => {
+  ])('create nothing before an observer %s', async (_, deadAddresses) => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
     three.deadAddresses.push(...deadAddresses);
@@ -231,7 +229,7 @@ describe('blank replicas', () => {
     await expect(one.bootstrap([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
   });
 
-  it('tell a leader that is further away, too, which replica they are, before they give up', async () => {
+  it('show their identity to a distant leader before they fail', async () => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
     const ensemble = ensembleOf([1, 1, true], [2, 22, true], [3, 3, true]);

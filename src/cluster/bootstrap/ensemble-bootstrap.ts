@@ -1,84 +1,46 @@
-import { DecodeError, type Reader } from '../../base/reader.ts';
-import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
-import {
-  type Configuration,
-  decodeConfiguration,
-  encodeConfiguration,
-} from '../../paxos/configuration.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import { isBound } from '../../state/membership.ts';
-import { dial } from '../transport/dial.ts';
+import { Asker } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
-import { type Hello, ID_BYTES, Purpose, sameId, takeId } from '../transport/hello.ts';
+import { type Hello, Purpose, sameId } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { CONTACT_MS_MAX, type CreationPolicy, mayCreate } from './creation.ts';
-import { chooseSeed, decodeSeed, encodeSeed, type Seed } from './seeds.ts';
-import { sameBootstrapText } from './wildcards.ts';
+import { type BootstrapNote, decodeNote, type Ensemble, serveBootstrap } from './note.ts';
+import { chooseSeed, type Seed } from './seeds.ts';
+import { type OwnText, sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = 200;
-/** Whoever hangs, or loses its power, behind a question that it has taken never ends it. */
+/** A peer that hangs or loses power after accepting a request never closes the connection. */
 const ANSWER_MS_MAX = 5_000;
-/** What was heard longer ago may no longer hold. */
+/** An older note may be outdated. */
 const NOTE_MS_MAX = 2_000;
-/** Who has not answered by then may be down. */
+/** A peer that has not answered by then may be down. */
 const HEARD_BY_ALL_MS_MAX = 2_000;
-/** Servers that are started together need not hear of each other's absence. */
+/** Avoids a warning for servers that are started together. */
 const LOG_EVERY_ROUNDS = 10;
 
-/** Who bears an id in an ensemble that exists. */
-export interface KnownMember {
-  readonly serverId: number;
-  readonly identity: Uint8Array;
-  readonly isVoter: boolean;
-}
-
-/** What a replica says of its ensemble to one that asks. */
-export interface BootstrapNote {
-  readonly identity: Uint8Array;
-  /** The ensemble that it would found, as its configuration files have it. */
-  readonly text: string;
-  /** Null while there is no ensemble. */
-  readonly ensemble: Ensemble | null;
-  readonly seed?: Seed | undefined;
-}
-
-export interface Ensemble {
-  readonly clusterId: Uint8Array;
-  readonly members: readonly KnownMember[];
-  /** The body of slot 1; null once it has been trimmed. */
-  readonly genesis: Uint8Array | null;
-  readonly founder: number;
-  /**
-   * Who decides, as far as the one who answers knows. Whoever enters begins with it: by its own
-   * files it would be a voter, and together with others like it elect a leader of strangers.
-   */
-  readonly configuration: Configuration;
-  /** Right after a take-over: what a preloaded server needs in place of the first snapshot. */
-  readonly handoff?: Uint8Array | null;
-}
-
-/** How a blank replica comes to its ensemble. */
+/** How an empty replica gets its ensemble. */
 export type BootstrapResult =
   /** It creates the ensemble with these voters, itself included. */
   | {
       readonly kind: 'create';
       readonly identities: ReadonlyMap<number, Uint8Array>;
-      readonly texts: readonly string[];
+      readonly texts: readonly OwnText[];
       readonly seeds: readonly Seed[];
     }
   | { readonly kind: 'enter'; readonly ensemble: Ensemble; readonly from: number };
 
-/** Another replica bears this one's id: its disk was wiped, or its myid is wrong. */
+/** Another replica has this server's id: its disk was wiped, or its myid is wrong. */
 export class ReplacedError extends Error {
   override readonly name = 'ReplacedError';
 }
 
-/** What is known against entering. */
+/** The ensemble has another identity for this server's id. */
 interface IdentityConflict {
   /** Null: the leader is expected to resolve it. */
   readonly error: ReplacedError | null;
@@ -94,7 +56,7 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
   readonly identity: Uint8Array;
   readonly line: string;
   readonly text: string;
-  /** Everyone that the configuration files name, this replica included. */
+  /** The voters in the configuration files, this replica included. */
   readonly voters: readonly number[];
   readonly others: readonly PeerAddress[];
   /** If another replica has this id, wait for the leader to replace it instead of failing. */
@@ -105,10 +67,10 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
 }
 
 /**
- * An ensemble forms only when every configured voter is reachable, blank, and would found the same
- * one; the voter with the lowest id then founds it, and the others enter. A blank replica that
- * meets an ensemble enters it if its id is free, or if the ensemble knows it by its identity. If
- * another replica bears its id it must not: what that one promised is not on this disk.
+ * An ensemble forms when every configured voter is reachable and empty, and has the same server
+ * lines. The voter with the lowest id creates it, and the others join. An empty replica joins an
+ * existing ensemble if its id is free or has its identity. If another replica has that id, it must
+ * not join, because that replica's promises are not on this disk.
  */
 export class EnsembleBootstrap {
   private readonly options: EnsembleBootstrapOptions;
@@ -116,10 +78,10 @@ export class EnsembleBootstrap {
     number,
     { readonly note: BootstrapNote; readonly heardMs: number }
   >();
-  /** Why others do not tell, as they say. */
+  /** The reason of each peer that has refused to answer. */
   private readonly refusals = new Map<number, string>();
   private conflict: IdentityConflict | null = null;
-  /** What was last said of why there is no ensemble yet. */
+  /** The last logged reasons for waiting. */
   private loggedReasons = '';
   private loggedSeedProblem = '';
   private rounds = 0;
@@ -130,23 +92,25 @@ export class EnsembleBootstrap {
   private contactedMs = Number.NEGATIVE_INFINITY;
   private isOver = false;
   private stopAsking: () => void = () => {};
-  /** Addresses where nobody was there to answer, or not in time. */
+  /** Addresses whose last request has ended, unless with a server that is still starting. */
   private readonly dead = new Set<string>();
-  /** Questions under way, by address. */
-  private readonly asking = new Map<string, () => void>();
+  /** Addresses with a request in flight. */
+  private readonly asking = new Set<string>();
+  private readonly asker: Asker;
   private settle: (result: BootstrapResult | ReplacedError) => void = () => {};
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
+    this.asker = new Asker(options.io, options.clock);
     this.startedMs = options.io.nowMs();
   }
 
-  /** Asks everyone, again and again, until it is clear. */
+  /** Polls all peers until this server can create an ensemble or join one. */
   async enter(): Promise<BootstrapResult> {
     const { listener, clock, identity, text, seed } = this.options;
     const note = { identity, text, ensemble: null, seed };
-    // Who asks has just been started, and who wants to talk belongs to an ensemble by now: both are
-    // asked at once, for the next round may be a while away.
+    // A peer that asks has just started, and one that opens a consensus connection has an ensemble
+    // by now. Both are asked at once instead of in the next round.
     serveBootstrap(
       listener,
       // Once it has chosen an ensemble, it must not be counted for another.
@@ -173,8 +137,7 @@ export class EnsembleBootstrap {
   stop(): void {
     this.isOver = true;
     this.stopAsking();
-    for (const end of this.asking.values()) end();
-    this.asking.clear();
+    this.asker.stop();
   }
 
   /** A member of an existing ensemble has dialled this server. */
@@ -197,52 +160,41 @@ export class EnsembleBootstrap {
     for (const other of [...this.options.others, ...this.unlisted.values()]) {
       for (const address of other.addresses) {
         const key = keyOf(other.serverId, address);
-        if (!this.asking.has(key)) this.askOne(key, other.serverId, address);
+        if (!this.asking.has(key)) void this.askOne(key, other.serverId, address);
       }
     }
     this.failOnceIdentityKnown();
     this.tryBootstrap();
   }
 
-  private askOne(key: string, toServerId: number, address: Peer): void {
-    const { io, clock, serverId, identity, line } = this.options;
-    const purpose = Purpose.bootstrap;
-    const hello: Hello = { purpose, clusterId: null, serverId, identity, toServerId, line };
-    let stopWaiting = (): void => {};
-    let reason = '';
-    const done = (): void => {
-      stopWaiting();
-      this.asking.delete(key);
-      if (reason === NOT_READY) this.dead.delete(key);
-      else this.dead.add(key);
-    };
-    const handler = {
-      onFrame: (type: number, payload: Reader) => {
-        if (type === FrameType.bootstrap) this.hear(toServerId, decodeNote(payload));
-        if (type !== FrameType.refused) return;
-        reason = payload.ustring() ?? '';
-        this.refusals.set(toServerId, reason);
-      },
-      onClose: done,
-    };
-    const end = dial(io, clock, address, hello, () => handler, done);
-    stopWaiting = clock.after(ANSWER_MS_MAX, end);
-    this.asking.set(key, () => {
-      stopWaiting();
-      end();
+  private async askOne(key: string, toServerId: number, address: Peer): Promise<void> {
+    const { serverId, identity, line } = this.options;
+    this.asking.add(key);
+    const answer = await this.asker.ask(address, {
+      hello: { purpose: Purpose.bootstrap, clusterId: null, serverId, identity, toServerId, line },
+      replyType: FrameType.bootstrap,
+      decode: decodeNote,
+      timeoutMs: ANSWER_MS_MAX,
+      isLong: true,
     });
+    this.asking.delete(key);
+    if (this.isOver) return;
+    if (answer.kind === 'reply') this.hear(toServerId, answer.reply);
+    if (answer.kind === 'refused') this.refusals.set(toServerId, answer.reason);
+    if (answer.kind === 'refused' && answer.reason === NOT_READY) this.dead.delete(key);
+    else this.dead.add(key);
   }
 
   private get unheard(): PeerAddress[] {
     return this.options.others.filter(({ serverId }) => !this.notes.has(serverId));
   }
 
-  /** Of several addresses one may be dead, or quicker to refuse than its server is to answer. */
+  /** Waits for all addresses: a dead one may fail sooner than the server answers at another. */
   private isAbsent({ serverId, addresses }: PeerAddress): boolean {
     return addresses.every((address) => this.dead.has(keyOf(serverId, address)));
   }
 
-  /** Nobody can mend what he is not told. */
+  /** Logs the voters that are unreachable or have different server lines, whenever that changes. */
   private logWaitReason(): void {
     const { io, voters, serverId, text, listener } = this.options;
     const others = voters.filter((id) => id !== serverId);
@@ -250,7 +202,7 @@ export class EnsembleBootstrap {
       .filter((other) => voters.includes(other.serverId) || !this.isAbsent(other))
       .map((other) => other.serverId);
     const unlike = others.filter(
-      (id) => !sameBootstrapText(this.notes.get(id)?.note.text ?? text, text),
+      (id) => !sameBootstrapText(this.notes.get(id)?.note.text ?? text, text, [id, serverId]),
     );
     const refused = Object.fromEntries(this.refusals);
     const lacks = JSON.stringify([silent, unlike, refused]);
@@ -276,7 +228,7 @@ export class EnsembleBootstrap {
     else this.checkEnsemble(from, note.ensemble);
   }
 
-  /** Who lags may not know that this replica has been let in: the latest configuration counts. */
+  /** The latest configuration counts: a lagging peer may not know of this replica's admission. */
   private checkEnsemble(from: number, ensemble: Ensemble): void {
     const { serverId, identity, io } = this.options;
     const { id: configurationId } = ensemble.configuration;
@@ -302,9 +254,8 @@ export class EnsembleBootstrap {
   }
 
   /**
-   * Ends only when all others have heard who this is. `quoll replace` takes the identity from the
-   * leader: were the first answer enough, a leader that is further away than another member would
-   * never hear it, however often this server is started.
+   * Fails only after all peers have seen this identity. `quoll replace` gets it from the leader,
+   * which would never see it if another member always answered first.
    */
   private failOnceIdentityKnown(): void {
     const { conflict, notes } = this;
@@ -314,25 +265,24 @@ export class EnsembleBootstrap {
     if (isLate || others.every((other) => notes.has(other.serverId))) this.settle(conflict.error);
   }
 
-  /** The founder alone acts; the others wait until it has founded, and enter. */
+  /** Only the creator acts. The other servers wait for its ensemble, and join it. */
   private tryBootstrap(): void {
     const { io, voters, others, serverId, identity, text } = this.options;
     const nowMs = io.nowMs();
     if (nowMs - this.contactedMs < CONTACT_MS_MAX) return;
-    // An observer may be all that is left of the ensemble, and have the data: one that is there, or
-    // is being started, has its say first.
+    // An observer may have the only remaining data, so one that runs or is starting must answer.
     if (this.conflict !== null) return;
     if (this.unheard.some((other) => !this.isAbsent(other))) return;
     const identities = new Map([[serverId, identity]]);
-    const texts: string[] = [];
+    const texts: OwnText[] = [];
     const unreachable = new Set(
       others.filter((one) => this.isAbsent(one)).map((one) => one.serverId),
     );
     for (const [id, { note, heardMs }] of this.notes) {
       if (nowMs - heardMs > NOTE_MS_MAX) continue;
       unreachable.delete(id);
-      if (note.ensemble !== null || !sameBootstrapText(note.text, text)) continue;
-      texts.push(note.text);
+      if (note.ensemble !== null || !sameBootstrapText(note.text, text, [id, serverId])) continue;
+      texts.push({ serverId: id, text: note.text });
       if (voters.includes(id)) identities.set(id, note.identity);
     }
     const empty = new Set(identities.keys());
@@ -395,76 +345,4 @@ function replacedError(serverId: number): ReplacedError {
       'are not on this disk, so it must not vote. If the old data is permanently lost, run ' +
       `"quoll replace ${serverId}" against a running member and restart this server`,
   );
-}
-
-/** Answers those that ask, with what `note` says at that moment; null: they have to ask again. */
-export function serveBootstrap(
-  listener: PeerListener,
-  note: () => BootstrapNote | null,
-  onNonMember: (hello: Hello) => void = () => {},
-): void {
-  listener.serve(Purpose.bootstrap, (hello, frames) => {
-    onNonMember(hello);
-    const reply = note();
-    if (reply === null) return NOT_READY;
-    encodeNote(frames.begin(FrameType.bootstrap), reply);
-    frames.end();
-    return null;
-  });
-}
-
-/**
- * ```
- * note := identity:16 text:ustring isThere:bool
- *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
- *          configuration [handoff:buffer]] [seed, only without an ensemble]
- * ```
- */
-function encodeNote(writer: Writer, note: BootstrapNote): void {
-  writer.raw(note.identity);
-  writer.ustring(note.text);
-  writer.bool(note.ensemble !== null);
-  if (note.ensemble === null) {
-    if (note.seed !== undefined) encodeSeed(writer, note.seed);
-    return;
-  }
-  const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
-  writer.raw(clusterId);
-  writer.i32(founder);
-  writer.i32(members.length);
-  for (const { serverId, identity, isVoter } of members) {
-    writer.i32(serverId);
-    writer.raw(identity);
-    writer.bool(isVoter);
-  }
-  writer.buffer(genesis);
-  encodeConfiguration(writer, configuration);
-  if (handoff != null) writer.buffer(handoff);
-}
-
-function decodeNote(reader: Reader): BootstrapNote {
-  const identity = takeId(reader);
-  const text = reader.ustring() ?? '';
-  if (!reader.bool()) {
-    const seed = reader.remaining > 0 ? decodeSeed(reader) : undefined;
-    return { identity, text, ensemble: null, seed };
-  }
-  const clusterId = takeId(reader);
-  const founder = reader.i32();
-  const count = reader.i32();
-  if (count < 0 || count * (ID_BYTES + 5) > reader.remaining) {
-    throw new DecodeError(`${count} members`);
-  }
-  const members: KnownMember[] = [];
-  for (let i = 0; i < count; i++) {
-    members.push({ serverId: reader.i32(), identity: takeId(reader), isVoter: reader.bool() });
-  }
-  const genesis = reader.buffer();
-  const configuration = decodeConfiguration(reader);
-  const handoff = reader.remaining > 0 ? reader.buffer() : null;
-  return {
-    identity,
-    text,
-    ensemble: { clusterId, founder, members, genesis, configuration, handoff },
-  };
 }

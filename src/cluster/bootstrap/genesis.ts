@@ -16,7 +16,7 @@ import { GENESIS_HASH } from '../../storage/record.ts';
 import { configurationOf } from '../voters.ts';
 
 /**
- * The body of slot 1: the first configuration, and the command that founds the ensemble. Every
+ * The body of slot 1: the first configuration, and the command that creates the ensemble. Every
  * voter has it in its log before it votes, so that no leader can ever put anything else there.
  */
 export function genesisBody(
@@ -36,7 +36,7 @@ export function genesisBody(
   return writer.written().slice();
 }
 
-/** Whom slot 1 names: all that is known of the members while nobody knows it to be decided. */
+/** The members in slot 1, for use before that slot is known to be decided. */
 export function membershipIn(genesis: Entry): Membership {
   const reader = new Reader();
   openEntry(reader, genesis);
@@ -70,7 +70,7 @@ type GenesisArguments = Parameters<typeof genesisBody>;
 
 function putGenesis(writer: Writer, ...[ensemble, clusterId, identities]: GenesisArguments): void {
   writer.raw(clusterId);
-  // Observers vote for nothing, so whichever replica bears their id may be one.
+  // Observers do not vote, so any replica may have their id.
   const anyone = new Uint8Array(ID_BYTES);
   encodeMembership(writer, {
     number: 1,
@@ -85,7 +85,7 @@ function putGenesis(writer: Writer, ...[ensemble, clusterId, identities]: Genesi
   });
 }
 
-/** Round 0 is nobody's: what stands there was agreed on before there was a leader. */
+/** No leader has round 0: slot 1 is agreed on before the first election. */
 export function genesisEntry(chain: ChainHash, founder: number, body: Uint8Array): Entry {
   const entry = { slot: 1, round: 0, replica: founder, kind: EntryKind.configuration, body };
   const hash = chain(GENESIS_HASH, 1, entry.round, entry.kind, entry.replica, body);

@@ -8,7 +8,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { Turn } from '../../replica/turn.ts';
 import { Joining } from './joining.ts';
 
-it('whoever finds no ensemble says so once, and goes on looking', async () => {
+it('an observer that finds no ensemble logs that once, and keeps polling', async () => {
   const world = new World(1);
   const process = new SimProcess(world, 'blank');
   const host = new NetworkWorld(world).addHost('localhost');

@@ -3,19 +3,20 @@ import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { type NamedServer, parseEnsemble } from '../../protocol/ensemble-text.ts';
-import { dial } from '../transport/dial.ts';
+import { Asker } from '../transport/ask.ts';
 import { takeBytes } from '../transport/fields.ts';
-import { type FrameStream, FrameType } from '../transport/frames.ts';
+import { FrameType } from '../transport/frames.ts';
 import { ANYBODY, type Hello, ID_BYTES, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 
 const ASK_EVERY_MS = 500;
 const LOG_EVERY_ROUNDS = 4;
+const SILENT = 'does not answer';
 
-/** What a member tells of its ensemble. */
+/** A member's reply to a joining observer. */
 export interface JoiningNote {
   readonly clusterId: Uint8Array;
-  /** Who wrote slot 1. */
+  /** The server that wrote slot 1. */
   readonly founder: number;
   /** The members, as /zookeeper/config has them. */
   readonly membershipText: string;
@@ -23,12 +24,12 @@ export interface JoiningNote {
   readonly genesis: Uint8Array | null;
 }
 
-/** The same, understood. */
+/** The same, parsed. */
 export interface FoundEnsemble extends Omit<JoiningNote, 'membershipText'> {
   readonly servers: readonly NamedServer[];
 }
 
-/** Answers whoever asks where this is. */
+/** Answers joining observers. */
 export function serveJoining(listener: PeerListener, note: () => JoiningNote): void {
   listener.serve(Purpose.joining, (_hello, frames) => {
     encodeNote(frames.begin(FrameType.joining), note());
@@ -40,18 +41,19 @@ export function serveJoining(listener: PeerListener, note: () => JoiningNote): v
 export interface JoiningOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
-  /** Members, or some that were once. */
+  /** Current or former members. */
   readonly addresses: readonly Peer[];
   readonly hello: Omit<Hello, 'purpose' | 'toServerId' | 'clusterId'>;
 }
 
-/** Asks all addresses, again and again, until somebody there belongs to an ensemble and says so. */
+/** Polls the join addresses until a member answers. */
 export class Joining {
   private readonly options: JoiningOptions;
-  private readonly asking = new Map<string, () => void>();
-  /** Why each address did not help, the last time. */
+  private readonly asker: Asker;
+  private readonly asking = new Set<string>();
+  /** The last failure at each address. */
   private readonly reasons = new Map<string, string>();
-  /** What was last said of why there is none yet. */
+  /** The last logged reasons. */
   private loggedReasons = '';
   private rounds = 0;
   private stopAsking: () => void = () => {};
@@ -59,6 +61,7 @@ export class Joining {
 
   constructor(options: JoiningOptions) {
     this.options = options;
+    this.asker = new Asker(options.io, options.clock);
   }
 
   async find(): Promise<FoundEnsemble> {
@@ -74,23 +77,14 @@ export class Joining {
 
   stop(): void {
     this.stopAsking();
-    this.giveUp();
-  }
-
-  private giveUp(): void {
-    for (const end of [...this.asking.values()]) end();
-    this.asking.clear();
+    this.asker.stop();
   }
 
   private ask(): void {
-    if (++this.rounds % LOG_EVERY_ROUNDS === 0) {
-      // Somebody who takes the connection and says nothing may be another service altogether.
-      this.giveUp();
-      this.logWaitReason();
-    }
+    if (++this.rounds % LOG_EVERY_ROUNDS === 0) this.logWaitReason();
     for (const address of this.options.addresses) {
       const key = `${address.host}:${address.port}`;
-      if (!this.asking.has(key)) this.askOne(key, address);
+      if (!this.asking.has(key)) void this.askOne(key, address);
     }
   }
 
@@ -105,33 +99,19 @@ export class Joining {
     this.options.io.logger.warn({ asked }, message);
   }
 
-  private askOne(key: string, address: Peer): void {
-    const { io, clock, hello } = this.options;
-    const greeting = { ...hello, purpose: Purpose.joining, clusterId: null, toServerId: ANYBODY };
-    const over = (): void => {
-      this.asking.delete(key);
-    };
-    this.reasons.set(key, 'does not answer');
-    const end = dial(
-      io,
-      clock,
-      address,
-      greeting,
-      (frames) => this.answer(key, frames, over),
-      over,
-    );
-    this.asking.set(key, end);
-  }
-
-  private answer(key: string, frames: FrameStream, over: () => void) {
-    return {
-      onFrame: (type: number, payload: Reader): void => {
-        if (type === FrameType.refused) this.reasons.set(key, payload.ustring() ?? '');
-        else if (type === FrameType.joining) this.settle(decodeNote(payload));
-        frames.destroy();
-      },
-      onClose: over,
-    };
+  private async askOne(key: string, address: Peer): Promise<void> {
+    const { hello } = this.options;
+    this.asking.add(key);
+    if (!this.reasons.has(key)) this.reasons.set(key, SILENT);
+    const answer = await this.asker.ask(address, {
+      hello: { ...hello, purpose: Purpose.joining, clusterId: null, toServerId: ANYBODY },
+      replyType: FrameType.joining,
+      decode: decodeNote,
+      isLong: true,
+    });
+    this.asking.delete(key);
+    if (answer.kind === 'reply') this.settle(answer.reply);
+    else this.reasons.set(key, answer.kind === 'refused' ? answer.reason : SILENT);
   }
 }
 

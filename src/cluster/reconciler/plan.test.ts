@@ -100,3 +100,45 @@ describe('server lines', () => {
     expect(decodeServerLines(encodeServerLines(lines([4])))).toBeNull();
   });
 });
+
+describe("a server's own line", () => {
+  const at = (host: string) => [{ host, quorumPort: 1, electionPort: 2 }];
+  /** The file of server `id`, which binds to an address of its own. */
+  function mapped(id: number, hosts: Record<number, string> = {}) {
+    const all = { [id]: 'inner', ...hosts };
+    const members = membership.members.map((one) => {
+      const host = all[one.id];
+      return host === undefined ? one : { ...one, addresses: at(host) };
+    });
+    return server(id, { lines: { ...lines([]), desired: { ...membership, members } } });
+  }
+  const planOf = (servers: [number, ServerView][], more: Partial<View> = {}) =>
+    plan({ ...VIEW, servers: new Map(servers), occupants: new Map(), ...more });
+  const moved = [mapped(1, { 3: 'new' }), mapped(2, { 3: 'new' })];
+
+  it('is no mismatch', () => {
+    expect(planOf([mapped(1), mapped(2), mapped(3)])).toEqual({ kind: 'none' });
+  });
+
+  it('takes a new address from the other files, once the server has answered there', () => {
+    const waiting = planOf([...moved, mapped(3)]);
+    const third = { id: 3, addresses: at('new'), identity: identityOf(3) };
+    expect(waiting).toMatchObject({ kind: 'wait', toConfirm: [third] });
+    const confirmed = waiting.kind === 'wait' ? (waiting.toConfirm ?? []) : [];
+    const [one, two, , four] = membership.members;
+    expect(planOf([...moved, mapped(3)], { confirmed })).toMatchObject({
+      next: { members: [one, two, third, { id: four?.id }] },
+    });
+  });
+
+  it('needs no answer if it has the new address too', () => {
+    expect(planOf([...moved, mapped(3, { 3: 'new' })]).kind).toBe('applyLines');
+  });
+
+  it('does not settle a disagreement between the other files', () => {
+    expect(planOf([mapped(1, { 3: 'new' }), mapped(2), mapped(3, { 3: 'new' })])).toEqual({
+      kind: 'wait',
+      reason: 'server 2 has different server lines',
+    });
+  });
+});

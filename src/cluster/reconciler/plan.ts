@@ -8,7 +8,7 @@ import {
   UNBOUND,
 } from '../../state/membership.ts';
 import { sameId } from '../transport/hello.ts';
-import { type ServerLines, sameLines, withHosts } from './server-lines.ts';
+import { type ServerLines, sameLine, sameLines, withHosts, withPublished } from './server-lines.ts';
 
 /** How long another replica must answer at a voter's address before it takes over the vote. */
 export const REPLACE_AFTER_MS = 2_000;
@@ -41,11 +41,13 @@ export interface View {
   readonly autoReplace: boolean;
   /** A recently replaced voter is still catching up. */
   readonly isReplacing: boolean;
+  /** Lines of an earlier step's `toConfirm` at which their server has answered. */
+  readonly confirmed?: readonly Member[];
 }
 
 export type Step =
   | { readonly kind: 'none' }
-  | { readonly kind: 'wait'; readonly reason: string }
+  | { readonly kind: 'wait'; readonly reason: string; readonly toConfirm?: readonly Member[] }
   | { readonly kind: 'replace'; readonly next: Membership; readonly serverId: number }
   | { readonly kind: 'applyLines'; readonly next: Membership };
 
@@ -91,34 +93,35 @@ function successorOf(voter: Member, view: View): Uint8Array | null {
 function planLines(view: View): Step {
   const { membership, servers } = view;
   const voters = votersOf(membership).filter((id) => servers.has(id));
-  const files = voters.flatMap((id) => servers.get(id)?.lines?.desired ?? []);
-  const changed = files.filter((desired) => !sameLines(desired, membership));
+  const files = filesOf(voters, view);
+  const changed = files.filter(({ id, desired }) => !sameLines(desired, membership, id));
   if (changed.length === 0) return { kind: 'none' };
   if (files.length < voters.length) {
     return wait(
       'a voter has reconfigEnabled=true, quoll.applyServerLines=never or an older version',
     );
   }
-  const steps = changed.map((desired) => planChange(desired, view));
+  const steps = changed.map(({ id, desired }) => planChange(id, desired, view));
   const ready = steps.filter((step) => step.kind === 'applyLines');
   const [first] = ready;
-  if (first === undefined) return steps[0] as Step;
+  if (first === undefined) return steps.find((step) => 'toConfirm' in step) ?? (steps[0] as Step);
   if (ready.every(({ next }) => sameLines(next, first.next))) return first;
   return wait('the server lines describe separate ensembles');
 }
 
 /** All future voters and all remaining current voters must agree. */
-function planChange(desired: Membership, view: View): Step {
+function planChange(owner: number, desired: Membership, view: View): Step {
   const { membership, servers } = view;
   const current = votersOf(membership);
   const required = desired.members.filter((one) => isVoter(one) || current.includes(one.id));
-  const files = required.flatMap(({ id }) => servers.get(id)?.lines?.desired ?? []);
-  const target = withHosts(desired, [...files, membership]);
+  const others = required.map(({ id }) => id).filter((id) => id !== owner);
+  const files = filesOf(others, view).map((one) => one.desired);
+  const target = withHosts(withPublished(desired, owner, files), [...files, membership]);
   for (const { id } of required) {
     const server = servers.get(id);
     if (server === undefined) return wait(`server ${id} is not connected`);
     const { lines, isSynced } = server;
-    if (lines === null || !sameLines(lines.desired, target)) {
+    if (lines === null || !sameLines(lines.desired, target, id)) {
       return wait(`server ${id} has different server lines`);
     }
     if (lines.isInherited && current.includes(id)) {
@@ -134,11 +137,43 @@ function planChange(desired: Membership, view: View): Step {
       'a quorum of the voters still runs with other server lines; see "Shrink an ensemble" in docs/operating/reconfigure.md',
     );
   }
+  const unconfirmed = confirmAddresses(target, view);
+  if (unconfirmed !== null) return unconfirmed;
   const members = target.members.map((member) => {
     const identity = isVoter(member) ? servers.get(member.id)?.identity : undefined;
     return { ...member, identity: identity ?? UNBOUND };
   });
   return { kind: 'applyLines', next: { ...target, number: membership.number + 1, members } };
+}
+
+/**
+ * A voter whose own line differs from its new address may be behind a port mapping. Or it has not
+ * moved yet, or the address is wrong, and the change would cut it off. So it must answer there.
+ */
+function confirmAddresses(target: Membership, view: View): Step | null {
+  const { membership, servers, confirmed = [] } = view;
+  const [sole, ...more] = votersOf(membership);
+  const toConfirm = target.members.filter(isVoter).flatMap((member) => {
+    const server = servers.get(member.id);
+    // The others have found a sole voter at the address in their files.
+    if (server === undefined || (member.id === sole && more.length === 0)) return [];
+    const known = [...(server.lines?.desired.members ?? []), ...membership.members];
+    const isKnown = known.some((one) =>
+      sameLine({ ...member, addresses: one.addresses, id: one.id }, member),
+    );
+    return isKnown ? [] : [{ ...member, identity: server.identity }];
+  });
+  const missing = toConfirm.find((member) => !confirmed.some((one) => sameLine(one, member)));
+  if (missing === undefined) return null;
+  const reason = `server ${missing.id} does not answer at the address in the other servers' lines`;
+  return { kind: 'wait', reason, toConfirm };
+}
+
+function filesOf(ids: readonly number[], view: View): { id: number; desired: Membership }[] {
+  return ids.flatMap((id) => {
+    const desired = view.servers.get(id)?.lines?.desired;
+    return desired === undefined ? [] : [{ id, desired }];
+  });
 }
 
 /**
@@ -149,7 +184,7 @@ function isOutvoted(target: Membership, { membership, servers, stopped }: View):
   const opposed = new Set(
     votersOf(membership).filter((id) => {
       const desired = servers.get(id)?.lines?.desired;
-      return desired === undefined ? !stopped.has(id) : !sameLines(desired, target);
+      return desired === undefined ? !stopped.has(id) : !sameLines(desired, target, id);
     }),
   );
   const quorums = new Quorums(membershipToQuorumSpec(membership));

@@ -3,6 +3,7 @@ import { Level } from '../../state/ensemble.ts';
 import { isBound, type Membership } from '../../state/membership.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { NewAddresses } from './new-addresses.ts';
 import { Occupants } from './occupants.ts';
 import { plan, type ServerView, STOPPED_AFTER_MS, type Step, votersOf } from './plan.ts';
 import { type Prober, Probes } from './probe.ts';
@@ -36,6 +37,7 @@ export class Reconciler {
   private readonly options: ReconcilerOptions;
   private readonly probes: Probes;
   private readonly occupants: Occupants;
+  private readonly newAddresses: NewAddresses;
   private readonly cancelTimer: () => void;
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
   /** When this server proposed to replace each voter. */
@@ -51,6 +53,7 @@ export class Reconciler {
     this.options = options;
     this.probes = new Probes(options.self, clock, options.clusterId);
     this.occupants = new Occupants(this.probes, clock, options.clusterId);
+    this.newAddresses = new NewAddresses(this.probes);
     this.quietSinceMs = clock.monotonicMs();
     this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
   }
@@ -62,9 +65,10 @@ export class Reconciler {
 
   /** This server's files are meant to control the membership, and differ from it. */
   get hasMismatch(): boolean {
-    const { lines, replica } = this.options;
+    const { lines, replica, self } = this.options;
     const { membership } = replica.state;
-    return lines !== null && membership !== null && !sameLines(lines.desired, membership);
+    if (lines === null || membership === null) return false;
+    return !sameLines(lines.desired, membership, self.serverId);
   }
 
   hasReplaced(serverId: number): boolean {
@@ -96,7 +100,17 @@ export class Reconciler {
     const occupants = this.occupants.poll(members().filter((one) => absent.includes(one.serverId)));
     const isReplacing = this.isReplacing(servers);
     const stopped = this.trackAbsence(absent);
-    const step = plan({ membership, servers, occupants, stopped, autoReplace, isReplacing });
+    const { confirmed } = this.newAddresses;
+    const step = plan({
+      membership,
+      servers,
+      occupants,
+      stopped,
+      autoReplace,
+      isReplacing,
+      confirmed,
+    });
+    this.newAddresses.poll(step.kind === 'wait' ? (step.toConfirm ?? []) : []);
     if (replica.state.level >= Level.reconciler) {
       if ('next' in step && replica.proposeMembership(step.next)) this.proposed(step);
       return step;

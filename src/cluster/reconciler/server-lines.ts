@@ -1,6 +1,7 @@
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { Peer } from '../../io/network.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { hasWildcard, printServerLine } from '../../protocol/server-line.ts';
 import {
@@ -11,6 +12,8 @@ import {
   membershipToQuorumSpec,
   UNBOUND,
 } from '../../state/membership.ts';
+import type { Hello } from '../transport/hello.ts';
+import { peerAddresses } from '../voters.ts';
 
 /** The membership that one server's configuration files ask for. */
 export interface ServerLines {
@@ -62,18 +65,24 @@ export function decodeServerLines(bytes: Uint8Array | undefined): ServerLines | 
   }
 }
 
-/** Compares everything that files can say. A wildcard host matches any host. */
-export function sameLines(a: Membership, b: Membership): boolean {
+/**
+ * Compares everything that files can say. A wildcard host matches any host. If `a` is from the files
+ * of `owner`, that line only says where it binds, unless no other server could give its address.
+ */
+export function sameLines(a: Membership, b: Membership, owner?: number): boolean {
+  const bindsOnly = a.members.length > 1 ? owner : undefined;
+  const isSame = (member: Member, other: Member): boolean =>
+    sameLine(member.id === bindsOnly ? atAddressesOf(member, other) : member, other);
   return (
     a.hierarchical === b.hierarchical &&
     a.electionSize === b.electionSize &&
     a.writeSize === b.writeSize &&
     a.members.length === b.members.length &&
-    a.members.every((member, i) => sameLine(member, b.members[i] as Member))
+    a.members.every((member, i) => isSame(member, b.members[i] as Member))
   );
 }
 
-function sameLine(a: Member, b: Member): boolean {
+export function sameLine(a: Member, b: Member): boolean {
   if (a.id !== b.id || a.weight !== b.weight || a.group !== b.group) return false;
   if (!hasWildcard(a) && !hasWildcard(b)) return printServerLine(a) === printServerLine(b);
   return withoutHosts(a) === withoutHosts(b);
@@ -82,6 +91,38 @@ function sameLine(a: Member, b: Member): boolean {
 function withoutHosts(member: Member): string {
   const addresses = member.addresses.map((address) => ({ ...address, host: '' }));
   return printServerLine({ ...member, addresses });
+}
+
+function atAddressesOf(member: Member, { addresses, client }: Member): Member {
+  return { ...member, addresses, client };
+}
+
+/** The lines of `owner`, with its own addresses replaced by those in the first of `others`. */
+export function withPublished(
+  desired: Membership,
+  owner: number,
+  others: readonly Membership[],
+): Membership {
+  const [published] = linesFor(owner, others);
+  if (published === undefined) return desired;
+  const members = desired.members.map((one) =>
+    one.id === owner ? atAddressesOf(one, published) : one,
+  );
+  return { ...desired, members };
+}
+
+/** Where the files of these servers say that server `id` is. Its own files do not count. */
+export function addressesInFiles(id: number, servers: Iterable<Hello>): Peer[] {
+  const files = [...servers]
+    .filter(({ serverId }) => serverId !== id)
+    .flatMap(({ serverLines }) => decodeServerLines(serverLines)?.desired ?? []);
+  return peerAddresses(linesFor(id, files), null).flatMap(({ addresses }) => addresses);
+}
+
+function linesFor(id: number, files: readonly Membership[]): Member[] {
+  return files.flatMap(({ members }) =>
+    members.filter((one) => one.id === id && !hasWildcard(one)),
+  );
 }
 
 /** Replaces wildcard hosts, which peers cannot dial, from the first source that names the host. */

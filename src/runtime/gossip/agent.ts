@@ -16,6 +16,7 @@ import { chainHash } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import {
+  advertised,
   fanoutOf,
   type GossipEndpoint,
   type GossipRole,
@@ -102,7 +103,7 @@ export class GossipAgent {
     const { endpoint, serverId } = this;
     const { isDynamic } = this.options.role;
     return metaOf({
-      endpoint,
+      endpoint: advertised(endpoint, this.options.role),
       replica,
       serverId,
       isDynamic,

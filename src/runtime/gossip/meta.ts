@@ -5,7 +5,7 @@ import { isPassingChange, type Meta } from '../../gossip/member.ts';
 import { TUNING } from '../../gossip/options.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { serverTag } from '../../protocol/server-id.ts';
-import { isWildcardHost } from '../../protocol/server-line.ts';
+import { isWildcardHost, type ServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
@@ -30,6 +30,8 @@ export interface GossipRole {
   readonly hasPeers: boolean;
   /** False while the addresses in the log may be those of another ensemble. */
   readonly trustsLog: boolean;
+  /** The line at which peers reach a member behind a port mapping or NAT. */
+  readonly publishedLine?: ServerLine | null;
   /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
   turn(): Turn;
   canGossip(gossip: GossipConfig): boolean;
@@ -73,6 +75,17 @@ export function memberEndpoint(config: EnsembleConfig, advertised?: string): Gos
     port: electionPort,
     bulkAddress: addressText({ host, port: quorumPort }),
   };
+}
+
+/** The endpoint that peers are given: behind a port mapping, the published one. */
+export function advertised(
+  endpoint: GossipEndpoint,
+  { publishedLine }: GossipRole,
+): GossipEndpoint {
+  const published = publishedLine?.addresses[0];
+  if (published === undefined) return endpoint;
+  const { host, quorumPort, electionPort: port } = published;
+  return { ...endpoint, host, port, bulkAddress: addressText({ host, port: quorumPort }) };
 }
 
 /**

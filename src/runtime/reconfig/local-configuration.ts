@@ -5,6 +5,7 @@ import { type Membership, membershipText } from '../../state/membership.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Io } from '../io.ts';
 import { quorumSockets } from '../roles/quorum-port.ts';
+import { binds, isLocalHost, type PublishedAddress } from './published-address.ts';
 import { applyChange, sameAddresses, withServerLines } from './server-lines.ts';
 
 const RETRY_MS = 5_000;
@@ -17,6 +18,7 @@ export class LocalConfiguration {
   private readonly config: EnsembleConfig;
   private readonly peers: PeerListener;
   private readonly trustsLog: () => boolean;
+  private readonly published: PublishedAddress;
   private readonly configured: NamedServer;
   private servers: readonly NamedServer[];
   private previous: Membership | null = null;
@@ -27,11 +29,18 @@ export class LocalConfiguration {
   private lastErrors = '';
   private isClosed = false;
 
-  constructor(io: Io, config: EnsembleConfig, peers: PeerListener, trustsLog: () => boolean) {
+  constructor(
+    io: Io,
+    config: EnsembleConfig,
+    peers: PeerListener,
+    published: PublishedAddress,
+    trustsLog: () => boolean,
+  ) {
     this.trustsLog = trustsLog;
     this.io = io;
     this.config = config;
     this.peers = peers;
+    this.published = published;
     this.servers = config.servers;
     const own = this.ownIn(config.servers);
     if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
@@ -42,7 +51,12 @@ export class LocalConfiguration {
   follow(membership: Membership | null, clients: ClientListener, onMoved: () => void): void {
     this.pending = this.pending.then(async () => {
       if (this.isClosed) return;
-      if (membership !== null && this.config.mayHaveGrown) await this.adopt(membership);
+      if (membership !== null) {
+        await this.reviewOwnLine(membership);
+        if (this.isClosed) return;
+        if (this.config.mayHaveGrown) await this.adopt(membership);
+        this.previous = membership;
+      }
       const before = this.bound;
       const isBound = await this.listen(clients);
       if (!sameAddresses(before, { ...this.bound, client: before.client })) onMoved();
@@ -62,6 +76,18 @@ export class LocalConfiguration {
     return servers.find(({ id }) => id === this.config.serverId);
   }
 
+  private async reviewOwnLine({ members }: Membership): Promise<void> {
+    const { previous, config } = this;
+    const logged = this.ownIn(members);
+    if (logged === undefined) return;
+    const own = this.ownIn(this.servers) ?? this.configured;
+    const before = this.ownIn(previous?.members ?? []);
+    const wasBound =
+      before !== undefined && [own, this.logged ?? own].some((one) => binds(one, before));
+    const moves = config.mayHaveGrown === true && wasBound;
+    await this.published.review({ own, logged, before, moves }, previous === null);
+  }
+
   private async adopt(membership: Membership): Promise<void> {
     const { previous, servers } = this;
     const { hierarchical, version } = membership;
@@ -72,19 +98,29 @@ export class LocalConfiguration {
         (old) => old.id === member.id && sameAddresses(old, member),
       );
     const members = membership.members.filter((one) => this.trustsLog() || !isInherited(one));
-    this.previous = membership;
     const own = this.ownIn(members);
     // A learner or a removed server needs its own line to start again.
     if (own === undefined || membership.number === 1) return;
-    if (previous === null) this.logged = own;
-    else if (!sameAddresses(own, this.logged ?? own)) this.logged = undefined;
+    if (previous === null) this.logged = await this.bindable(own);
+    else if (!sameAddresses(own, this.ownIn(previous.members) ?? own)) this.logged = undefined;
     const isOutdated =
       previous === null
         ? members.some((member) => !servers.some(({ id }) => id === member.id))
         : membershipText({ ...previous, version }) !== membershipText(membership);
     if (!isOutdated) return;
-    this.servers = applyChange(servers, (previous ?? membership).members, members);
+    const mapped = this.published.line === null ? undefined : own.id;
+    this.servers = applyChange(servers, (previous ?? membership).members, members, mapped);
     await this.save({ servers: this.servers, hierarchical });
+  }
+
+  /** The part of this server's line in the log that is not published by a port mapping or NAT. */
+  private async bindable(logged: NamedServer): Promise<NamedServer | undefined> {
+    if (this.published.line !== null && !binds(this.configured, logged)) return undefined;
+    const host = logged.client?.host;
+    if (host === undefined || host === this.configured.client?.host) return logged;
+    return (await isLocalHost(this.io, host))
+      ? logged
+      : { ...logged, client: this.configured.client };
   }
 
   private async save(ensemble: EnsembleText): Promise<void> {

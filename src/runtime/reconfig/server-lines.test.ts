@@ -14,6 +14,13 @@ it('keeps wildcards and local addresses that a reconfig did not change', () => {
   );
 });
 
+it('keeps the addresses that a server behind a port mapping binds', () => {
+  const after = servers('public:13:14:observer;public:15', 'b:1:2');
+  expect(
+    applyChange(servers('0.0.0.0:1:2;3'), servers('public:11:12;public:13'), after, 1),
+  ).toEqual(servers('0.0.0.0:1:2:observer;3', 'b:1:2'));
+});
+
 it.each([
   ['server.7=x:1:2', '@\n'],
   [

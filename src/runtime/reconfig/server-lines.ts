@@ -12,18 +12,28 @@ const MEMBERSHIP_LINE =
 
 /**
  * The local server lines after the members changed from `before` to `after`. Addresses that the
- * change did not touch stay as they are: they may be wildcards, or newer than the log.
+ * change did not touch stay as they are: they may be wildcards, or newer than the log. So do those
+ * of server `mapped`, whose line in the log is published by a port mapping.
  */
 export function applyChange(
   local: readonly NamedServer[],
   before: readonly NamedServer[],
   after: readonly NamedServer[],
+  mapped?: number,
 ): NamedServer[] {
   return after.map((member) => {
     const [line, old] = [local, before].map((list) => list.find(({ id }) => id === member.id));
     if (line === undefined) return member;
     const isUntouched = old === undefined ? samePorts(line, member) : sameAddresses(old, member);
     if (isUntouched) return { ...member, addresses: line.addresses, client: line.client };
+    if (member.id === mapped) {
+      const wasBound = old !== undefined && sameAddresses(old, { ...old, client: line.client });
+      return {
+        ...member,
+        addresses: line.addresses,
+        client: wasBound ? member.client : line.client,
+      };
+    }
     const wildcard = line.addresses.find(({ host }) => isWildcardHost(host));
     if (wildcard === undefined || member.addresses.length > 1) return member;
     return {

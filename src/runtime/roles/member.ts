@@ -4,9 +4,7 @@ import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import {
   EnsembleBootstrap,
-  type KnownMember,
   type BootstrapResult as Negotiation,
-  serveBootstrap,
 } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import {
   conversionCommandOf,
@@ -15,8 +13,9 @@ import {
   membershipIn,
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
+import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.ts';
 import type { Seed } from '../../cluster/bootstrap/seeds.ts';
-import { resolveWildcards } from '../../cluster/bootstrap/wildcards.ts';
+import { publishedServers } from '../../cluster/bootstrap/texts.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
 import { NonMembers } from '../../cluster/transport/non-members.ts';
@@ -32,7 +31,7 @@ import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
-import { hasWildcard } from '../../protocol/server-line.ts';
+import { hasWildcard, type ServerLine } from '../../protocol/server-line.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
@@ -40,6 +39,7 @@ import { chainHash } from '../../storage/record.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { LocalConfiguration } from '../reconfig/local-configuration.ts';
+import { PublishedAddress } from '../reconfig/published-address.ts';
 import { isIncomplete } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
@@ -67,13 +67,21 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
   private readonly text: string;
+  private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
   private peerMemory: PeerMemory | null = null;
 
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
     super(io, config, identity, dataDir);
     this.startSecurity(false);
-    this.local = new LocalConfiguration(io, config, this.listener, () => this.trustsLog);
+    this.published = new PublishedAddress(io, this, dataDir);
+    this.local = new LocalConfiguration(
+      io,
+      config,
+      this.listener,
+      this.published,
+      () => this.trustsLog,
+    );
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -89,6 +97,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   get memory(): PeerMemory {
     assert(this.peerMemory !== null, 'the notes about peers are not loaded yet');
     return this.peerMemory;
+  }
+
+  /** A copy must not advertise the address of its source. */
+  get publishedLine(): ServerLine | null {
+    return this.trustsLog ? this.published.line : null;
   }
 
   private get reconciles(): boolean {
@@ -124,6 +137,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       result = await this.bootstrapFromPeers(storage, recovered);
       await fetchFirstSnapshot(this, io, storage, result);
     }
+    const isNew = this.bootstrapper !== null || result.state.membership === null;
+    this.published.load(found.publishedLine, isNew);
     logVoterMismatch(io.logger, config, result);
     return result;
   }
@@ -179,7 +194,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     clusterId: Uint8Array,
     { texts, identities }: Negotiation & { kind: 'create' },
   ): Uint8Array {
-    const servers = resolveWildcards(this.servers, texts);
+    const servers = publishedServers(this.servers, this.serverId, texts);
     return genesisBody({ ...this.config, servers }, clusterId, identities);
   }
 
@@ -254,6 +269,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   async close(): Promise<void> {
     this.bootstrapper?.stop();
     this.cancelHandoffTimer();
+    this.published.stop();
     await this.local.close();
     await this.listener.close();
     await this.peerMemory?.flush();

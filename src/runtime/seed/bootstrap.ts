@@ -1,6 +1,6 @@
 import { Writer } from '../../base/writer.ts';
-import type { Ensemble } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
+import type { Ensemble } from '../../cluster/bootstrap/note.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { replayAll, withStorage } from '../../datadir/offline.ts';

@@ -7,6 +7,7 @@ import { type Disk, isDiskError } from '../../io/disk.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
 import { readJoined } from '../../storage/joined.ts';
+import { readPublishedLine } from '../../storage/published-line.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import { unfinishedCommand } from '../../storage/unfinished.ts';
 import { type Fence, findZooKeeperFile, readFence } from '../../storage/zookeeper-fence.ts';
@@ -29,6 +30,7 @@ export interface Found {
   readonly hasRunAsMember: boolean;
   readonly inheritedLines: string | null;
   readonly peerNotes: Uint8Array | null;
+  readonly publishedLine: string;
   /** Where ZooKeeper's log ended when it was taken over. */
   readonly zooKeeperEnd: FencedEnd | null;
   readonly zooKeeper: ZooKeeperFiles;
@@ -52,6 +54,7 @@ export const NOTHING_FOUND: Found = {
   hasRunAsMember: false,
   inheritedLines: null,
   peerNotes: null,
+  publishedLine: '',
   zooKeeperEnd: null,
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
 };
@@ -73,6 +76,7 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     hasRunAsMember: await hasRunAsMember(disk, dataDir),
     inheritedLines: await readInheritedLines(disk, dataDir),
     peerNotes: await readPeerNotes(disk, dataDir),
+    publishedLine: await readPublishedLine(disk, dataDir),
   };
   // A directory that never had to do with ZooKeeper starts even if `version-2` is unreadable.
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {

@@ -83,7 +83,9 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     name: 'server lines are applied before the voters agree on them',
     layer,
     breaks: 'one edited file changes no membership',
-    edits: [edit(PLAN, 'lines === null || !sameLines(lines.desired, target)', 'lines === null')],
+    edits: [
+      edit(PLAN, 'lines === null || !sameLines(lines.desired, target, id)', 'lines === null'),
+    ],
     focus: deployment('editFiles'),
   },
   {

@@ -1,0 +1,115 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
+import {
+  type Configuration,
+  decodeConfiguration,
+  encodeConfiguration,
+} from '../../paxos/configuration.ts';
+import { FrameType } from '../transport/frames.ts';
+import { type Hello, ID_BYTES, Purpose, takeId } from '../transport/hello.ts';
+import { NOT_READY, type PeerListener } from '../transport/listener.ts';
+import { decodeSeed, encodeSeed, type Seed } from './seeds.ts';
+
+/** The replica that has a server id in an existing ensemble. */
+export interface KnownMember {
+  readonly serverId: number;
+  readonly identity: Uint8Array;
+  readonly isVoter: boolean;
+}
+
+/** A server's reply to a peer that bootstraps. */
+export interface BootstrapNote {
+  readonly identity: Uint8Array;
+  /** Its server lines, groups, weights and quorum sizes. */
+  readonly text: string;
+  /** Null while there is no ensemble. */
+  readonly ensemble: Ensemble | null;
+  readonly seed?: Seed | undefined;
+}
+
+export interface Ensemble {
+  readonly clusterId: Uint8Array;
+  readonly members: readonly KnownMember[];
+  /** The body of slot 1; null once it has been trimmed. */
+  readonly genesis: Uint8Array | null;
+  readonly founder: number;
+  /**
+   * The voters, as far as the sender knows. A joining server starts with these: by its own files
+   * it would be a voter, and several new servers could elect a leader among themselves.
+   */
+  readonly configuration: Configuration;
+  /** Right after a take-over: what a preloaded server needs in place of the first snapshot. */
+  readonly handoff?: Uint8Array | null;
+}
+
+/** Answers each request with the current `note`. If that is null, the peer must ask again. */
+export function serveBootstrap(
+  listener: PeerListener,
+  note: () => BootstrapNote | null,
+  onNonMember: (hello: Hello) => void = () => {},
+): void {
+  listener.serve(Purpose.bootstrap, (hello, frames) => {
+    onNonMember(hello);
+    const reply = note();
+    if (reply === null) return NOT_READY;
+    encodeNote(frames.begin(FrameType.bootstrap), reply);
+    frames.end();
+    return null;
+  });
+}
+
+/**
+ * ```
+ * note := identity:16 text:ustring isThere:bool
+ *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
+ *          configuration [handoff:buffer]] [seed, only without an ensemble]
+ * ```
+ */
+function encodeNote(writer: Writer, note: BootstrapNote): void {
+  writer.raw(note.identity);
+  writer.ustring(note.text);
+  writer.bool(note.ensemble !== null);
+  if (note.ensemble === null) {
+    if (note.seed !== undefined) encodeSeed(writer, note.seed);
+    return;
+  }
+  const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
+  writer.raw(clusterId);
+  writer.i32(founder);
+  writer.i32(members.length);
+  for (const { serverId, identity, isVoter } of members) {
+    writer.i32(serverId);
+    writer.raw(identity);
+    writer.bool(isVoter);
+  }
+  writer.buffer(genesis);
+  encodeConfiguration(writer, configuration);
+  if (handoff != null) writer.buffer(handoff);
+}
+
+export function decodeNote(reader: Reader): BootstrapNote {
+  const identity = takeId(reader);
+  const text = reader.ustring() ?? '';
+  if (!reader.bool()) {
+    const seed = reader.remaining > 0 ? decodeSeed(reader) : undefined;
+    return { identity, text, ensemble: null, seed };
+  }
+  const clusterId = takeId(reader);
+  const founder = reader.i32();
+  const count = reader.i32();
+  if (count < 0 || count * (ID_BYTES + 5) > reader.remaining) {
+    throw new DecodeError(`${count} members`);
+  }
+  const members: KnownMember[] = [];
+  for (let i = 0; i < count; i++) {
+    members.push({ serverId: reader.i32(), identity: takeId(reader), isVoter: reader.bool() });
+  }
+  const genesis = reader.buffer();
+  const configuration = decodeConfiguration(reader);
+  const handoff = reader.remaining > 0 ? reader.buffer() : null;
+  return {
+    identity,
+    text,
+    ensemble: { clusterId, founder, members, genesis, configuration, handoff },
+  };
+}

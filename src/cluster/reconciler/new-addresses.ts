@@ -1,0 +1,49 @@
+import type { Member } from '../../state/membership.ts';
+import { sameId } from '../transport/hello.ts';
+import { peerAddresses } from '../voters.ts';
+import type { Probes } from './probe.ts';
+import { sameLine } from './server-lines.ts';
+
+interface Check {
+  /** With the identity of the connected server. */
+  readonly member: Member;
+  isProbing: boolean;
+  answers: boolean;
+}
+
+/** Checks that servers answer at addresses that only the other servers' files have for them. */
+export class NewAddresses {
+  private readonly probes: Pick<Probes, 'ask'>;
+  private checks: Check[] = [];
+
+  constructor(probes: Pick<Probes, 'ask'>) {
+    this.probes = probes;
+  }
+
+  /** The lines at which their server answered the last probe. */
+  get confirmed(): Member[] {
+    return this.checks.filter(({ answers }) => answers).map(({ member }) => member);
+  }
+
+  /** Probes these lines, and forgets all others. */
+  poll(members: readonly Member[]): void {
+    this.checks = members.map(
+      (member) =>
+        this.checks.find((check) => sameLine(check.member, member)) ?? {
+          member,
+          isProbing: false,
+          answers: false,
+        },
+    );
+    for (const check of this.checks) if (!check.isProbing) void this.probe(check);
+  }
+
+  private async probe(check: Check): Promise<void> {
+    const { member } = check;
+    check.isProbing = true;
+    const addresses = peerAddresses([member], null).flatMap((peer) => peer.addresses);
+    const replies = await this.probes.ask(member.id, addresses);
+    check.answers = replies.some(({ identity }) => sameId(identity, member.identity));
+    check.isProbing = false;
+  }
+}
