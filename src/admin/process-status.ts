@@ -10,6 +10,7 @@ import type { Snapshotter } from '../replica/snapshotter.ts';
 import type { Connection } from '../server/connection.ts';
 import type { ServerContext } from '../server/context.ts';
 import type { Storage } from '../storage/storage.ts';
+import type { Diagnosis } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import {
@@ -71,6 +72,7 @@ export interface InstanceSource {
   readonly isConnected: (serverId: number) => boolean;
   /** The bound port; the configured one may be 0. */
   readonly clientPort: () => number;
+  readonly diagnosis?: () => Diagnosis | null;
 }
 
 /** The client port of a replica instance, for callers inside the process. */
@@ -164,6 +166,10 @@ export class ProcessStatus implements ServerStatus {
 
   serving(): boolean {
     return this.phase === 'running' && this.instance?.availability.isServing === true;
+  }
+
+  diagnosis(): Diagnosis | null {
+    return this.instance?.diagnosis?.() ?? null;
   }
 
   dataDirBytes(): number {

@@ -1,5 +1,6 @@
 import type { Summary } from '../base/summary.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
+import type { Diagnosis } from './diagnosis.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
@@ -183,6 +184,8 @@ export interface ServerStatus {
   mode(): ServerMode;
   /** False while there is no leader, or for a leader that may not serve. */
   serving(): boolean;
+  /** Why there is no leader, once that has lasted. */
+  diagnosis?(): Diagnosis | null;
   /** Sizes of the files in the data directory and the log directory. */
   dataDirBytes(): number;
   logDirBytes(): number;

@@ -1,3 +1,4 @@
+import type { Diagnosis } from '../diagnosis.ts';
 import type { FollowerStatus, ServerPhase, ServerStatus, Volume } from '../status.ts';
 
 /** The answer to `hlth`. Other versions of `quoll status` read it, so only add fields. */
@@ -10,6 +11,7 @@ export interface Health {
   readonly usedBytes: number;
   readonly volume: Volume | null;
   readonly refusesWrites: boolean;
+  readonly diagnosis?: Diagnosis | undefined;
   readonly ensemble: {
     readonly membership: string;
     /** 0 means a majority. */
@@ -33,6 +35,7 @@ export function healthText(status: ServerStatus): string {
     usedBytes: status.dataDirBytes() + logBytes,
     volume: status.volume?.() ?? null,
     refusesWrites: status.storage.refusesWrites(),
+    diagnosis: status.diagnosis?.() ?? undefined,
     ensemble: ensemble && {
       membership: ensemble.membershipText(),
       electionSize,

@@ -37,6 +37,8 @@ export interface Ensemble {
   leaderId: number | null;
   uptimeMs: number;
   acceptsWrites: boolean;
+  /** Why there has been no leader for ten seconds, and what to do. */
+  diagnosis: string | null;
   /** Voters needed both to elect a leader and to write. */
   quorum: number;
   members: Member[];

@@ -91,12 +91,10 @@ export function assess({ members, quorum }: Survey): Assessment {
   findings.push(...ensembleFindings({ members, quorum }));
   if (quorum !== null && !isQuorum(up)) {
     const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
-    findings.unshift(
-      finding(
-        'no-quorum',
-        `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`,
-      ),
-    );
+    const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
+    const general = finding('no-quorum', message);
+    const advice = members.find(({ health }) => health?.diagnosis)?.health?.diagnosis?.advice;
+    findings.unshift({ ...general, advice: advice ?? general.advice });
   } else if (up.length === 0) {
     findings.unshift(finding('no-service', 'no server is serving requests'));
   } else if (!isQuorum(writable)) {
@@ -129,7 +127,14 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
     else yield finding('unreachable', `${name} is unreachable: ${error}`);
     return;
   }
-  if (!isServing(member)) {
+  if (!isServing(member) && health?.diagnosis !== undefined) {
+    const { message, servers, advice } = health.diagnosis;
+    const reason = `${message} (servers ${servers.join(', ')})`;
+    yield {
+      ...finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`),
+      advice,
+    };
+  } else if (!isServing(member)) {
     const reason = health && health.phase !== 'running' ? health.phase : 'no leader';
     yield finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`);
   } else if (!isUp(member, link)) {

@@ -47,7 +47,7 @@ export function reportText(report: Report, colours: boolean): string {
   ]);
   const findings = report.findings.map(
     ({ severity, message, advice }) =>
-      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${advice}\n`,
+      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${printable(advice)}\n`,
   );
   const status = paint(colours, COLOURS[report.status], report.status);
   return `${columns([head, ...rows])}\n${status}: ${summary(report)}\n${findings.join('')}`;

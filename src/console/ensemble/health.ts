@@ -32,7 +32,12 @@ export function healthOf(ensemble: Ensemble): Health {
   const alive = voters.filter(({ health }) => health === 'alive').length;
   const count = `${alive} of ${plural(voters.length, 'voter')} alive.`;
   if (!isStandalone && voters.length > 0 && leaderId === null) {
-    return { tone: 'bad', title: 'No leader', detail: `${count} A quorum needs ${quorum}.` };
+    const cause = ensemble.diagnosis ? ` Cause: ${ensemble.diagnosis}` : '';
+    return {
+      tone: 'bad',
+      title: 'No leader',
+      detail: `${count} A quorum needs ${quorum}.${cause}`,
+    };
   }
   if (!serving) return { tone: 'bad', title: 'Not serving', detail: `Server phase: ${phase}.` };
   if (!acceptsWrites) {

@@ -1,3 +1,4 @@
+import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { distinct } from '../../cluster/admission/directory.ts';
@@ -9,7 +10,11 @@ import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
 import { Observers } from '../../cluster/observers/observers.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { Reconciler } from '../../cluster/reconciler/reconciler.ts';
-import { encodeServerLines, type ServerLines } from '../../cluster/reconciler/server-lines.ts';
+import {
+  addressesInFiles,
+  encodeServerLines,
+  type ServerLines,
+} from '../../cluster/reconciler/server-lines.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
@@ -39,8 +44,6 @@ const QUORUM_CHECK_INTERVAL_MS = 1_000;
 const ANY_PEER = NO_SERVER;
 /** An election takes about one: after so many looks in vain it needs a person. */
 const CHECKS_BEFORE_WARNING = 10;
-const NO_QUORUM =
-  'no quorum of the current voters: edited server lines and empty servers cannot take effect; start the missing voters with their data, or run "quoll rescue" if it is lost';
 
 export interface MemberPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
@@ -60,6 +63,7 @@ export class MemberPeering implements Peering {
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
   private readonly target: ReplicaTarget;
+  private loggedCause = '';
   private replica: Replica | null = null;
   private gossip: GossipAgent | null = null;
   private reconciler: Reconciler | null = null;
@@ -196,23 +200,39 @@ export class MemberPeering implements Peering {
   /** Whoever waits for a leader in vain has to hear whom this server misses, and where it looks. */
   private logUnreachableVoters(replica: Replica): void {
     this.checksWithoutLeader = replica.hasLeader ? 0 : this.checksWithoutLeader + 1;
-    if (this.checksWithoutLeader !== CHECKS_BEFORE_WARNING) return;
+    const { diagnosis } = this;
+    const isNew = diagnosis?.cause !== this.loggedCause;
+    this.loggedCause = diagnosis?.cause ?? '';
+    if (diagnosis === null || !isNew) return;
     const missing = this.others().filter(
       ({ serverId }) =>
         isVoter(replica.paxos.configuration, serverId) && !this.isConnected(serverId),
     );
     const lines = missing.map(({ serverId, addresses }) => [serverId, addresses.map(addressText)]);
     const notReached: unknown = Object.fromEntries(lines);
-    this.options.io.logger.warn(
-      { notReached },
-      'no leader for 10 seconds; check the unreachable voters',
-    );
-    const { role, io } = this.options;
-    const { quorums } = replica.paxos.configuration;
-    const voters = quorums.voters.map(({ id }) => id);
-    const reached = voters.filter((id) => id === role.serverId || this.isConnected(id));
-    if (new Quorums(quorums).isElectionQuorum(new Set(reached))) return;
-    io.logger.error({ voters, reached }, NO_QUORUM);
+    const { logger } = this.options.io;
+    if (missing.length > 0) {
+      logger.warn({ notReached }, 'no leader for 10 seconds; check the unreachable voters');
+    }
+    const { message, ...fields } = diagnosis;
+    logger.error(fields, message);
+  }
+
+  get diagnosis(): Diagnosis | null {
+    const { replica } = this;
+    if (replica?.hasLeader !== false || this.checksWithoutLeader < CHECKS_BEFORE_WARNING)
+      return null;
+    const { serverId, unresolvedHosts } = this.options.role;
+    const idsOf = (test: (member: PeerAddress) => boolean): number[] =>
+      this.others().flatMap((member) => (test(member) ? [member.serverId] : []));
+    return diagnose({
+      serverId,
+      quorums: replica.paxos.configuration.quorums,
+      reached: idsOf((member) => this.isConnected(member.serverId)),
+      unresolved: idsOf(({ addresses }) => addresses.some(({ host }) => unresolvedHosts.has(host))),
+      isCorrupt: replica.paxos.isDamaged,
+      admission: this.admission.status,
+    });
   }
 
   /** Retries, so that a lost message or a lagging successor does not cost an election timeout. */
@@ -350,9 +370,16 @@ export class MemberPeering implements Peering {
     return distinct([
       ...addresses,
       ...this.admission.directory.configured(serverId),
+      ...(this.learners.has(serverId) ? addressesInFiles(serverId, this.countedHellos()) : []),
       ...(seen === null ? [] : [seen]),
       ...(typeof line === 'string' ? [] : quorumAddresses(line)),
     ]).filter((one) => !addresses.includes(one));
+  }
+
+  private countedHellos(): Hello[] {
+    return [...this.connected.values()].filter(({ serverId }) =>
+      this.admission.gate.counts(serverId),
+    );
   }
 
   private refuse(hello: Hello): string | null {

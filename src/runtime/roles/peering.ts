@@ -1,3 +1,4 @@
+import type { Diagnosis } from '../../admin/diagnosis.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -33,6 +34,8 @@ export interface PeeringOptions {
 
 /** The connections of one replica instance to its peers. */
 export interface Peering {
+  /** Why there is no leader, once that has lasted. */
+  readonly diagnosis?: Diagnosis | null;
   readonly peers: PeerPort;
   readonly splitGuard?: { readonly isSplit: boolean };
   /** Absent: not a member. */

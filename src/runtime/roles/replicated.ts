@@ -8,6 +8,7 @@ import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import { type Availability, EnsembleAvailability } from './availability.ts';
 import { abortable, type BootstrapResult, persistBootstrap } from './bootstrap.ts';
+import { notingNameFailures } from './name-failures.ts';
 import { createPeerIo } from './peer-io.ts';
 import type { InstanceParts, ServerRole } from './role.ts';
 
@@ -23,6 +24,8 @@ export abstract class ReplicatedRole {
   readonly listener: PeerListener;
   protected readonly io: Io;
   protected readonly dataDir: string;
+  /** Host names of peers that do not resolve. */
+  readonly unresolvedHosts: Set<string> = new Set();
   private discovery: Promise<BootstrapResult> | null = null;
 
   constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
@@ -31,7 +34,8 @@ export abstract class ReplicatedRole {
     this.identity = identity;
     this.process = io.secrets.randomBytes(16);
     this.dataDir = dataDir;
-    this.peerIo = createPeerIo(io);
+    const peerIo = createPeerIo(io);
+    this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
     this.listener = new PeerListener(this.peerIo, config.serverId);
   }
 

@@ -29,6 +29,7 @@ const ensemble = z.object({
   leaderId: z.int().nullable(),
   uptimeMs: z.number(),
   acceptsWrites: z.boolean(),
+  diagnosis: z.string().nullable(),
   quorum: z.int().describe('Voters needed both to elect a leader and to write.'),
   members: z.array(member),
 });
@@ -63,6 +64,7 @@ export const ENSEMBLE_ROUTES: readonly Route[] = [
 export function ensembleOf(host: HttpHost): Ensemble {
   const { status } = host;
   const serving = status.serving();
+  const diagnosis = status.diagnosis?.() ?? null;
   const gossiped = status.gossip?.members() ?? [];
   const configured = configuredMembers(host, gossiped);
   const isStandalone = configured.length === 0 && host.config.join.addresses.length === 0;
@@ -75,6 +77,7 @@ export function ensembleOf(host: HttpHost): Ensemble {
     leaderId: leaderIdOf(host),
     uptimeMs: status.uptimeMs,
     acceptsWrites: serving && status.mode() !== 'read-only' && !status.storage.refusesWrites(),
+    diagnosis: diagnosis && `${diagnosis.message}. ${diagnosis.advice}`,
     quorum: quorumOf(host),
     members: [...(isStandalone ? [standalone(host)] : configured), ...dynamic.map(dynamicObserver)],
   };

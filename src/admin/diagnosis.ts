@@ -1,0 +1,99 @@
+import type { AdmissionStatus } from '../cluster/admission/status.ts';
+import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
+
+/** What a member knows after it has been without a leader for longer than an election takes. */
+export interface Facts {
+  readonly serverId: number;
+  readonly quorums: QuorumSpec;
+  /** The other servers to which it has a connection. */
+  readonly reached: readonly number[];
+  /** The servers whose host names do not resolve. */
+  readonly unresolved: readonly number[];
+  /** Its own log may lack acknowledged entries, so it does not vote. */
+  readonly isCorrupt: boolean;
+  readonly admission?: Partial<AdmissionStatus>;
+}
+
+export type Cause =
+  | 'conflicting-history'
+  | 'unlisted-address'
+  | 'awaiting-listed-voters'
+  | 'rolled-back'
+  | 'unresolved-names'
+  | 'no-quorum'
+  | 'corrupt-log'
+  | 'no-election';
+
+/** Why a server has no leader, and what to do. It names no file, because `hlth` reports it. */
+export interface Diagnosis {
+  readonly cause: Cause;
+  readonly message: string;
+  readonly advice: string;
+  /** The servers to look at. */
+  readonly servers: readonly number[];
+}
+
+const RESCUE = 'stop all servers and run "quoll rescue DIR --into NEW_DIR"';
+const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
+  'conflicting-history': {
+    message: 'no leader: voters have conflicting histories',
+    advice: 'Start all voters, and stop any that runs on a copied data directory.',
+  },
+  'unlisted-address': {
+    message: 'no leader: voters are not at the addresses that their peers list',
+    advice: 'Correct the server lines on all servers, and restart them.',
+  },
+  'awaiting-listed-voters': {
+    message: 'no leader: waiting for the voters in the server lines',
+    advice: 'Start them and check the network, or correct the server lines.',
+  },
+  'rolled-back': {
+    message: 'no leader to repair this server, whose data directory was rolled back',
+    advice: `Start all voters. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+  },
+  'unresolved-names': {
+    message: 'no leader: the host names of voters do not resolve',
+    advice: 'Correct DNS or the server lines. On Kubernetes, set publishNotReadyAddresses: true.',
+  },
+  'no-quorum': {
+    message: 'no quorum of the current voters',
+    advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. If their data is lost, ${RESCUE} on the newest survivor.`,
+  },
+  'corrupt-log': {
+    message: 'no leader to repair the corrupt log of this server',
+    advice: `Start all voters. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+  },
+  'no-election': {
+    message: 'no leader, although a quorum of the voters is reachable',
+    advice: `Run "quoll status" to see which voters have a corrupt log or a full disk, or cannot connect back. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+  },
+};
+
+/** Finds the most specific cause that explains the facts. Pure. */
+export function diagnose(facts: Facts): Diagnosis {
+  const { serverId, quorums, reached, unresolved, isCorrupt, admission = {} } = facts;
+  const { conflicts = [], unlisted = [], unlistedBy = [], awaited = [] } = admission;
+  const voters = quorums.voters.map(({ id }) => id);
+  const present = voters.filter((id) => id === serverId || reached.includes(id));
+  const missing = voters.filter((id) => !present.includes(id));
+  const rules = new Quorums(quorums);
+  const isQuorum = (ids: readonly number[]): boolean =>
+    rules.isElectionQuorum(new Set(ids)) && rules.isWriteQuorum(new Set(ids));
+  const found = (cause: Diagnosis['cause'], servers: readonly number[]): Diagnosis => ({
+    cause,
+    ...CAUSES[cause],
+    servers,
+  });
+  if (conflicts.length > 0) return found('conflicting-history', conflicts);
+  if (unlisted.length > 0) return found('unlisted-address', unlisted);
+  if (unlistedBy.length > 0) return found('unlisted-address', [serverId]);
+  if (isQuorum(present)) {
+    if (awaited.length > 0) return found('awaiting-listed-voters', awaited);
+    if (admission.isRolledBack === true) return found('rolled-back', [serverId]);
+    return isCorrupt ? found('corrupt-log', [serverId]) : found('no-election', present);
+  }
+  const nameless = missing.filter((id) => unresolved.includes(id));
+  return isQuorum([...present, ...nameless])
+    ? found('unresolved-names', nameless)
+    : found('no-quorum', missing);
+}

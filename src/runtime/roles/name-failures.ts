@@ -1,0 +1,25 @@
+import type { Network } from '../../io/network.ts';
+
+const NAME_ERRORS = /\b(ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;
+/** Peers may announce any number of names. */
+const HOSTS_MAX = 1_024;
+
+/** Keeps in `hosts` the names that did not resolve when they were last dialled. */
+export function notingNameFailures(network: Network, hosts: Set<string>): Network {
+  return {
+    listen: (...args) => network.listen(...args),
+    connect: (peer, open, failed) =>
+      network.connect(
+        peer,
+        (stream) => {
+          hosts.delete(peer.host);
+          return open(stream);
+        },
+        (error) => {
+          if (!NAME_ERRORS.test(error.message)) hosts.delete(peer.host);
+          else if (hosts.size < HOSTS_MAX) hosts.add(peer.host);
+          failed(error);
+        },
+      ),
+  };
+}
