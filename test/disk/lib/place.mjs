@@ -1,6 +1,6 @@
 // A server with a directory of its own, started and ended as a test wants it.
 
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort, projectRoot, startServer, writeConfig } from '../../lib/servers.mjs';
 import { waitFor } from '../../lib/waiting.mjs';
@@ -13,7 +13,8 @@ export class Place {
     const directory = join(projectRoot, '.tmp/disk-test', `${process.pid}-${name}`);
     rmSync(directory, { recursive: true, force: true });
     mkdirSync(directory, { recursive: true });
-    return new Place(directory, await freePort(), binary, settings);
+    // The shim recognizes files by their real paths.
+    return new Place(realpathSync(directory), await freePort(), binary, settings);
   }
 
   constructor(directory, port, binary, settings) {

@@ -1,14 +1,12 @@
 // Bits flip in the middle of a follower's log while it is down. It starts all the same, without a
 // vote, gets back from the others what it has lost, and votes again.
-import { execFile } from 'node:child_process';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+
+import { join } from 'node:path';
 import { contentEnd, filesIn, flipBit } from '../../disk/lib/flip.mjs';
-import { fourLetterWord, projectRoot } from '../../lib/servers.mjs';
+import { runQuoll } from '../../lib/commands.mjs';
+import { fourLetterWord } from '../../lib/servers.mjs';
 import { eventually } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-
-const execute = promisify(execFile);
 
 /** Before it are the headers of the file and of its first record. */
 const firstByte = 1000;
@@ -37,10 +35,9 @@ async function haveOneDigest(ensemble) {
 }
 
 async function checkDirectory(ensemble, id) {
-  const program = resolve(projectRoot, ensemble.binary);
-  const args = [program, 'check', ensemble.member(id).dataDirectory];
-  const ended = (error) => ({ code: error.code, text: `${error.stdout}${error.stderr}` });
-  return execute(process.execPath, args).then(({ stdout }) => ({ code: 0, text: stdout }), ended);
+  const args = ['check', ensemble.member(id).dataDirectory];
+  const { code, stdout, stderr } = await runQuoll(args, { binary: ensemble.binary });
+  return { code, text: stdout + stderr };
 }
 
 async function damage(scenario, victim) {

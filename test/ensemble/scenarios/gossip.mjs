@@ -1,18 +1,15 @@
 // Who is there, as the servers tell each other, sealed with a key: one is killed, stands still, ends
 // in order, has its data wiped by nobody; keys rotate; strangers throw packets at the port. Clients
 // write all the while.
-import { execFile } from 'node:child_process';
+
 import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { quoll } from '../../lib/commands.mjs';
 import { newKey } from '../../lib/ensemble.mjs';
-import { fourLetterWord, projectRoot } from '../../lib/servers.mjs';
+import { fourLetterWord } from '../../lib/servers.mjs';
 import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-
-const execute = promisify(execFile);
 
 /** What a probe period, time-out and suspicion take among three, several times over. */
 const suspectLimitMs = 10_000;
@@ -22,8 +19,8 @@ const backLimitMs = 15_000;
 /** Rows of `quoll members`, as a user asks for them. */
 async function membersOf(ensemble, id) {
   const address = `127.0.0.1:${ensemble.port(id)}`;
-  const words = [join(projectRoot, ensemble.binary), 'members', '--server', address, '--json'];
-  const { stdout } = await execute(process.execPath, words);
+  const words = ['members', '--server', address, '--json'];
+  const stdout = await quoll(words, { binary: ensemble.binary });
   return JSON.parse(stdout);
 }
 

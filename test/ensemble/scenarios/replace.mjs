@@ -1,12 +1,7 @@
 // A member whose disk is wiped must not vote: it refuses to start and says how to replace it;
 // `quoll replace` gives its id to the blank one, which then catches up.
-import { execFile } from 'node:child_process';
-import { resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { projectRoot } from '../../lib/servers.mjs';
+import { quoll } from '../../lib/commands.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
-
-const execute = promisify(execFile);
 
 /** The super user asks any server; whoever is on the machine of one needs no password there. */
 const asSuperUser = (ensemble, id) => [
@@ -18,10 +13,8 @@ const asSuperUser = (ensemble, id) => [
 const onItsMachine = (ensemble, id) => ['--data-dir', ensemble.member(id).dataDirectory];
 
 async function replace(ensemble, id, way) {
-  const program = resolve(projectRoot, ensemble.binary);
-  const args = [program, 'replace', String(id), ...way(ensemble, await ensemble.leader())];
-  const { stdout } = await execute(process.execPath, args, { timeout: 30_000 });
-  return stdout;
+  const args = ['replace', String(id), ...way(ensemble, await ensemble.leader())];
+  return quoll(args, { binary: ensemble.binary, timeout: 30_000 });
 }
 
 async function wipeAndReplace(scenario, victim, kind, way) {
