@@ -19,7 +19,7 @@ interface Syntax {
 }
 
 const json: Syntax = {
-  check(text) {
+  check: (text) => {
     let problem: Problem | null = null;
     const onError = (code: number, at: number): void => {
       const words = printParseErrorCode(code).replace(/\B[A-Z]/g, (c) => ` ${c.toLowerCase()}`);
@@ -41,11 +41,11 @@ const parseYaml = (text: string): ReturnType<typeof parseAllDocuments> =>
   parseAllDocuments(text, { schema: 'failsafe', customTags: ['null'], prettyErrors: false });
 
 const yaml: Syntax = {
-  check(text) {
+  check: (text) => {
     const [error] = parseYaml(text).flatMap(({ errors }) => errors);
     return error === undefined ? null : { at: error.pos[0], message: error.message };
   },
-  format(text) {
+  format: (text) => {
     const options = { lineWidth: 0, flowCollectionPadding: false };
     // A text of comments alone has no document.
     return (
@@ -82,7 +82,7 @@ function xmlLines(text: string, node: XmlNode, indent: string): string[] {
 }
 
 const xml: Syntax = {
-  check(text) {
+  check: (text) => {
     try {
       parseXmlText(text);
       return null;
@@ -107,7 +107,7 @@ const PROPERTY = new RegExp(
 );
 
 const properties: Syntax = {
-  check(text) {
+  check: (text) => {
     for (const { 0: line, 1: comment, index } of text.matchAll(PROPERTY)) {
       if (comment !== undefined) continue;
       const bad = [...line.matchAll(/\\(?:u[\da-fA-F]{4}|.)/gs)].find((one) => one[0] === '\\u');

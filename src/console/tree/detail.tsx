@@ -12,7 +12,7 @@ import { Button, Card, Facts, Loaded, SessionLink } from '../ui/parts.tsx';
 import { AclTable, EditAcl } from './acl.tsx';
 import { loadContent } from './content.ts';
 import { DataCard } from './data-card.tsx';
-import { CreateChild, DeleteNode } from './dialogs.tsx';
+import { CreateChild, DeleteNode, type EditProps } from './dialogs.tsx';
 import { EditData } from './edit-data.tsx';
 import { NameCard } from './name-card.tsx';
 
@@ -87,6 +87,25 @@ function Actions(props: {
   );
 }
 
+function AclCard({
+  open,
+  ...props
+}: EditProps<NodeAcl> & { open: (dialog: VNode) => void }): VNode {
+  const actions = (
+    <>
+      {props.node.stat.numChildren > 0 && (
+        <Button onClick={() => open(<SubtreeAcl {...props} />)}>Edit for subtree</Button>
+      )}
+      <Button onClick={() => open(<EditAcl {...props} />)}>Edit ACL</Button>
+    </>
+  );
+  return (
+    <Card title="ACL" actions={actions}>
+      <AclTable acl={props.node.acl} />
+    </Card>
+  );
+}
+
 export function Detail({
   path,
   revision,
@@ -135,27 +154,7 @@ export function Detail({
           </>
         )}
       </Loaded>
-      {currentAcl !== null && (
-        <Card
-          title="ACL"
-          actions={
-            <>
-              {currentAcl.stat.numChildren > 0 && (
-                <Button
-                  onClick={() => setDialog(<SubtreeAcl node={currentAcl} onClose={onClose} />)}
-                >
-                  Edit for subtree
-                </Button>
-              )}
-              <Button onClick={() => setDialog(<EditAcl node={currentAcl} onClose={onClose} />)}>
-                Edit ACL
-              </Button>
-            </>
-          }
-        >
-          <AclTable acl={currentAcl.acl} />
-        </Card>
-      )}
+      {currentAcl !== null && <AclCard node={currentAcl} open={setDialog} onClose={onClose} />}
       {dialog}
     </div>
   );
