@@ -48,16 +48,13 @@ const yaml: Syntax = {
   format: (text) => {
     const options = { lineWidth: 0, flowCollectionPadding: false };
     // A text of comments alone has no document.
-    return (
-      parseYaml(text)
-        .map((one) => one.toString(options))
-        .join('') || text
-    );
+    const documents = parseYaml(text).map((one) => one.toString(options));
+    return documents.join('') || text;
   },
 };
 
-const parseXmlText = (text: string): XmlNode[] =>
-  parseXml(text, {
+function parseXmlText(text: string): XmlNode[] {
+  return parseXml(text, {
     includeOffsets: true,
     preserveCdata: true,
     preserveComments: true,
@@ -66,6 +63,7 @@ const parseXmlText = (text: string): XmlNode[] =>
     // The parser does not read entity declarations.
     ignoreUndefinedEntities: text.includes('<!DOCTYPE'),
   }).children;
+}
 
 /** Elements that contain text are copied unchanged, because their white space may matter. */
 function xmlLines(text: string, node: XmlNode, indent: string): string[] {
