@@ -15,28 +15,28 @@ import type {
   PreVote,
 } from './messages.ts';
 
-/** Of a reply that nobody has asked for: it confirms nothing but that this replica lives. */
+/** The probe of an unsolicited reply, which shows only that this replica is alive. */
 const NO_PROBE = 0;
 
-/** A leader's log on its way, chunk by chunk; nothing of it counts before it is whole. */
+/** The chunks of a leader's log received so far. None takes effect before the last arrives. */
 interface Staging {
   readonly ballot: Ballot;
   readonly after: Anchor;
   readonly entries: Entry[];
 }
 
-/** The answering side of both phases: promises, accepts, and follows whoever leads. */
+/** The acceptor's side of both phases: promises, accepts, and follows the leader. */
 export class Acceptor {
-  /** Who leads, as far as is known here, and under which ballot. */
+  /** The last known leader; `leaderBallot` is its ballot. */
   leader: number | null = null;
   leaderBallot: Ballot = NO_BALLOT;
   ticksSinceLeader = 0;
-  /** Since a promise was on disk of which nobody has made anything yet. */
+  /** Ticks since a promise became durable, while no leader has resulted from it. */
   ticksSincePromise: number = Number.POSITIVE_INFINITY;
   /** The last slot that was reported to the leader as accepted. */
   private reported: Anchor | null = null;
   private staging: Staging | null = null;
-  /** Up to here the leader itself has accepted its log. */
+  /** The highest slot that the leader has reported as accepted by itself. */
   private leaderVote = 0;
   private readonly core: Core;
 
@@ -44,14 +44,14 @@ export class Acceptor {
     this.core = core;
   }
 
-  /** False, too, once a higher ballot than the leader's has been promised: its time is over. */
+  /** Also false once a ballot above the leader's has been promised. */
   get hasLeader(): boolean {
     return this.leader !== null && compareBallots(this.leaderBallot, this.core.promised) >= 0;
   }
 
   /**
-   * Refuses whoever speaks for an attempt that is over, or does not know of the configuration that
-   * has replaced its own: it could drop what the later one has chosen.
+   * Nacks a message with a ballot below the promise or from a replaced configuration. Its sender
+   * could otherwise drop entries chosen under the later one.
    */
   refuses(from: number, message: Message): boolean {
     const { core } = this;
@@ -68,9 +68,9 @@ export class Acceptor {
   }
 
   /**
-   * True if a promise was given: whatever this replica led or wanted to lead is over. That it is
-   * asked for again says nothing new. Whoever can't hear the answers asks for ever, and would keep
-   * all others from standing where they need longer for a pre-vote than it takes to ask.
+   * True if a new promise was made, which ends this replica's leadership or campaign. A repeated
+   * prepare resets no timer: a candidate that cannot receive replies repeats it forever, and would
+   * block every election whose pre-vote takes longer than the retry interval.
    */
   onPrepare(from: number, message: Prepare): boolean {
     const { core } = this;
@@ -83,7 +83,7 @@ export class Acceptor {
     const isNew = compareBallots(message.ballot, core.promised) > 0;
     if (isNew) {
       core.promise(message.ballot);
-      // Whoever asks for it gets a time-out to make something of it.
+      // Give the candidate one election timeout to win.
       this.ticksSinceLeader = this.ticksSincePromise = 0;
     }
     this.sendPromise(from, message, isAhead);
@@ -91,8 +91,8 @@ export class Acceptor {
   }
 
   /**
-   * Whether the log here has to be taken into account by whoever asks. In a configuration that is
-   * not known here nothing was accepted here.
+   * True if this log is ahead of the candidate's. This replica has accepted nothing in a
+   * configuration that it does not know.
    */
   isAheadOf({ configurationId, accepted, last }: Prepare | PreVote): boolean {
     if (configurationId > this.core.configurationId) return false;
@@ -145,15 +145,15 @@ export class Acceptor {
   onAcceptSync(from: number, message: AcceptSync): void {
     const { core } = this;
     this.noteLeader(from, message.ballot);
-    // A damaged log is whole again only under a ballot that it had never accepted: this leader's
-    // log may have been sent before the entries that were accepted from it, and lost since.
+    // Only a ballot that it has never accepted repairs a damaged log. This sync may predate entries
+    // that were accepted from the same leader and then lost.
     if ((core.inSync || core.damaged) && sameBallot(core.accepted, message.ballot)) {
       this.report(true);
       return;
     }
     if (!this.stage(message)) return;
     if (!message.isLast) {
-      // Over a slow link the rest may take longer than the leader waits for a sign of life.
+      // On a slow link the remaining chunks may outlast the leader's timeout, so answer now.
       this.answer(from, message.ballot, NO_PROBE, false);
       return;
     }
@@ -169,7 +169,7 @@ export class Acceptor {
     const { slots } = core;
     if (message.isFirst) {
       const { ballot, after } = message;
-      // Whether it is the same up to `baseSlot` shows once it is whole.
+      // The part up to `baseSlot` is compared once all chunks have arrived.
       const isKnown = after.slot < slots.baseSlot || slots.agreesWith(after);
       this.staging = isKnown ? { ballot, after, entries: [] } : null;
     }
@@ -189,7 +189,7 @@ export class Acceptor {
     if (!core.inSync || !sameBallot(core.accepted, message.ballot)) return;
     const { slots } = core;
     const { after, entries } = message;
-    // What came before got lost, or the log here was corrected since: the leader will hear of it.
+    // A message was lost or the log has changed. The next heartbeat reply tells the leader.
     if (after.slot > slots.lastSlot || after.slot < slots.baseSlot) return;
     const chained = chainEntries(core.options.chain, after, entries, message.hash);
     if (chained === null) return;
@@ -198,9 +198,9 @@ export class Acceptor {
     if (!slots.agreesWith(overlap)) return;
     core.noteChosen(message.decided);
     for (const segment of segmentsOf(fresh)) {
-      // Behind a stop-sign nothing is accepted before it is known to be chosen: an entry of the
-      // next configuration could be accepted by somebody who still counts by the old one. And if
-      // the leader is none of the next configuration, it has nothing to say behind it.
+      // Accept nothing after a stop-sign until it is known to be chosen, or a replica that still
+      // uses the old quorums could accept an entry of the next configuration. A leader has no
+      // authority after the stop-sign that ends its configuration.
       if (core.openStopSign !== null || !sameBallot(core.accepted, message.ballot)) return;
       core.append(segment);
     }
@@ -253,7 +253,7 @@ export class Acceptor {
     });
   }
 
-  /** The leader has accepted, as this replica may have: between them that can be a quorum. */
+  /** Records the leader's own vote, if the leader and this replica form a write quorum. */
   onVote(from: number, { ballot, configurationId, slot, hash }: Accepted): void {
     const { core } = this;
     if (from !== this.leader || !sameBallot(ballot, this.leaderBallot)) return;
@@ -265,9 +265,9 @@ export class Acceptor {
   }
 
   /**
-   * What the leader and this replica have on disk is chosen where the two are a quorum. A stop-sign
-   * is not counted here: once it is in force this replica answers to the next configuration, and
-   * the leader would wait for the acceptance that decides it there.
+   * Marks as chosen what both the leader and this replica have on disk. Stop-signs are excluded:
+   * once one is in force, this replica replies in the next configuration, and the leader would
+   * never get the acceptance that it needs to decide the stop-sign.
    */
   count(): void {
     const { core } = this;
@@ -289,7 +289,7 @@ export class Acceptor {
     this.core.noteRound(ballot);
     this.leader = from;
     this.leaderBallot = ballot;
-    // Over a slow link each part may come when this replica has just given its leader up.
+    // Keep chunks of the same ballot: on a slow link the leader may time out between any two.
     if (this.staging !== null && !sameBallot(this.staging.ballot, ballot)) this.staging = null;
     this.reported = null;
     this.leaderVote = 0;

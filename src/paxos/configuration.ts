@@ -5,7 +5,7 @@ import type { Writer } from '../base/writer.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { type QuorumSpec, Quorums, type Voter } from './quorum.ts';
 
-/** Who votes, and who only follows. Configurations succeed each other through stop-signs. */
+/** The voters and observers. A stop-sign replaces one configuration with the next. */
 export interface Configuration {
   /** Counts configurations from 1. */
   readonly id: number;
@@ -21,20 +21,20 @@ export function isVoter(configuration: Configuration, id: number): boolean {
   return configuration.quorums.voters.some((voter) => voter.id === id);
 }
 
-/** Whether what `self` has lost can be had from others: observers alone elect nobody. */
+/** Whether `self` can recover lost data from peers. Observers alone cannot elect a leader. */
 export function hasOtherVoters(configuration: Configuration, self: number): boolean {
   return configuration.quorums.voters.some((voter) => voter.id !== self);
 }
 
-/** Voters and observers but for `self`. */
+/** All voters and observers except `self`. */
 export function peersOf(configuration: Configuration, self: number): number[] {
   const { quorums, observers } = configuration;
   return [...quorums.voters.map(({ id }) => id), ...observers].filter((id) => id !== self);
 }
 
 /**
- * Cuts behind each stop-sign of a configuration later than `inForce`: what follows one was accepted
- * in another configuration.
+ * Splits `entries` after each stop-sign of a configuration later than `inForce`, because the
+ * following entries were accepted in another configuration.
  */
 export function segmentsOf(entries: readonly Entry[], inForce = 0): Entry[][] {
   const segments: Entry[][] = [];
@@ -47,7 +47,7 @@ export function segmentsOf(entries: readonly Entry[], inForce = 0): Entry[][] {
   return segments;
 }
 
-/** A wrong configuration must never be proposed: whoever made it has to have checked. */
+/** Asserts that the configuration is valid. Callers must validate one before proposing it. */
 export function quorumsOf(configuration: Configuration): Quorums {
   const quorums = new Quorums(configuration.quorums);
   const problem = quorums.check();
@@ -111,7 +111,7 @@ export function configurationIn(body: Uint8Array): Configuration {
   return configuration;
 }
 
-/** Begins the body of a stop-sign; whatever belongs to it follows. */
+/** Writes the start of a stop-sign's body. The caller appends the rest. */
 export function beginStopSign(writer: Writer, configuration: Configuration): void {
   const at = writer.at;
   writer.i32(0);

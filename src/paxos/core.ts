@@ -24,34 +24,34 @@ export interface PaxosOptions {
   /** A whole number from 0 to `below` - 1; seeds differ between replicas. */
   readonly random: (below: number) => number;
   readonly heartbeatTicks: number;
-  /** A follower that hears nothing for this long, and up to half as long again, wants to lead. */
+  /** A follower starts an election after 1 to 1.5 times this many ticks without a leader. */
   readonly electionTicks: number;
   /** Decided entries stay in memory for others up to this many bytes. */
   readonly retainBytes: number;
   /** Bytes of entries in one message; a larger entry goes alone. */
   readonly chunkBytes: number;
   readonly state: HardState;
-  /** Everything up to here has been applied; `entries` are what the log holds behind it. */
+  /** The last applied entry. `entries` is the log after it. */
   readonly applied: Anchor;
   readonly entries: readonly Entry[];
   /** The log lost entries that may have been acknowledged. */
   readonly damaged: boolean;
   /** The log, applied or not, does not reach the stop-sign of the configuration in force. */
   readonly lacksStopSign: boolean;
-  /** It is no member and talks to none: it only learns, and is `told` who leads. */
+  /** A non-member that sends no messages. It only learns entries; `Paxos.told` sets its leader. */
   readonly isOutside?: boolean;
   /** It starts outside elections; see `Paxos.hold`. */
   readonly isHeld?: boolean;
 }
 
-/** A message that becomes true with a write. */
+/** A message that is held back until a write is durable. */
 interface Reply {
   readonly afterWrite: number;
   readonly to: number;
   readonly message: Message;
 }
 
-/** A stop-sign that has come into force, and the write that makes the disk know it. */
+/** A stop-sign that has come into force, and the write that persists its configuration. */
 interface Switch {
   readonly slot: number;
   readonly write: number;
@@ -64,9 +64,9 @@ interface PendingAppend {
 }
 
 /**
- * What the roles of one replica share: the acceptor's state as it will be once all writes handed
- * out are durable, and which of them are. Whatever is said of the state waits for the write that
- * makes it true, so memory may be ahead of the disk and no message ever is.
+ * The state that the roles of one replica share: the acceptor's state including all issued writes,
+ * and which of those writes are durable. A message that reports state waits for the write that
+ * persists it, so memory may be ahead of the disk, but a message never is.
  */
 export class Core {
   readonly options: PaxosOptions;
@@ -74,18 +74,19 @@ export class Core {
   readonly slots: Slots;
   promised: Ballot;
   /**
-   * The ballot under which the log was accepted in the configuration in force. None right after a
-   * stop-sign: the log up to it is chosen, and nothing behind it was accepted.
-   * With A, B, C (1) replaced by A, B, D (2), entry 31 chosen in 2 by A and D under ballot 1, and
-   * B elected in 1 under ballot 2 before it knew of the stop-sign in slot 30, B's ballot would
-   * otherwise beat D's, and 31 be lost.
+   * The ballot under which the log was accepted in the configuration in force. A stop-sign resets
+   * it: the log up to the stop-sign is chosen, and nothing after it has been accepted.
+   *
+   * Example: A, B, C (1) is replaced by A, B, D (2) in slot 30. A and D choose entry 31 in 2 under
+   * ballot 1. B, unaware of the stop-sign, is elected in 1 under ballot 2. Without the reset, B's
+   * ballot would beat D's and entry 31 would be lost.
    */
   accepted: Ballot;
-  /** False once something else than the accepted ballot's leader changed the log. */
+  /** False once anything but the accepted ballot's leader has changed the log. */
   inSync = true;
   /**
-   * The log lost entries that may have been accepted in the configuration in force: what it says
-   * about its log is void. What was lost of an earlier configuration is chosen and was learnt.
+   * The log lost entries that may have been accepted in the configuration in force, so elections
+   * must ignore it. Entries of earlier configurations do not matter: they are chosen and learned.
    */
   damaged: boolean;
   /** The log lost entries, and with them perhaps the stop-sign of the configuration in force. */
@@ -100,16 +101,16 @@ export class Core {
   configuration: Configuration;
   quorums: Quorums;
   /**
-   * There is no other member. Every request looks here, so it is worked out once. Nobody is alone
-   * whose acceptance is a quorum by itself: where one of three may choose an entry, each of them
-   * may, and the two that do not lead have sessions and reads of which the leader has to hear.
+   * True if there is no other member. Cached, because every request reads it. Being a write quorum
+   * by itself is not enough: with a write quorum of one in three, the two followers still have
+   * sessions and reads that the leader must track.
    */
   isAlone: boolean;
-  /** Another replica bears this one's id in the configuration in force. */
+  /** Another replica has this one's id in the configuration in force. */
   isReplaced = false;
-  /** The highest round anyone was heard to use. */
+  /** The highest round seen in any ballot. */
   roundSeen: number;
-  /** Handed out as decided. */
+  /** The last slot that was output as decided. */
   delivered: number;
   /** Up to here the log is on disk. */
   durable: number;
@@ -117,13 +118,13 @@ export class Core {
   /** Called when a configuration has come into force. */
   onConfiguration: () => void = () => {};
   private chosen: number;
-  /** The disk says that entries were lost. */
+  /** Storage has recorded a loss of entries. */
   private isLossOnDisk: boolean;
   private writesHandedOut = 0;
   private writesDurable = 0;
-  /** The write that says what is promised. */
+  /** The write that persists the promise. */
   private promisedWrite = 0;
-  /** The write that entered the accepted ballot. */
+  /** The write that persists the accepted ballot. */
   private acceptedWrite = 0;
   /** The latest write that includes the hard state. */
   private stateWrite = 0;
@@ -131,7 +132,7 @@ export class Core {
   private readonly replies: Reply[] = [];
   /** Slots of stop-signs that are not in force. */
   private stopSigns: number[] = [];
-  /** Those in force that the disk does not know yet. */
+  /** Stop-signs in force whose configuration is not durable yet. */
   private switches: Switch[] = [];
 
   constructor(options: PaxosOptions) {
@@ -152,7 +153,7 @@ export class Core {
     this.delivered = this.chosen = options.applied.slot;
     this.durable = this.slots.lastSlot;
     for (const entry of options.entries) this.noteStopSign(entry);
-    // What is in force was chosen, whatever else the restart does not remember.
+    // A stop-sign in force was chosen, even if the restart lost the decided slot.
     this.settleStopSigns();
     this.deliver();
   }
@@ -215,7 +216,7 @@ export class Core {
     return this.writesDurable >= this.promisedWrite;
   }
 
-  /** The disk owes an answer. */
+  /** True while a write is in flight. */
   get isWriting(): boolean {
     return this.writesDurable < this.writesHandedOut;
   }
@@ -224,7 +225,7 @@ export class Core {
     this.output.sends.push({ to, message });
   }
 
-  /** Sends once everything handed out so far is durable. */
+  /** Sends once all writes issued so far are durable. */
   sendAfterWrites(to: number, message: Message): void {
     if (!this.isWriting) this.send(to, message);
     else this.replies.push({ afterWrite: this.writesHandedOut, to, message });
@@ -234,7 +235,7 @@ export class Core {
     this.roundSeen = Math.max(this.roundSeen, ballot.round);
   }
 
-  /** A promise, durable before anything is said of it. */
+  /** Promises `ballot`. No message reports the promise before it is durable. */
   promise(ballot: Ballot): void {
     assert(compareBallots(ballot, this.promised) > 0, 'a promise that goes back');
     this.promised = ballot;
@@ -246,7 +247,7 @@ export class Core {
     return this.write({ kind: 'state', state: this.hardState() });
   }
 
-  /** `chosen` travels into the records, so that a restart knows what was known. */
+  /** `chosen` is stored in the log records, so that a restart recovers the decided slot. */
   append(entries: readonly Entry[], chosen: number = this.chosen): void {
     if (entries.length === 0) return;
     this.push(entries);
@@ -256,9 +257,9 @@ export class Core {
   }
 
   /**
-   * Enters `ballot` with a log whose tail from `fromSlot` on is `entries`. One write, whole or not
-   * at all: with slots 1 to 10 chosen under ballot 1 on A and B, a B that had taken slot 5 of
-   * ballot 2 and dropped 6 to 10 when the leader of 2 died would have lost them.
+   * Accepts `ballot` and replaces the log from `fromSlot` on with `entries`, in one atomic write.
+   * Otherwise, with slots 1 to 10 chosen under ballot 1 on A and B, B could take slot 5 of ballot 2
+   * and drop 6 to 10, which are lost if the leader of ballot 2 then dies.
    */
   adopt(ballot: Ballot, fromSlot: number, entries: readonly Entry[], chosen: number): void {
     assert(compareBallots(ballot, this.promised) >= 0, 'a ballot below the promise was adopted');
@@ -273,15 +274,15 @@ export class Core {
   }
 
   /**
-   * Enters `ballot` with its leader's log: what is the same stays, the rest is replaced at once;
-   * behind a stop-sign that it brings into force by a write of its own, because there another
-   * history of acceptances begins. False if it contradicts what is chosen or goes on behind a
-   * stop-sign that may not be: then it comes from a leader that is none any more.
+   * Accepts `ballot` with its leader's log: keeps the common prefix and replaces the rest
+   * atomically. The part after a newly chosen stop-sign gets its own write, because acceptances
+   * restart in each configuration. Returns false if the log contradicts chosen entries or continues
+   * after a stop-sign that may not be chosen; its sender is then a stale leader.
    *
-   * A stop-sign that is in force already is no such border. Whoever has lost its log, or is new,
-   * knows the configuration and lacks the log before it. The part up to the stop-sign, written
-   * under this ballot, would beat the longer log of another one after a crash, and take with it
-   * what was chosen behind the stop-sign.
+   * The write is not split at a stop-sign that is already in force. A new replica, or one that lost
+   * its log, knows the configuration but lacks the log before it. After a crash, the part up to the
+   * stop-sign, written under this ballot, would beat another replica's longer log, and the entries
+   * chosen after the stop-sign would be lost.
    */
   enter(
     { ballot, configurationId }: { readonly ballot: Ballot; readonly configurationId: number },
@@ -295,7 +296,7 @@ export class Core {
     this.noteChosen(Math.min(same, chosen));
     const segments = segmentsOf(rest, this.configurationId);
     for (let i = 0; i === 0 || i < segments.length || !sameBallot(this.accepted, ballot); i++) {
-      // Whoever was elected in one configuration does not lead in the next.
+      // A leader elected in one configuration does not lead in the next.
       if (configurationId < this.configurationId) break;
       const segment = segments[i] ?? [];
       this.adopt(ballot, segment[0]?.slot ?? same + rest.length + 1, segment, chosen);
@@ -313,8 +314,8 @@ export class Core {
   }
 
   /**
-   * Takes entries behind `after` that are chosen, under whatever ballot was accepted before. What
-   * they contradict was not chosen and can't be, and with it nothing that was chained behind it.
+   * Stores chosen entries that follow `after`, without changing the accepted ballot. A conflicting
+   * local entry can never be chosen, so it is dropped with all entries after it.
    */
   takeChosen(after: Anchor, entries: readonly Entry[]): void {
     const same = this.sameUpTo(after, entries);
@@ -340,14 +341,14 @@ export class Core {
   private sameUpTo(after: Anchor, entries: readonly Entry[]): number {
     let same = after.slot;
     for (const entry of entries) {
-      // What has left memory can't be compared, but for the last of it, whose hash covers the rest.
+      // Of the released entries only the last can be compared, but its hash covers the rest.
       if (entry.slot >= this.slots.baseSlot && !this.slots.agreesWith(entry)) break;
       same = entry.slot;
     }
     return same;
   }
 
-  /** Begins anew behind a snapshot that is durable already. Nothing else may be under way. */
+  /** Restarts the log after a durable snapshot. No write may be in flight. */
   restart(anchor: Anchor, configuration: Configuration): void {
     assert(this.writesDurable === this.writesHandedOut, 'a snapshot came between two writes');
     assert(anchor.slot > this.delivered, 'a snapshot that leads back');
@@ -367,7 +368,7 @@ export class Core {
     this.saveState();
   }
 
-  /** Up to `slot` the log that the accepted ballot's leader has is chosen. */
+  /** Records that the log of the accepted ballot's leader is chosen up to `slot`. */
   noteChosen(slot: number): void {
     if (slot <= this.chosen) return;
     this.chosen = slot;
@@ -395,8 +396,8 @@ export class Core {
   }
 
   /**
-   * Lets go of decided entries below `neededFrom`, and of the oldest that memory has no room for:
-   * half of it at once, so that entries are moved once, not each time that one comes.
+   * Releases delivered entries below `neededFrom`, and the oldest ones if over the memory limit. It
+   * then releases down to half the limit, so that the rest is not moved for every new entry.
    */
   retain(neededFrom: number): void {
     const { slots, delivered } = this;
@@ -434,9 +435,9 @@ export class Core {
   }
 
   /**
-   * What a record says to be decided: not yet a stop-sign that the same record brings. A restart
-   * would apply it, and find itself in the configuration before it, if the state that it leads to
-   * had not been written.
+   * The decided slot to store in a record. It excludes a stop-sign that is not in force yet: after
+   * a crash before the hard state is written, a restart would apply the stop-sign while still in
+   * the previous configuration.
    */
   private hint(chosen: number): number {
     const [stopSign] = this.stopSigns;
@@ -450,7 +451,7 @@ export class Core {
     }
   }
 
-  /** What is known to be durable goes back with the log. */
+  /** Truncates the log, and lowers the durable slot with it. */
   private truncate(fromSlot: number): void {
     this.slots.truncate(fromSlot);
     this.durable = Math.min(this.durable, fromSlot - 1);
@@ -469,8 +470,8 @@ export class Core {
   }
 
   /**
-   * What is chosen is applied only once it is durable here, a stop-sign once the state that it
-   * leads to is, so that no snapshot is ahead of what the disk says otherwise.
+   * Outputs chosen entries once they are durable here. A stop-sign also waits for the resulting
+   * hard state, so that no snapshot is ahead of the rest of the disk.
    */
   private deliver(): void {
     const barrier = this.switches[0]?.slot ?? Number.POSITIVE_INFINITY;
@@ -496,7 +497,7 @@ export class Core {
     }
   }
 
-  /** The next configuration decides from here on; nobody leads in it and nothing is accepted. */
+  /** Switches to the next configuration, which has no leader and no accepted ballot yet. */
   private takeForce(stopSign: Entry, next: Configuration): void {
     this.accepted = NO_BALLOT;
     this.damaged = false;

@@ -5,7 +5,7 @@ import type { Core } from './core.ts';
 import { chainEntries, type Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
 
-/** What one replica has promised, as far as its chunks have come. */
+/** One replica's promise, with the chunks received so far. */
 export interface Promised {
   readonly accepted: Ballot;
   readonly last: number;
@@ -13,20 +13,20 @@ export interface Promised {
   readonly entries: Entry[];
   readonly isRolledBack: boolean;
   isWhole: boolean;
-  /** A chunk came since it was last asked for. */
+  /** A chunk has arrived since the last retry of the prepare. */
   isMoving: boolean;
 }
 
-/** Who became leader by which promises. */
+/** The winning ballot and the promises that elected it. */
 export interface Victory {
   readonly ballot: Ballot;
   readonly promises: ReadonlyMap<number, Promised>;
 }
 
 /**
- * Phase 1, which is the election. A pre-vote goes ahead: it changes nothing anywhere, so a replica
- * that can't win, because others hear a leader or a minority hears it, never raises the ballot of
- * those that work.
+ * Phase 1, the leader election. It starts with a pre-vote, which changes no state. A replica that
+ * cannot win, because its peers have a leader or it reaches only a minority, therefore never raises
+ * the ballot of a working ensemble.
  */
 export class Election {
   phase: 'idle' | 'preVoting' | 'preparing' = 'idle';
@@ -40,7 +40,7 @@ export class Election {
   private hadLeader = false;
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
-  /** Where the suffixes asked for begin. */
+  /** The decided slot when the campaign began. Promises carry the log after it. */
   private decidedBefore = 0;
 
   constructor(core: Core, acceptor: Acceptor) {
@@ -56,17 +56,16 @@ export class Election {
   }
 
   /**
-   * Promises take as long as the disks do, and with disks that need a second for each nobody would
-   * ever be elected if each outbid the other after a time-out. So without a leader time stands
-   * still while the disk here has something to do, and who asks for promises waits until it is
-   * outbid: that disturbs nobody, for a ballot that is promised already changes nothing. And for a
-   * time-out after a promise nobody else is granted a pre-vote: those with fast disks would outbid
-   * whoever waits for the slow ones, again and again.
+   * Advances the election timers. A promise needs a disk write, so with slow disks candidates could
+   * time out and outbid each other forever. Three rules prevent that. Without a leader, the timers
+   * pause while a local write is in flight. A candidate in phase 1 retries until it is outbid,
+   * which is harmless because repeating a promised ballot changes nothing. And for one timeout
+   * after a promise, no other candidate is granted a pre-vote, or replicas with fast disks would
+   * keep outbidding a candidate that waits for slow ones.
    */
   tick(): void {
     if (this.core.options.isOutside === true) return;
-    // Whoever was in a hurry, at its start or because a connection broke, and hears of a leader
-    // after all, gives it a full time-out from then on.
+    // The timeout is short after a start or a disconnect. Restore it once a leader is known.
     const { hasLeader } = this.acceptor;
     if (hasLeader && !this.hadLeader) this.postpone();
     this.hadLeader = hasLeader;
@@ -85,7 +84,9 @@ export class Election {
     }
   }
 
-  /** The leader's connection broke: it may have died, and asking the others costs nothing. */
+  /**
+   * Starts a pre-vote soon after the leader disconnects. It may have died, and asking is harmless.
+   */
   hurry(): void {
     if (this.phase !== 'idle') return;
     this.acceptor.leader = null;
@@ -93,10 +94,9 @@ export class Election {
   }
 
   /**
-   * Asks whether others would promise. Who may not lead asks as well: the answer says whether it
-   * lacks something, and the question tells the others what they may lack. Otherwise nobody would
-   * ever hear of a configuration of new voters only, if what its stop-sign's leader said last on
-   * leaving got lost.
+   * Starts a pre-vote. A replica that may not lead sends one too, because the exchange shows each
+   * side whether it lags. Otherwise a configuration of only new voters would never be discovered if
+   * the last messages of the departing leader were lost.
    */
   start(): void {
     this.acceptor.ticksSinceLeader = 0;
@@ -109,7 +109,9 @@ export class Election {
     this.countGrants();
   }
 
-  /** Asks again those that have not granted; all of them, once a higher ballot was heard of. */
+  /**
+   * Sends the pre-vote to voters that have not granted it, or to all after seeing a higher round.
+   */
   private sendPreVote(): void {
     const { core } = this;
     if (this.ballot.round <= core.roundSeen) {
@@ -124,7 +126,7 @@ export class Election {
     }
   }
 
-  /** Phase 1 without asking first: the others agree already, or the leader itself wants it. */
+  /** Starts phase 1 proper, after a successful pre-vote or at the leader's request. */
   campaign(): void {
     const { core } = this;
     if (!this.mayLead) return;
@@ -145,7 +147,7 @@ export class Election {
     this.postpone();
   }
 
-  /** Waits a full time-out, of a length of its own, so that two candidates part. */
+  /** Sets a full, randomized timeout, so that two candidates do not keep colliding. */
   private postpone(): void {
     const { electionTicks, random } = this.core.options;
     this.dueTicks = electionTicks + random(Math.ceil(electionTicks / 2));
@@ -157,13 +159,13 @@ export class Election {
     return { ballot, configurationId, accepted, last: core.slots.lastSlot, decided };
   }
 
-  /** Its own promise takes the same way: durable first, then counted. */
+  /** Sends prepares, also to this replica: its own promise counts only once it is durable. */
   private sendPrepare(): void {
     const { core } = this;
     for (const { id } of core.configuration.quorums.voters) {
       const promised = this.promises.get(id);
       if (promised?.isWhole === true) continue;
-      // To begin again while chunks still come would never end on a slow link.
+      // Do not restart a transfer that is progressing, or it would never finish on a slow link.
       const isMoving = promised?.isMoving === true;
       if (promised !== undefined) promised.isMoving = false;
       if (isMoving) continue;
@@ -227,8 +229,8 @@ export class Election {
   onNack(from: number, message: Nack): void {
     this.core.noteRound(message.promised);
     if (message.behind) this.core.output.fetchFrom = from;
-    // Who knows of a later configuration only says what to fetch: it may be the one that lost the
-    // stop-sign, and then the others must be able to elect somebody who still has it.
+    // A nack from a later configuration only triggers a fetch. Its sender may have lost the
+    // stop-sign, and the others must still be able to elect a replica that has it.
     const isOutbid = compareBallots(message.promised, this.ballot) > 0;
     if (this.phase === 'preparing' && isOutbid && sameBallot(message.ballot, this.ballot)) {
       this.abandon();
@@ -244,7 +246,7 @@ export class Election {
       this.win();
   }
 
-  /** A suffix counts when all of it is here: half of it could lack what was chosen. */
+  /** Adds a chunk; true once the suffix is complete. A partial one could lack chosen entries. */
   private collect(from: number, message: Promise1b): boolean {
     const { core } = this;
     const anchor = { slot: this.decidedBefore, hash: core.slots.hashAt(this.decidedBefore) };
@@ -257,7 +259,7 @@ export class Election {
       known === undefined || isFirst
         ? { accepted, last, decided, isRolledBack, entries: [], isWhole: false, isMoving: true }
         : known;
-    // Chunks of two answers are not mixed: in between, what is chosen may have been learnt.
+    // Do not mix chunks of two replies: the sender may have learned chosen entries in between.
     if (last !== promised.last || !sameBallot(accepted, promised.accepted)) return false;
     if (message.entries.length > 0) {
       const end = promised.entries[promised.entries.length - 1] ?? { ...anchor, hash: anchor.hash };
@@ -274,13 +276,13 @@ export class Election {
   }
 
   /**
-   * Adopts ONE log, that of the promise with the highest (accepted ballot, length), never the best
-   * value slot by slot: a log mixed from two leaders' would run an entry before what its proposer
-   * had seen.
+   * Adopts one whole log, that of the promise with the highest (accepted ballot, length), never the
+   * best value per slot. A mix of two leaders' logs could apply an entry without the entries that
+   * its proposer had seen.
    *
-   * What is known to be decided comes from the same promise. Another one may be younger: its sender
-   * has fetched what was decided meanwhile under a higher ballot that it has not promised yet, and
-   * it speaks of entries that the log adopted here has others in the place of.
+   * The decided slot comes from the same promise. Another sender may since have fetched entries
+   * decided under a higher ballot that it has not promised, and its decided slot would then cover
+   * slots in which the adopted log has different entries.
    */
   private win(): void {
     const { core, ballot } = this;
@@ -294,7 +296,7 @@ export class Election {
     else this.take(best, configurationBefore, decided);
     this.phase = 'idle';
     this.postpone();
-    // The promises are those of a quorum that no longer decides: ask the new one.
+    // If the configuration changed, the promises come from the old voters, so campaign again.
     if (core.configurationId === configurationBefore) this.onWon({ ballot, promises });
     else this.campaign();
   }

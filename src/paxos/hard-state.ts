@@ -3,7 +3,7 @@ import { Writer } from '../base/writer.ts';
 import { type Ballot, NO_BALLOT } from './ballot.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 
-/** What an acceptor must never forget beside its log. */
+/** What an acceptor must persist in addition to its log. */
 export interface HardState {
   /** The highest ballot promised: nothing below it is accepted any more. */
   readonly promised: Ballot;
@@ -18,9 +18,9 @@ export interface HardState {
 }
 
 /**
- * The state of an acceptor whose log, or whose ensemble, has come to `configuration`: if that is a
- * later one than the state knows, nothing was accepted in it. Of two with the same number the log's
- * counts, for the other one may come from the files of a server that was yet to join.
+ * The hard state after the log or the ensemble has reached `configuration`. In a later
+ * configuration nothing has been accepted yet. If the ids are equal, `configuration` wins, because
+ * the stored one may come from the configuration file of a server that had not joined yet.
  */
 export function stateIn(configuration: Configuration, state: HardState): HardState {
   const known = state.configuration.id;

@@ -9,7 +9,7 @@ import { type Entry, EntryKind } from './entry.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
 import { Progress } from './progress.ts';
 
-/** Phase 2: one replica, for as long as its ballot lasts. */
+/** Phase 2: the state of a leader under one ballot. */
 export class Leader {
   readonly ballot: Ballot;
   /** The configuration whose voters elected it. */
@@ -18,13 +18,13 @@ export class Leader {
   private openingSlot = 0;
   private readonly core: Core;
   private readonly progress = new Map<number, Progress>();
-  /** Replicas that are no members and want to become some: they follow and count for nothing. */
+  /** Non-members that are joining. They receive the log and count toward no quorum. */
   private readonly learners = new Set<number>();
   private probe = 0;
   private probeWanted = 1;
   private ticks = 0;
   private confirmed = 0;
-  /** Up to here this replica has told others that it has accepted its log. */
+  /** The highest slot for which this replica has sent its own vote to a follower. */
   private toldVote = 0;
 
   constructor(core: Core, victory: Victory, learners: Iterable<number>) {
@@ -54,14 +54,14 @@ export class Leader {
   }
 
   /**
-   * Whatever anybody may know to be decided under this ballot is not behind this slot. Who has been
-   * told of this replica's vote may be the first to know, and have answered its clients.
+   * The highest slot that any replica may know to be decided under this ballot. A follower that has
+   * our vote can learn a decision, and reply to its client, before we do.
    */
   get readIndex(): number {
     return Math.max(this.core.decided, this.toldVote);
   }
 
-  /** Up to where this replica has accepted durably. */
+  /** The highest slot that this replica has accepted durably. */
   private get ownMatch(): number {
     return this.core.isAcceptedDurable ? this.core.durable : 0;
   }
@@ -101,7 +101,7 @@ export class Leader {
     return this.probeWanted;
   }
 
-  /** False if the leader has lost its quorum: then somebody else may lead already. */
+  /** False if the leader has lost its quorum, so that another replica may already lead. */
   tick(): boolean {
     const { heartbeatTicks, electionTicks } = this.core.options;
     if (++this.ticks % heartbeatTicks === 0) this.confirm();
@@ -113,8 +113,8 @@ export class Leader {
   }
 
   /**
-   * A follower that lost what it had accepted under this very ballot can't vote before it has
-   * taken the log under a higher one. Worth an election, if that can be won without it.
+   * True if a follower is damaged and the others can elect this replica without it. A follower that
+   * lost entries accepted under this ballot cannot vote until it gets the log under a higher one.
    */
   get shouldRenew(): boolean {
     const { electionTicks } = this.core.options;
@@ -141,7 +141,7 @@ export class Leader {
     if (this.progress.delete(id)) this.followMembers();
   }
 
-  /** Who follows: the members of the configuration, and those that want to join. */
+  /** Tracks the progress of exactly the members and the learners. */
   private followMembers(): void {
     const peers = new Set(peersOf(this.core.configuration, this.core.id));
     for (const id of this.learners) if (id !== this.core.id) peers.add(id);
@@ -154,7 +154,7 @@ export class Leader {
     this.confirm();
   }
 
-  /** The connection to a peer is new: what was under way on the old one may be lost. */
+  /** Resends after a reconnect, because messages in flight on the old connection may be lost. */
   reconnected(id: number): void {
     const progress = this.progress.get(id);
     if (progress === undefined) return;
@@ -179,7 +179,7 @@ export class Leader {
       progress.isSynced = true;
       progress.next = message.last + 1;
     } else if (progress.sentAtCheck > 0 && message.probe >= progress.checkedProbe) {
-      // It answers what was sent behind the entries that it does not have: they are lost.
+      // The probe was sent after these entries, so any that the follower lacks were lost.
       if (message.last + 1 < progress.sentAtCheck) progress.sendFrom(message.last + 1);
       progress.sentAtCheck = 0;
     }
@@ -203,7 +203,7 @@ export class Leader {
     const { core } = this;
     const limit = core.openStopSign ?? Number.POSITIVE_INFINITY;
     if (this.progress.size === 0) {
-      // Nobody else is a member, so this replica is a quorum, or nobody is.
+      // There is no other member, so only this replica can form a quorum.
       if (core.isAcceptedDurable) core.noteChosen(Math.min(core.durable, limit));
       return;
     }
@@ -215,7 +215,7 @@ export class Leader {
     if (chosen > core.decided) core.noteChosen(chosen);
   }
 
-  /** Sends what has gathered; call it once a turn. */
+  /** Sends pending heartbeats, entries and decisions. Call it once per turn. */
   flush(): void {
     if (this.probeWanted > this.probe) this.sendHeartbeats();
     if (this.progress.size === 0) {
@@ -231,7 +231,7 @@ export class Leader {
     this.retain();
   }
 
-  /** Tells everyone what is decided before some of them are no longer told anything. */
+  /** Sends all peers the latest entries and decision, before this leader stops sending to them. */
   announce(): void {
     for (const progress of this.progress.values()) {
       this.sendEntries(progress);
@@ -239,7 +239,7 @@ export class Leader {
     }
   }
 
-  /** The voter that lacks least; null if there is none to hand over to. */
+  /** The most up-to-date responsive voter, or null if there is none. */
   bestSuccessor(isSilent: (peer: Progress) => boolean): number | null {
     let best: Progress | null = null;
     for (const progress of this.progress.values()) {
@@ -250,7 +250,7 @@ export class Leader {
     return best?.id ?? null;
   }
 
-  /** For messages that are rare: to spread it takes several times as long as to name its fields. */
+  /** For rare messages only: spreading it is several times slower than naming the fields. */
   private head() {
     return { ballot: this.ballot, configurationId: this.configurationId };
   }
@@ -269,7 +269,7 @@ export class Leader {
     this.countProbes();
   }
 
-  /** Whoever answered had promised nothing higher by then; a write quorum of them proves it. */
+  /** A peer that answers a probe has promised no higher ballot, so a write quorum confirms it. */
   private countProbes(): void {
     if (this.progress.size === 0) {
       this.confirmed = this.probe;
@@ -279,7 +279,7 @@ export class Leader {
     this.confirmed = Math.max(this.confirmed, confirmed);
   }
 
-  /** Sends the whole log behind the peer's decided slot; what gathers meanwhile follows at once. */
+  /** Sends the whole log after the peer's decided slot. New entries follow without waiting. */
   private sync(progress: Progress, decided: number): void {
     const { core } = this;
     const { slots } = core;
@@ -308,14 +308,16 @@ export class Leader {
     progress.toldVote = 0;
   }
 
-  /** Memory no longer reaches back to what the peer lacks. */
+  /** Tells the peer to fetch, because the entries that it lacks are no longer in memory. */
   private tellBehind(progress: Progress): void {
     const { core } = this;
     progress.isSynced = false;
     core.send(progress.id, { type: 'behind', ...this.head(), decided: core.decided });
   }
 
-  /** How far this replica's own acceptance reaches; a stop-sign is left to the leader to count. */
+  /**
+   * The slot up to which this replica votes. Excludes a stop-sign, which only the leader counts.
+   */
   private ownVote(): number {
     const { core } = this;
     const limit = core.openStopSign ?? Number.POSITIVE_INFINITY;
@@ -323,13 +325,13 @@ export class Leader {
   }
 
   /**
-   * Where the leader and one other make a quorum, the other one knows what is decided as soon as it
-   * has heard of the leader's vote and given its own: it need not be told, and two hops are saved.
+   * Sends the leader's vote to a follower that forms a quorum with it. The follower then learns the
+   * decision as soon as it has accepted the entry itself, which saves two hops.
    */
   private tellVote(progress: Progress, slot: number): void {
     const { core } = this;
     if (!progress.isSynced || slot <= Math.max(progress.toldVote, progress.toldDecided)) return;
-    // Of what it has not been sent it can make nothing, and it would not be told again.
+    // The follower ignores a vote for an entry that it has not been sent, and votes are sent once.
     if (slot >= progress.next) return;
     const hash = core.slots.hashAt(slot);
     if (hash === null) return;
@@ -374,10 +376,12 @@ export class Leader {
   }
 
   /**
-   * Whoever's disk hangs, or is full, acknowledges nothing and would keep everything in memory
-   * until it is killed. When it goes on it is sent what is still here, and told to fetch the rest.
-   * The window is smaller than what is kept here, or it would never close. It begins behind what
-   * has left memory: acknowledgements of that mean nothing here, and it would never open.
+   * Flow control. A follower with a hung or full disk acknowledges nothing, and would buffer
+   * entries until it runs out of memory. When it resumes, it gets what is still in memory here and
+   * fetches the rest.
+   *
+   * The window must be smaller than the retained log, or it would never close. It starts after the
+   * released slots, whose acknowledgements are ignored, or it would never reopen.
    */
   private isFlooded({ match, syncedTo, next }: Progress): boolean {
     const { slots, options } = this.core;

@@ -17,7 +17,7 @@ export type Role = 'leader' | 'candidate' | 'follower';
 
 /**
  * Multi-Paxos for one replica. It takes events (`receive`, `tick`, `written`, `propose`…) and
- * returns obligations (`drain`); it knows no clock, disk, socket or chance. `README.md` has the
+ * returns obligations (`drain`); it uses no clock, I/O or global randomness. `README.md` has the
  * messages, what is persisted, and the invariants.
  */
 export class Paxos {
@@ -26,7 +26,7 @@ export class Paxos {
   private readonly election: Election;
   private leading: Leader | null = null;
   private readonly learners = new Set<number>();
-  /** Whose connection broke, and who has said nothing since. */
+  /** Peers that have disconnected and sent nothing since. */
   private readonly lost = new Set<number>();
 
   constructor(options: PaxosOptions) {
@@ -53,7 +53,7 @@ export class Paxos {
     return this.leading !== null ? this.core.id : this.acceptor.leader;
   }
 
-  /** Under which `leaderId` leads. */
+  /** The ballot of `leaderId`. */
   get ballot(): Ballot {
     return this.leading?.ballot ?? this.acceptor.leaderBallot;
   }
@@ -75,14 +75,14 @@ export class Paxos {
   }
 
   /**
-   * Up to here this replica has on disk what is decided. A log that is adopted may be known to be
-   * decided at once, while the disk still has what it takes the place of.
+   * The last decided slot that is durable here. It can lag `decidedSlot`: an adopted log may be
+   * known to be decided while the disk still holds the entries that it replaces.
    */
   get deliveredSlot(): number {
     return this.core.delivered;
   }
 
-  /** On the leader: nobody knows of anything to be decided behind this slot. */
+  /** On the leader: the highest slot that any replica may know to be decided. */
   get readIndex(): number {
     return this.leading?.readIndex ?? this.core.decided;
   }
@@ -91,7 +91,7 @@ export class Paxos {
     return this.core.slots.lastSlot;
   }
 
-  /** Null where memory does not reach. */
+  /** Null if the slot is not in memory. */
   hashAt(slot: number): Uint8Array | null {
     return this.core.slots.hashAt(slot);
   }
@@ -130,12 +130,12 @@ export class Paxos {
     return this.leading?.isOpen === true && this.core.openStopSign === null;
   }
 
-  /** On the leader: how far each other one has come. */
+  /** On the leader: the replication progress of each peer. */
   get progress(): Iterable<Progress> {
     return this.leading?.peers ?? [];
   }
 
-  /** On the leader: this one may have died, whatever it had followed up to. */
+  /** On the leader: true if the peer has disconnected or timed out, however current its log is. */
   isSilent({ id, silentTicks }: Progress): boolean {
     return this.lost.has(id) || silentTicks >= this.core.options.electionTicks;
   }
@@ -172,8 +172,8 @@ export class Paxos {
   }
 
   /**
-   * Another process speaks for `peer` from now on, or the same one with another verdict. Unless it
-   * counts, it can follow this replica, but its votes and its leadership are ignored.
+   * Sets whether `peer` counts toward quorums, after its process or its admission has changed. An
+   * uncounted peer can follow this replica, but its votes and its leadership are ignored.
    */
   count(peer: number, isCounted: boolean): void {
     if (isCounted) this.core.uncounted.delete(peer);
@@ -213,7 +213,7 @@ export class Paxos {
     this.settle();
   }
 
-  /** This replica itself stood still: it may not conclude anything from not having heard. */
+  /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
     this.acceptor.ticksSinceLeader = 0;
   }
@@ -231,15 +231,15 @@ export class Paxos {
     this.leading?.reconnected(peer);
   }
 
-  /** For a replica that is no member (`isOutside`): who leads, as a member has told it. */
+  /** For a non-member (`isOutside`): sets the leader that a member has reported. */
   told(leader: number | null, ballot: Ballot): void {
     this.acceptor.leader = leader;
     this.acceptor.leaderBallot = ballot;
   }
 
   /**
-   * Whether another replica has taken this one's place, and votes under its id. Whoever does not
-   * know that yet would still elect this one, beside the leader that the others have.
+   * Sets whether another replica now votes under this one's id. If so, this one must not lead:
+   * peers unaware of the replacement could elect it as a second leader.
    */
   replaced(isSo: boolean): void {
     if (isSo && !this.core.isReplaced) this.stepDown();
@@ -251,7 +251,7 @@ export class Paxos {
     if (this.leading === null && this.acceptor.leader === peer) this.election.hurry();
   }
 
-  /** A replica that is no member follows from now on, so that it can become one. */
+  /** Starts replicating to a non-member, so that it can catch up and join. */
   addLearner(id: number): void {
     this.learners.add(id);
     this.leading?.addLearner(id);
@@ -263,16 +263,16 @@ export class Paxos {
   }
 
   /**
-   * A chosen place and chosen entries behind it, from whatever source; false if they don't fit or
-   * say nothing new. Without entries it says of a snapshot's anchor that it is chosen: where the
-   * log here agrees with it, no snapshot is needed.
+   * Learns a chosen anchor and the chosen entries after it, from any source. Returns false if they
+   * do not fit the log or add nothing. With no entries, it marks a snapshot's anchor as chosen: if
+   * the log agrees with the anchor, the snapshot is not needed.
    */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
     const { core } = this;
     if (!core.slots.agreesWith(after)) return false;
     const chained = chainEntries(core.options.chain, after, entries, hash);
     if (chained === null || after.slot + chained.length <= core.decided) return false;
-    // What others promised was relative to the log as it was, and a leader's log does not change.
+    // Promises are relative to the log before this change, and a leader's log must not change.
     const isBeaten = this.leading !== null && !core.holds(after, chained);
     if (isBeaten || this.election.phase === 'preparing') this.stepDown();
     core.takeChosen(after, chained);
@@ -280,7 +280,7 @@ export class Paxos {
     return true;
   }
 
-  /** Where chosen entries can be learnt from: behind the last one known to be chosen here. */
+  /** The anchor to fetch from: the last entry known here to be chosen. */
   get learnFrom(): Anchor {
     const { core } = this;
     const hash = core.slots.hashAt(core.decided);
@@ -289,9 +289,9 @@ export class Paxos {
   }
 
   /**
-   * A snapshot has been installed, and the log begins anew behind it; no write is under way. Only
-   * where `learn` did not know the anchor: the log behind an anchor that it agrees with may hold
-   * entries whose acceptance made them chosen.
+   * Restarts the log after an installed snapshot. No write may be in flight. Call it only if
+   * `learn` did not know the anchor: after a matching anchor, the log may hold entries that were
+   * chosen with this replica's vote.
    */
   installed(anchor: Anchor, configuration: Configuration): void {
     if (this.leading !== null) throw new Error('a leader has nothing to install');
@@ -306,7 +306,7 @@ export class Paxos {
     if (this.leading === null || successor === null) return false;
     const { ballot } = this.leading;
     const { configurationId } = this.core;
-    // What it does not know to be decided may have left memory here, and be asked for again.
+    // Send decisions first, or the successor may ask for entries that have left memory here.
     this.leading.announce();
     this.core.send(successor, { type: 'handOver', ballot, configurationId });
     return true;
@@ -397,8 +397,8 @@ export class Paxos {
     const { leading } = this;
     this.election.onNack(from, message);
     if (leading === null || !sameBallot(message.ballot, leading.ballot)) return;
-    // Refused for its configuration's sake it leads on: what this one still lacks may be decided
-    // by nobody else. If too many refuse, its quorum falls silent.
+    // A nack only for a stale configuration does not end leadership, because this may be the only
+    // leader that can decide the remaining entries. If too many peers nack, it loses its quorum.
     if (compareBallots(message.promised, leading.ballot) > 0) this.stepDown();
   }
 
@@ -413,18 +413,18 @@ export class Paxos {
     this.election.abandon();
   }
 
-  /** Somebody else leads, or is about to, under a ballot that this replica respects. */
+  /** Stops leading or campaigning, because a peer does so under a ballot that is not stale. */
   private yieldTo(): void {
     this.leading = null;
     if (this.election.phase !== 'idle') this.election.abandon();
   }
 
   /**
-   * A leader leads in the configuration whose voters elected it, and no further: it asks those of
-   * the next one for their promises. To go on under the ballot of its own stop-sign would save
-   * that, if every other ballot there were higher. But with the stop-sign proposed and decided
-   * under A's ballot 5, a restarted C has heard of no round above 1, is elected there by C and D
-   * under ballot 2, and what it has chosen would lose against what A got accepted under 5 alone.
+   * A leader leads only in the configuration that elected it, and must run phase 1 again in the
+   * next. Keeping its ballot would be safe only if every other ballot there were higher. But
+   * suppose the stop-sign is decided under A's ballot 5. A restarted C has seen no round above 1,
+   * and C and D elect it under ballot 2. Entries chosen by C would then lose to entries that A
+   * alone accepted under 5.
    */
   private configurationChanged(): void {
     const { leading, core } = this;
@@ -437,7 +437,7 @@ export class Paxos {
     }
     this.handOver();
     this.stepDown();
-    // Whoever does not know of its part in the new configuration hears of it by being asked.
+    // The pre-vote notifies new members that do not know of the new configuration yet.
     this.election.start();
   }
 }
