@@ -60,6 +60,7 @@ export class Replica {
   private readonly leadership: Leadership;
   private readonly readIndexes = new ReadIndexQueue();
   private readonly readDelay = new ReadDelay();
+  private readonly received = new ReceivedBuffers();
   private readonly writes: Writes;
   readonly commands: OwnCommands;
   private readonly proposer: Proposer;
@@ -73,7 +74,7 @@ export class Replica {
   private lastTickMs = Number.NaN;
 
   constructor(options: ReplicaOptions) {
-    const { state, paxos, clock, flags, firstNumber } = options;
+    const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
     this.options = options;
     this.state = state;
     this.paxos = paxos;
@@ -83,51 +84,146 @@ export class Replica {
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
     this.outbox = new Outbox(firstNumber);
     this.proposals = new ProposalQueue(clock, flags);
-    const { proposals } = this;
-    this.digests = new DigestCheck({ ...options, onDispute: options.onDispute ?? (() => {}) });
-    this.leadership = new Leadership({ ...options, proposals });
-    this.proposer = new Proposer({ ...options, proposals, stats: this.stats });
+    this.digests = new DigestCheck({
+      serverId,
+      isDynamic: options.isDynamic ?? false,
+      state,
+      paxos,
+      peers,
+      onFatal,
+      onDispute: options.onDispute ?? (() => {}),
+    });
+    this.leadership = new Leadership({
+      serverId,
+      state,
+      paxos,
+      clock,
+      peers,
+      firstNumber,
+      proposals: this.proposals,
+      tickTimeMs: options.tickTimeMs,
+      conversionCommand: options.conversionCommand ?? null,
+    });
+    this.proposer = new Proposer({
+      serverId,
+      state,
+      paxos,
+      clock,
+      proposals: this.proposals,
+      stats: this.stats,
+      identityOf: options.identityOf,
+    });
     this.commands = new OwnCommands(this.outbox, () => {
       this.stats.commandsProposed++;
       this.turn.wake();
     });
     this.sessions = new LocalSessions(state, options.sessionIds, this.commands, firstNumber);
     this.freshness.onDoubt = (attachment) => this.sessions.doubt(attachment);
-    const { outbox, readIndexes, freshness, sessions, leadership, relay } = this;
-    const { stats, digestPoints, watches } = this;
-    const up = { outbox, readIndexes, freshness, sessions, leadership, relay, proposals };
-    this.forwarder = new Forwarder({ ...options, ...up });
-    const { turn, digests, proposer, forwarder } = this;
-    const received = new ReceivedBuffers();
-    const parts = { ...options, ...up, received, turn, stats, digests, proposer, forwarder };
-    this.leader = new LeaderTracker({ ...parts, reportTouches: () => this.reportTouches() });
-    this.inbox = new PeerInbox({ ...parts, leader: this.leader });
-    const down = { stats, digestPoints, watches, sessions, leadership, proposals, outbox, relay };
-    const delivery = new Delivery({ ...options, ...down, onMark: () => this.turn.wake() });
-    this.applier = new Applier({
-      state,
-      clock,
-      onOutcome: (outcome) => delivery.deliver(outcome, this.applier.appliedMs),
-      onEntry: (entry) => {
-        this.digests.applied(entry.slot);
-        this.leader.startSessionTimers();
-        options.onApplied(entry);
-        // Not at the end of all that is decided: under load that may never come.
-        this.readDelay.applied(entry.slot, this.applier.appliedMs);
-        readIndexes.applied(entry.slot);
-        this.proposer.release(entry.slot);
-        received.release(Math.min(entry.slot, paxos.releasedSlot));
-      },
-      onIdle: () => this.applied(),
-      onTooOld: options.onFatal,
-    });
+    this.forwarder = this.createForwarder();
+    this.leader = this.createLeaderTracker();
+    this.inbox = this.createInbox();
+    this.applier = this.createApplier(this.createDelivery());
     this.writes = new Writes({
       store: options.store,
       nowMs: () => clock.monotonicMs(),
       onDurable: (write, append) => this.written(write, append),
-      onFatal: options.onFatal,
+      onFatal,
     });
     this.step();
+  }
+
+  private createForwarder(): Forwarder {
+    return new Forwarder({
+      serverId: this.options.serverId,
+      paxos: this.paxos,
+      peers: this.options.peers,
+      clock: this.clock,
+      outbox: this.outbox,
+      proposals: this.proposals,
+      readIndexes: this.readIndexes,
+      freshness: this.freshness,
+      sessions: this.sessions,
+      leadership: this.leadership,
+      relay: this.relay,
+    });
+  }
+
+  private createLeaderTracker(): LeaderTracker {
+    return new LeaderTracker({
+      serverId: this.options.serverId,
+      paxos: this.paxos,
+      clock: this.clock,
+      turn: this.turn,
+      stats: this.stats,
+      leadership: this.leadership,
+      proposals: this.proposals,
+      proposer: this.proposer,
+      forwarder: this.forwarder,
+      outbox: this.outbox,
+      readIndexes: this.readIndexes,
+      received: this.received,
+      relay: this.relay,
+      sessions: this.sessions,
+      freshness: this.freshness,
+      digests: this.digests,
+      reportTouches: () => this.reportTouches(),
+    });
+  }
+
+  private createInbox(): PeerInbox {
+    return new PeerInbox({
+      state: this.state,
+      paxos: this.paxos,
+      clock: this.clock,
+      turn: this.turn,
+      leader: this.leader,
+      leadership: this.leadership,
+      proposals: this.proposals,
+      forwarder: this.forwarder,
+      readIndexes: this.readIndexes,
+      received: this.received,
+      relay: this.relay,
+      freshness: this.freshness,
+      digests: this.digests,
+    });
+  }
+
+  private createDelivery(): Delivery {
+    return new Delivery({
+      serverId: this.options.serverId,
+      state: this.state,
+      stats: this.stats,
+      digestPoints: this.digestPoints,
+      watches: this.watches,
+      sessions: this.sessions,
+      leadership: this.leadership,
+      proposals: this.proposals,
+      outbox: this.outbox,
+      relay: this.relay,
+      audit: this.options.audit,
+      onSoftQuota: this.options.onSoftQuota,
+      onMark: () => this.turn.wake(),
+    });
+  }
+
+  private createApplier(delivery: Delivery): Applier {
+    return new Applier({
+      state: this.state,
+      clock: this.clock,
+      onOutcome: (outcome) => delivery.deliver(outcome, this.applier.appliedMs),
+      onEntry: (entry) => {
+        this.digests.applied(entry.slot);
+        this.leader.startSessionTimers();
+        this.options.onApplied(entry);
+        // Release reads after each entry: under load the applier may never become idle.
+        this.readDelay.applied(entry.slot, this.applier.appliedMs);
+        this.readIndexes.applied(entry.slot);
+        this.proposer.release(entry.slot);
+        this.received.release(Math.min(entry.slot, this.paxos.releasedSlot));
+      },
+      onIdle: () => this.applied(),
+      onTooOld: this.options.onFatal,
+    });
   }
 
   get flags(): number {

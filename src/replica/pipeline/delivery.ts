@@ -24,7 +24,7 @@ export interface DeliveryOptions {
   /** A chunk marker was applied, which may unblock confirmations or held-back chunks. */
   readonly onMark: () => void;
   /** A soft quota is exceeded; valid during the call. */
-  readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
+  readonly onSoftQuota?: ((exceeded: ExceededQuota) => void) | undefined;
   /** Sees the outcome of every command; valid during the call. */
   readonly audit?: { applied(outcome: Outcome): void } | undefined;
 }
