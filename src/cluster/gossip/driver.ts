@@ -6,7 +6,7 @@ import { isRoot, type Member, type MemberId, type Meta } from '../../gossip/memb
 import type { Envelope } from '../../gossip/messages.ts';
 import type { Change, MemberRow, Output } from '../../gossip/output.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, sleep } from '../../io/clock.ts';
 import type { DatagramSocket, Datagrams } from '../../io/datagrams.ts';
 import type { Peer } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -132,7 +132,7 @@ export class GossipDriver implements Flushable {
     const { clock } = this.options;
     this.step((gossip) => gossip.leave());
     for (let ticks = 0; ticks < LEAVE_TICKS_MAX && this.isTalking; ticks++) {
-      await new Promise<void>((resolve) => clock.after(GOSSIP_TICK_MS, resolve));
+      await sleep(clock, GOSSIP_TICK_MS);
     }
     await this.stop();
   }
