@@ -4,11 +4,11 @@
  */
 export interface Ballot {
   readonly round: number;
-  /** The server id of whoever leads under it. */
+  /** The server id of the ballot's leader. */
   readonly replica: number;
 }
 
-/** Before every ballot: nothing was promised, nothing accepted. */
+/** Lower than every ballot: nothing has been promised or accepted. */
 export const NO_BALLOT: Ballot = Object.freeze({ round: 0, replica: 0 });
 
 export function compareBallots(a: Ballot, b: Ballot): number {

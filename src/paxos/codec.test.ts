@@ -89,7 +89,7 @@ const HEAD_HEX = '4008000000000000000000023ff0000000000000';
 const ONE = 'ff'.repeat(32);
 
 describe('codec of messages', () => {
-  it('gives back every message', () => {
+  it('round-trips every message', () => {
     fc.assert(
       fc.property(message, (value) => {
         expect(decodeMessage(new Reader(encoded(value)))).toEqual(value);
@@ -129,7 +129,7 @@ describe('codec of messages', () => {
     expect(hex(encoded(value))).toBe(bytes);
   });
 
-  it('refuses what is cut short at any byte, or goes on', () => {
+  it('rejects a message that is truncated at any byte or has trailing bytes', () => {
     for (const value of fc.sample(message, { numRuns: 50, seed: FUZZ_SEED })) {
       const bytes = encoded(value);
       for (let length = 0; length < bytes.length; length++) {
@@ -141,7 +141,7 @@ describe('codec of messages', () => {
     }
   });
 
-  it('answers changed bytes with a message or a DecodeError, and believes no count', () => {
+  it('decodes corrupt bytes to a message or a DecodeError, and checks counts', () => {
     const prng = new Prng(FUZZ_SEED).fork();
     const samples = fc.sample(message, { numRuns: 200, seed: FUZZ_SEED }).map(encoded);
     let refused = 0;

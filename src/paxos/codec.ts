@@ -22,7 +22,10 @@ const TYPES = [
 ] as const satisfies readonly Message['type'][];
 
 const HASH_BYTES = 32;
-/** The last byte of a promise. Released versions read a boolean, and so ignore both kinds. */
+/**
+ * The last byte of a promise. Released versions read a boolean, so they ignore a promise of either
+ * kind.
+ */
 const DAMAGED = 1;
 const ROLLED_BACK = 2;
 
@@ -129,8 +132,8 @@ export function putEntries(writer: Writer, entries: readonly Unchained[]): void 
 }
 
 /**
- * Decodes the message that the reader spans. Hashes and bodies are views of its bytes: hand those
- * over, they live as long as the entries. Throws DecodeError, also for numbers that can't be.
+ * Decodes the message that the reader spans. Hashes and bodies are views of the reader's bytes,
+ * which must not be reused while the entries live. Throws DecodeError, also for invalid numbers.
  */
 export function decodeMessage(reader: Reader): Message {
   const type = TYPES[reader.u8()];
@@ -141,8 +144,8 @@ export function decodeMessage(reader: Reader): Message {
 }
 
 /**
- * Each field is named, or stands before a spread: in Node.js 20 each that an object gets behind a
- * spread at its start takes half a microsecond.
+ * Fields are listed explicitly or before a spread: in Node.js 20, each field that follows a leading
+ * spread costs half a microsecond.
  */
 function takeFields(
   reader: Reader,
@@ -205,7 +208,7 @@ function takeLog(
 
 export function takeEntries(reader: Reader): Unchained[] {
   const count = reader.i32();
-  // Each takes 28 bytes at least: no count is believed that the bytes could not hold.
+  // An entry takes at least 28 bytes, so reject a count that cannot fit.
   if (count < 0 || count * 28 > reader.remaining) throw new DecodeError(`${count} entries`);
   const entries: Unchained[] = [];
   for (let i = 0; i < count; i++) {

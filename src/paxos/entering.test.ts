@@ -28,9 +28,9 @@ function log(): Entry[] {
   return entries;
 }
 
-it('a log that reaches into the configuration in force is entered at once, stop-signs and all', () => {
-  // Were slots 1 to 3 written under ballot 3 first, and were this replica to crash then, they would
-  // beat the five of server 2 under ballot 1, of which clients have heard.
+it('a log that reaches into the configuration in force is adopted in one write, with its stop-signs', () => {
+  // If slots 1 to 3 were written under ballot 3 first and this replica then crashed, they would
+  // beat server 2's five slots under ballot 1, which were acknowledged to clients.
   const lone = loneOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
   const paxos = new Paxos({ ...lone, id: 3, state, damaged: true });
@@ -48,13 +48,13 @@ it('a log that reaches into the configuration in force is entered at once, stop-
 });
 
 it('a sole voter leads, though its disk still says that entries were lost in an earlier configuration', () => {
-  // The flag goes with the first adoption, and that takes a leader.
+  // Only the first adoption clears the flag, and that needs a leader.
   const paxos = new Paxos({ ...loneOptions(testChain), damaged: true });
   paxos.written(paxos.drain().writes.length);
   expect(paxos.role).toBe('leader');
 });
 
-it('a leader hears from who takes a long log in parts, and does not take it for dead meanwhile', () => {
+it('a follower replies to each chunk of a long log, so that the leader does not time it out', () => {
   const lone = loneOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
   const paxos = new Paxos({ ...lone, id: 3, state });
@@ -69,7 +69,7 @@ it('a leader hears from who takes a long log in parts, and does not take it for 
   expect(sends).toMatchObject([{ to: 1, message: { type: 'heartbeatReply', synced: false } }]);
 });
 
-it('a long log is taken in parts, though each takes longer than a follower waits for its leader', () => {
+it('a long log is adopted even if each chunk takes longer than the election timeout', () => {
   const lone = loneOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
   const paxos = new Paxos({ ...lone, id: 3, state });

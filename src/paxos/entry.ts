@@ -21,7 +21,7 @@ export interface Entry {
   readonly hash: Uint8Array;
 }
 
-/** A place in the history: a slot and the hash of its entry. Slot 0 is before everything. */
+/** A position in the log: a slot and the hash of its entry. Slot 0 precedes the first entry. */
 export interface Anchor {
   readonly slot: number;
   readonly hash: Uint8Array;
@@ -37,12 +37,12 @@ export type ChainHash = (
   body: Uint8Array,
 ) => Uint8Array;
 
-/** An entry as it travels: the receiver computes the hash, so that the chain is never believed. */
+/** An entry on the wire. The receiver computes the hash itself instead of trusting the sender. */
 export type Unchained = Omit<Entry, 'hash'>;
 
 /**
- * Chains entries that came from elsewhere behind `after`. Null if they leave a gap or do not make
- * `hash`, the last one's as the sender has it: they were damaged on the way.
+ * Hashes received entries that follow `after`. Returns null if they leave a gap, or if the last
+ * hash differs from the sender's `hash`, which means that they were corrupted in transit.
  */
 export function chainEntries(
   chain: ChainHash,

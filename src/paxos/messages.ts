@@ -1,13 +1,13 @@
 import type { Ballot } from './ballot.ts';
 import type { Anchor, Unchained } from './entry.ts';
 
-/** What every message says: the attempt it belongs to, and the configuration its sender knows. */
+/** Every message carries its ballot and the sender's configuration id. */
 interface Base {
   readonly ballot: Ballot;
   readonly configurationId: number;
 }
 
-/** Would you promise this ballot? Changes nothing at the receiver. */
+/** Asks whether the receiver would promise this ballot. Changes no state. */
 export interface PreVote extends Base {
   readonly type: 'preVote';
   readonly accepted: Ballot;
@@ -20,7 +20,7 @@ export interface PreVoteReply extends Base {
   readonly granted: boolean;
   /** The highest ballot the sender has promised. */
   readonly promised: Ballot;
-  /** The asker lacks decided entries that the sender no longer has in memory. */
+  /** The candidate lacks decided entries that the sender no longer has in memory. */
   readonly behind: boolean;
 }
 
@@ -33,8 +33,8 @@ export interface Prepare extends Base {
 }
 
 /**
- * Phase 1b, in one or more chunks. Entries are there only if the sender's log is ahead of the
- * asker's; together the chunks hold the sender's whole log behind the asker's decided slot.
+ * Phase 1b, in one or more chunks. It has entries only if the sender's log is ahead of the
+ * candidate's. Together the chunks hold the sender's whole log after the candidate's decided slot.
  */
 export interface Promise1b extends Base {
   readonly type: 'promise';
@@ -42,7 +42,7 @@ export interface Promise1b extends Base {
   readonly accepted: Ballot;
   readonly last: number;
   readonly decided: number;
-  /** The sender lost entries that it may have acknowledged: its word about its log is void. */
+  /** The sender lost entries that it may have acknowledged, so the promise does not count. */
   readonly damaged: boolean;
   /** The sender's log is intact but outdated: the promise counts only if all voters promise. */
   readonly isRolledBack?: boolean;
@@ -54,14 +54,14 @@ export interface Promise1b extends Base {
   readonly isLast: boolean;
 }
 
-/** The receiver has promised a higher ballot, or knows a later configuration. */
+/** The sender has promised a higher ballot, or knows a later configuration. */
 export interface Nack extends Base {
   readonly type: 'nack';
   readonly promised: Ballot;
   readonly behind: boolean;
 }
 
-/** The leader's whole log behind the receiver's decided slot, in one or more chunks. */
+/** The leader's whole log after the receiver's decided slot, in one or more chunks. */
 export interface AcceptSync extends Base {
   readonly type: 'acceptSync';
   readonly after: Anchor;
@@ -73,7 +73,7 @@ export interface AcceptSync extends Base {
   readonly decided: number;
 }
 
-/** Phase 2a: entries behind `after`. */
+/** Phase 2a: the entries that follow `after`. */
 export interface Accept extends Base {
   readonly type: 'accept';
   readonly after: Anchor;
@@ -112,7 +112,7 @@ export interface HeartbeatReply extends Base {
   readonly damaged: boolean;
 }
 
-/** The leader no longer has in memory what the receiver lacks: fetch it, from whomever. */
+/** The receiver lacks entries that have left the leader's memory, and must fetch them. */
 export interface Behind extends Base {
   readonly type: 'behind';
   readonly decided: number;
@@ -123,7 +123,7 @@ export interface HandOver extends Base {
   readonly type: 'handOver';
 }
 
-/** What only the leader of a ballot says. */
+/** Messages that only the leader of a ballot sends. */
 export type FromLeader = AcceptSync | Accept | Decide | Heartbeat | Behind | HandOver;
 
 export type Message =

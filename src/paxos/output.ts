@@ -2,37 +2,36 @@ import type { Entry } from './entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Envelope } from './messages.ts';
 
-/** Something to be made durable. Writes are carried out in the order they were handed out. */
+/** A write to make durable. Writes must be performed in the order in which they are output. */
 export type Write =
-  /** Entries behind the last one. */
+  /** Appends entries to the log. */
   | { readonly kind: 'append'; readonly entries: readonly Entry[]; readonly decided: number }
   /** The acceptor's state alone: a promise. */
   | { readonly kind: 'state'; readonly state: HardState }
-  /**
-   * The log from `fromSlot` on becomes `entries`, and the acceptor's state `state`, both or
-   * neither, whenever a crash comes.
-   */
+  /** Atomically replaces the log from `fromSlot` on with `entries`, and sets the hard state. */
   | {
       readonly kind: 'adopt';
       readonly fromSlot: number;
       readonly entries: readonly Entry[];
       readonly state: HardState;
       readonly decided: number;
-      /** The log is whole again: what had been lost of it no longer matters. */
+      /** Clears the record of lost entries, because this write repairs the log. */
       readonly clearsDamage: boolean;
     };
 
 /**
- * What must be done after a step: obligations, not mechanisms. A message that promises something
- * durable is handed out only by the `written` that made it true, so `sends` may leave at once.
+ * The work that the caller must do after a step. A message that depends on a write is output only
+ * by the `written` call for that write, so `sends` may be sent at once.
  */
 export interface Output {
-  /** Number them on from the last one; `written` takes the number of the last durable one. */
+  /** Numbered consecutively across outputs. `written` takes the last durable number. */
   writes: Write[];
   sends: Envelope[];
-  /** Chosen for ever and durable here: to be applied, in this order. */
+  /** Chosen and durable here. Apply them in this order. */
   decided: Entry[];
-  /** Whom to fetch decided entries from: this replica lacks what nobody sends by itself. */
+  /**
+   * The peer to fetch from, if this replica lacks decided entries that will not be pushed to it.
+   */
   fetchFrom: number | null;
 }
 
@@ -40,7 +39,7 @@ export function emptyOutput(): Output {
   return { writes: [], sends: [], decided: [], fetchFrom: null };
 }
 
-/** Shared by all steps that ask for nothing: most turns of an idle or lone replica are such. */
+/** The shared empty output. Most turns of an idle or standalone replica have no work. */
 export const NOTHING: Output = Object.freeze({
   writes: [],
   sends: [],

@@ -88,7 +88,7 @@ describe('Sequence Paxos and OmniPaxos', () => {
     expect(trace).toContain('1: leader c2 promised 2.1');
   });
 
-  it('2.1, chained: who does not hear the leader does not depose it', () => {
+  it('2.1, chained: a replica partitioned from the leader does not depose it', () => {
     const trace = following('3', 'cut 1->3\ncut 3->1\ntick 3 5\nsettle\npropose 1\nsettle\nstatus');
     expect(trace).toContain('granted=false');
     expect(trace).toContain('1: leader c1 promised 1.1 accepted 1.1 decided 2 of 2');
@@ -112,7 +112,7 @@ describe('Flexible Paxos', () => {
 });
 
 describe('Viewstamped Replication Revisited', () => {
-  it('4.3: a replica that lost what it said takes no part before it has recovered', () => {
+  it('4.3: a replica that lost acknowledged entries does not vote until it has recovered', () => {
     const trace = following(
       '3',
       'propose 1\nsettle\ncrash 1\ncrash 3\ndamage 3 1\nstart 3\ntick 2\nsettle',
@@ -121,7 +121,7 @@ describe('Viewstamped Replication Revisited', () => {
     expect(trace).not.toContain('prepare');
   });
 
-  it('4.3: answers from before its crash do not make it whole', () => {
+  it('4.3: messages from before its crash do not repair it', () => {
     const trace = following(
       '3',
       'propose 1\nsettle\ncrash 3\ndamage 3 1\nstart 3\ntick 1 2\nsettle\nstatus\ntick 1\nsettle\nstatus',
@@ -131,13 +131,13 @@ describe('Viewstamped Replication Revisited', () => {
   });
 });
 
-describe('rules.md', () => {
-  it('3: a leader decides an entry of its own first', () => {
+describe('implementation rules', () => {
+  it('a leader decides an entry of its own first', () => {
     const trace = following('3', 'crash 1\ntick 2\nsettle\npropose 2\nsettle');
     expect(trace).toMatch(/propose 2 slot 2[\s\S]*propose 2 slot 3/);
   });
 
-  it('7: a leader counts its own vote after its own sync', () => {
+  it('a leader counts its own vote after its own sync', () => {
     const trace = following(
       '3',
       'crash 3\npropose 1\ndeliver\nwrite 2\ndeliver\nstatus\nwrite 1\nstatus',
@@ -146,7 +146,7 @@ describe('rules.md', () => {
     expect(trace).toContain('1: leader c1 promised 1.1 accepted 1.1 decided 2 of 2');
   });
 
-  it('13: what leaves a gap is not taken', () => {
+  it('entries that leave a gap are not accepted', () => {
     const trace = following(
       '3',
       'propose 1\nlose 1->2\npropose 1\ndeliver 1->2\nwrite 2\nstatus\ntick 1 2\nsettle\nstatus',
@@ -155,7 +155,7 @@ describe('rules.md', () => {
     expect(trace).toContain('2: follower c1 promised 1.1 accepted 1.1 decided 3 of 3');
   });
 
-  it('16: a replica that comes back raises nobody’s ballot', () => {
+  it('a replica that rejoins does not raise the ballot', () => {
     const trace = following(
       '3',
       'cut 1->3\ncut 2->3\ncut 3->1\ncut 3->2\ntick 3 50\nheal\ntick 3\nsettle\nstatus',
@@ -163,7 +163,7 @@ describe('rules.md', () => {
     expect(trace).toContain('1: leader c1 promised 1.1');
   });
 
-  it('16: a leader without a quorum steps down', () => {
+  it('a leader without a quorum steps down', () => {
     const trace = following('3', 'cut 2->1\ncut 3->1\ntick 1 11\nstatus');
     expect(trace).toContain('1: follower');
   });

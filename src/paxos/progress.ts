@@ -3,25 +3,25 @@ export class Progress {
   readonly id: number;
   /** False while it follows without a vote (`Paxos.count`). */
   readonly isCounted: boolean;
-  /** What it and the leader have accepted is chosen. */
+  /** The peer and the leader together form a write quorum. */
   readonly decidesWithLeader: boolean;
-  /** Its log is, or soon will be, the leader's: entries are sent behind `next` without waiting. */
+  /** The leader's log has been sent, so entries from `next` on are sent without waiting. */
   isSynced = false;
-  /** Durable there up to here. */
+  /** The highest slot that the peer has acknowledged as durable. */
   match = 0;
   /** The slot that is sent next. */
   next = 0;
   /** Where the leader's log ended when it was last sent whole. */
   syncedTo = 0;
-  /** What it was last told to be decided. */
+  /** The decided slot last sent to the peer. */
   toldDecided = 0;
-  /** Up to where it was last told that the leader itself has accepted. */
+  /** The slot of the leader's own vote, as last sent to the peer. */
   toldVote = 0;
   /** The latest heartbeat that it answered. */
   heardProbe = 0;
-  /** The latest heartbeat when its log was last sent whole: older answers say nothing of it. */
+  /** The latest probe when the whole log was last sent. Older replies predate that sync. */
   syncedAtProbe = 0;
-  /** What had been sent before heartbeat `checkedProbe`; 0 once its answer was judged. */
+  /** `next` when heartbeat `checkedProbe` was sent; 0 once the reply has been checked. */
   sentAtCheck = 0;
   checkedProbe = 0;
   silentTicks = 0;
@@ -34,7 +34,7 @@ export class Progress {
     this.decidesWithLeader = decidesWithLeader && isCounted;
   }
 
-  /** What was sent from this slot on is lost, and what was said of it with it. */
+  /** Resends from `slot` on after a message loss, including the leader's vote. */
   sendFrom(slot: number): void {
     this.next = slot;
     this.toldVote = 0;

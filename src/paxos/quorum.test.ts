@@ -49,7 +49,7 @@ const anyGrouped = fc
   .map((members) => grouped(...members));
 
 describe('quorums', () => {
-  it('have written up to the highest slot that one of them has reached as a whole', () => {
+  it('report the highest slot that a whole write quorum has reached', () => {
     fc.assert(
       fc.property(
         fc.oneof(anySized, anyGrouped),
@@ -91,12 +91,12 @@ describe('quorums', () => {
     expect(quorums.isElectionQuorum(new Set([1, 2, 3, 5]))).toBe(true);
   });
 
-  it('are refused when a leader could be elected behind the back of a write', () => {
+  it('are refused when an election quorum could miss a write quorum', () => {
     expect(new Quorums(sized(5, 0, 2)).check()).toContain('may not intersect among 5 voters');
     expect(new Quorums(sized(4, 2, 2)).check()).toContain('may not intersect among 4 voters');
   });
 
-  it('are refused when nobody could ever make one', () => {
+  it('are refused when no quorum can form', () => {
     expect(new Quorums(sized(3, 4, 1)).check()).toContain('4 of 3 voters');
     expect(new Quorums(sized(0)).check()).toContain('no voter');
     expect(new Quorums(grouped([1, 0], [2, 0])).check()).toContain('no group has any weight');
@@ -115,7 +115,7 @@ describe('quorums', () => {
     expect(new Quorums(spec).check()).toContain('cannot be combined with groups');
   });
 
-  it('meet each other whenever the check passes, and only then', () => {
+  it('intersect if and only if the check passes', () => {
     fc.assert(
       fc.property(fc.oneof(anySized, anyGrouped), (spec) => {
         expect(new Quorums(spec).check() === null).toBe(isSound(spec));
@@ -165,7 +165,7 @@ describe('groups', () => {
     expect(quorums.isWriteQuorum(new Set([1, 2]))).toBe(true);
   });
 
-  it('decide as a count by hand says', () => {
+  it('agree with a direct count', () => {
     fc.assert(
       fc.property(anyGrouped, (spec) => {
         const quorums = new Quorums(spec);

@@ -1,4 +1,4 @@
-/** Who votes, and how many of them decide. */
+/** The voters and the quorum sizes. */
 export interface QuorumSpec {
   readonly voters: readonly Voter[];
   /** How many promises elect a leader, how many acceptances choose an entry; 0: a majority. */
@@ -15,8 +15,8 @@ export interface Voter {
 }
 
 /**
- * The arithmetic of quorums. What keeps a chosen entry chosen is that every election quorum shares
- * a voter with every write quorum (Flexible Paxos); two quorums of one kind need not meet.
+ * Quorum arithmetic. A chosen entry survives because every election quorum intersects every write
+ * quorum (Flexible Paxos). Two quorums of the same kind need not intersect.
  */
 export class Quorums {
   readonly spec: QuorumSpec;
@@ -24,7 +24,7 @@ export class Quorums {
   private readonly writeSize: number;
   /** The weight of each group that has any. */
   private readonly groups: ReadonlyMap<number, number>;
-  /** Of `highestWritten`, from the highest down. */
+  /** Scratch space of `highestWritten`, in descending order. */
   private readonly reached: number[] = [];
 
   constructor(spec: QuorumSpec) {
@@ -35,7 +35,7 @@ export class Quorums {
     this.groups = groupWeights(spec);
   }
 
-  /** Ids of others than voters count for nothing. */
+  /** Ids of non-voters are ignored. */
   isElectionQuorum(ids: ReadonlySet<number>): boolean {
     return this.decides(ids, this.electionSize);
   }
@@ -45,13 +45,13 @@ export class Quorums {
   }
 
   /**
-   * The highest number that a write quorum has reached, where `reachedBy` tells each voter's. It is
-   * asked for each acknowledgement, so where sizes decide it makes no lists.
+   * The highest number that a write quorum has reached, given each voter's number. It runs for
+   * every acknowledgement, so it does not allocate unless the quorums are hierarchical.
    */
   highestWritten(reachedBy: (id: number) => number): number {
     const { reached, spec } = this;
     const { voters } = spec;
-    // By insertion: there are few voters.
+    // Insertion sort, because there are few voters.
     for (let i = 0; i < voters.length; i++) {
       const number = reachedBy((voters[i] as Voter).id);
       let at = i;
@@ -68,7 +68,7 @@ export class Quorums {
     return reached.find(isReached) ?? 0;
   }
 
-  /** Why these voters can't decide anything, or could decide two things at once; null: neither. */
+  /** Returns why no quorum can form or why quorums may not intersect; null if they are valid. */
   check(): string | null {
     const { voters, hierarchical } = this.spec;
     if (voters.length === 0) return 'there is no voter';
@@ -125,7 +125,7 @@ export class Quorums {
   }
 }
 
-/** A group of weight 0 takes no part, as in ZooKeeper: a site kept for reading only. */
+/** A group of weight 0, such as a read-only site, is ignored, as in ZooKeeper. */
 function groupWeights(spec: QuorumSpec): ReadonlyMap<number, number> {
   const weights = new Map<number, number>();
   if (!spec.hierarchical) return weights;

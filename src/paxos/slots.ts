@@ -3,9 +3,8 @@ import { equalBytes } from '../base/bytes.ts';
 import type { Anchor, Entry } from './entry.ts';
 
 /**
- * The end of the log as far as it is in memory: everything that is not decided, and of what is as
- * much as others may still ask for. No gap can occur: an entry goes behind the
- * last one or nowhere.
+ * The in-memory tail of the log: all undecided entries, and the decided ones that peers may still
+ * need. It has no gaps, because entries can only be appended.
  */
 export class Slots {
   /** The entry before the first in memory. */
@@ -38,12 +37,12 @@ export class Slots {
     return this.bytesBehind(this.base.slot);
   }
 
-  /** Bytes of the bodies behind `slot` and up to `last`, as far as they are in memory. */
+  /** Bytes of the bodies after `slot` and up to `last`, as far as they are in memory. */
   bytesBehind(slot: number, last: number = this.lastSlot): number {
     return Math.max(0, this.endOf(last) - this.endOf(slot));
   }
 
-  /** Whether what is behind `slot` is more than so many bytes, or entries. */
+  /** True if the entries after `slot` exceed `bytesMax` bytes or `countMax` entries. */
   exceeds(slot: number, bytesMax: number, countMax: number): boolean {
     return this.lastSlot - slot > countMax || this.bytesBehind(slot) > bytesMax;
   }
@@ -58,7 +57,7 @@ export class Slots {
     return entry;
   }
 
-  /** Null where memory does not reach. */
+  /** Null if the slot is not in memory. */
   hashAt(slot: number): Uint8Array | null {
     if (slot === this.base.slot) return this.base.hash;
     return this.has(slot) ? this.at(slot).hash : null;
@@ -76,13 +75,13 @@ export class Slots {
     this.entries.push(entry);
   }
 
-  /** Forgets `fromSlot` and all behind it. */
+  /** Removes `fromSlot` and all later entries. */
   truncate(fromSlot: number): void {
     assert(fromSlot > this.base.slot, `slot ${fromSlot} has left memory`);
     this.entries.length = this.ends.length = fromSlot - this.base.slot - 1;
   }
 
-  /** Lets go of everything up to and including `slot`. */
+  /** Releases all entries up to and including `slot`. */
   release(slot: number): void {
     const count = Math.min(slot, this.lastSlot) - this.base.slot;
     if (count <= 0) return;
@@ -93,7 +92,7 @@ export class Slots {
     this.ends.splice(0, count);
   }
 
-  /** Begins anew behind a snapshot. */
+  /** Restarts empty after a snapshot. */
   restart(base: Anchor): void {
     this.base = base;
     this.entries.length = this.ends.length = 0;
