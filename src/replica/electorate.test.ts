@@ -10,11 +10,11 @@ it('promises count once the stop-sign that named the voters has been applied, ho
     return isFromVoter({ type: type as 'promise' }, { configuration }, { membership });
   };
   expect([counts(2, 1), counts(2, 2)]).toEqual([false, true]);
-  // Who enters knows the configuration before it has anything of the log.
+  // A joining replica knows the configuration before it has any log.
   expect([counts(3, null), counts(3, 1), counts(3, 2), counts(3, 3)]).toEqual([
     ...[false, false, false],
     true,
   ]);
-  // The first leader is elected before anything has been applied, and all else is always heard.
+  // The first election precedes any apply, and messages other than promises always pass.
   expect([counts(1, null), counts(3, 1, 'accept')]).toEqual([true, true]);
 });

@@ -3,23 +3,23 @@ import type { Paxos } from '../paxos/paxos.ts';
 import type { State } from '../state/state.ts';
 
 /**
- * False for a promise that may be that of a replica which has been replaced. A configuration is in
- * force as soon as its stop-sign is decided, and counts votes by server id; who is behind an id is
- * known once the stop-sign has been applied.
+ * False for a promise that may come from a replaced replica. A configuration is in force as soon as
+ * its stop-sign is decided, and counts votes by server id, but the replica identity for each id is
+ * known only once the stop-sign has been applied.
  *
- * Say that server 3 was replaced and its old replica runs on. Server 2, with much still to apply,
- * is elected by itself and the old 3, and the two decide a write that is acknowledged. When 2
- * dies, server 1 and the new 3 are a quorum, and neither has it. So until then promises do not
- * count; they are asked for again at each heartbeat.
+ * Suppose that server 3 was replaced and its old replica keeps running. Server 2, lagging in apply,
+ * is elected by itself and the old 3, and the two decide and acknowledge a write. When 2 dies,
+ * server 1 and the new 3 form a quorum that lacks the write. So promises are ignored until the
+ * stop-sign is applied; the candidate requests them again at each heartbeat.
  *
- * Only the state tells: who has entered, or has lost a part of its log, knows the configuration
- * long before it has the stop-sign, and is a candidate as soon as that one has been fetched.
+ * Only the applied state shows this. A replica that has joined or lost part of its log knows the
+ * configuration long before it has the stop-sign, and can campaign as soon as it has fetched it.
  */
 export function isFromVoter(
   { type }: Pick<Message, 'type'>,
   { configuration }: Pick<Paxos, 'configuration'>,
   { membership }: Pick<State, 'membership'>,
 ): boolean {
-  // The first one replaces nobody, and a log that began alone names it late.
+  // The first configuration replaces no replica, and a standalone server's log records it late.
   return type !== 'promise' || (membership?.number ?? 1) >= configuration.id;
 }

@@ -5,7 +5,7 @@ import { CommandKind } from '../state/command.ts';
 import { encodeCommand, encodeWrite } from '../state/testing/commands.ts';
 import { type TestClient, TestGroup } from './group.test-helper.ts';
 
-/** Without a key whoever reaches a server's port may pose as an observer, and name any session. */
+/** Without a key, any host that reaches the peer port can pose as an observer for any session. */
 function forge(group: TestGroup, { attachment }: TestClient, sequence: number): void {
   const { high, low, generation } = attachment ?? { high: 0, low: 0, generation: 0 };
   const body = encodeWrite({ opcode: Op.delete, path: '/none', version: -1 });

@@ -42,7 +42,7 @@ export class TestStore {
     this.take(done);
   }
 
-  /** What is under way has become durable. */
+  /** Completes the writes in flight. */
   finish(): void {
     for (const done of this.waiting.splice(0)) done(null);
   }
@@ -106,10 +106,10 @@ const HEARTBEAT_MS = 100;
 export class TestGroup {
   readonly clock: SimClock = new SimClock();
   readonly members: Map<number, Member> = new Map();
-  /** Who has ended, and why. */
+  /** Replicas that stopped with a fatal error. */
   readonly fatal: [id: number, error: Error][] = [];
   readonly disputes: [id: number, slot: number | null][] = [];
-  /** Replicas for which time stands still: they answer, and begin nothing. */
+  /** Replicas that get no ticks. They answer messages but initiate nothing. */
   readonly asleep: Set<number> = new Set();
   /** What a replica hands over to be sent, and when it has it leave. */
   onSend: (from: number, message: Message) => void = () => {};
@@ -123,7 +123,7 @@ export class TestGroup {
     this.retainBytes = retainBytes;
     const ids = Array.from({ length: count }, (_, i) => i + 1);
     for (const id of ids) this.members.set(id, this.member(id, ids));
-    // Past the first, hasty election: from here on all go by their time-outs.
+    // Skip the short timeout of the first election, so that normal timeouts apply.
     this.clock.advance(1_000);
   }
 
@@ -135,7 +135,7 @@ export class TestGroup {
     return this.get(id).store;
   }
 
-  /** Runs until somebody leads, and returns who does. */
+  /** Runs until there is a leader, and returns its id. */
   leader(): number {
     for (let i = 0; i < 500; i++) {
       const ids = [...this.members.keys()].filter((id) => this.replica(id).isLeading);
@@ -165,7 +165,7 @@ export class TestGroup {
     }
   }
 
-  /** Both ways between the two are there again, and new. */
+  /** Restores both directions of a link, as new connections. */
   mend(a: number, b: number): void {
     this.cut.delete(`${a}>${b}`);
     this.cut.delete(`${b}>${a}`);
@@ -231,7 +231,7 @@ export class TestGroup {
       paxos: new Paxos({
         ...lone,
         id,
-        // The lowest id stands first.
+        // The lowest id campaigns first.
         random: () => id,
         retainBytes: this.retainBytes,
         chunkBytes: 10_000,

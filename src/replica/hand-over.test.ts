@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TestGroup } from './group.test-helper.ts';
 
-it('leadership is handed to a voter that is there, not to one that has died since it had everything', () => {
+it('hands leadership to a live voter, not to an up-to-date one that has died', () => {
   const group = new TestGroup(5);
   const leader = group.leader();
   const [dead] = group.followers();

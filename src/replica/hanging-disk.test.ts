@@ -4,7 +4,7 @@ import { TestGroup } from './group.test-helper.ts';
 const DATA = 'x'.repeat(20_000);
 
 describe('a disk that does not answer', () => {
-  it('costs a follower no more memory than a window, and it follows again when it does', () => {
+  it('limits the memory of a follower to one window, and the follower catches up afterwards', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [victim] = group.followers();
@@ -26,7 +26,7 @@ describe('a disk that does not answer', () => {
     expect(group.digest(victim)).toBe(group.digest(leader));
   });
 
-  it('costs a follower no more memory either if there are many small entries', () => {
+  it('also limits the memory of a follower with many small entries', () => {
     const group = new TestGroup(3, 16_000_000);
     const leader = group.leader();
     const [victim] = group.followers();
@@ -41,7 +41,7 @@ describe('a disk that does not answer', () => {
     expect(paxos.lastSlot - paxos.deliveredSlot).toBeLessThan(4_200);
   });
 
-  it('holds up a leader that others can do without, and nobody once another one leads', () => {
+  it('marks a leader as held up if its peers can decide without it, until the leader changes', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [follower] = group.followers();
@@ -61,7 +61,7 @@ describe('a disk that does not answer', () => {
     expect(group.replica(leader).isLeading).toBe(false);
   });
 
-  it('holds up nobody if it is the disk of all', () => {
+  it('marks no replica as held up if all share the disk', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const client = group.client(leader);
@@ -84,7 +84,7 @@ it.each([3, 5])('disks that take a second for each write still let %d elect a le
   expect(group.leader()).not.toBe(dead);
 });
 
-it('two slow disks of five keep nobody from being elected: the fast ones wait for them', () => {
+it('two slow disks of five do not prevent an election, because the fast replicas wait', () => {
   const group = new TestGroup(5);
   const dead = group.leader();
   for (const id of [...group.members.keys()].filter((one) => one !== dead).slice(0, 2)) {

@@ -18,7 +18,7 @@ const FIRST_NUMBER = 1_000;
 class Bench {
   readonly clock: SimClock = new SimClock();
   readonly state: State;
-  /** What the others that are connected can follow. */
+  /** The feature levels of the connected peers. */
   readonly levels: Map<number, number> = new Map();
   readonly proposals: ProposalQueue = new ProposalQueue(this.clock, 0);
   readonly told: string[] = [];
@@ -93,7 +93,7 @@ class Bench {
     return this.told.splice(0);
   }
 
-  /** What the leader has proposed is decided: what it was. */
+  /** Decides the leader's proposals and returns them. */
   decide(): string[] {
     const batch = this.proposals.take();
     if (batch === null) return [];
@@ -113,7 +113,7 @@ class Bench {
     return list;
   }
 
-  /** Passes time in ticks, sweeping at each; who has expired, and when. */
+  /** Advances by ticks, sweeping at each, and returns which sessions expired and when. */
   pass(ms: number): string[] {
     const expired: string[] = [];
     const untilMs = this.clock.monotonicMs() + ms;
@@ -139,7 +139,7 @@ class Bench {
 }
 
 describe('a new leader', () => {
-  it('gives every session its time-out anew, and a quarter more for what reports take', () => {
+  it('gives every session a full timeout, plus a quarter for report delays', () => {
     const bench = new Bench();
     bench.session(1);
     bench.clock.advance(50_000);
@@ -148,7 +148,7 @@ describe('a new leader', () => {
     expect(bench.pass(200)).toEqual(['expire 1 at 55100']);
   });
 
-  it('leaves less to those whom the log calls silent, so that nobody lives for ever', () => {
+  it('gives less time to sessions logged as silent, so that they eventually expire', () => {
     const bench = new Bench();
     bench.session(1, 3);
     bench.session(2, 2);
@@ -170,7 +170,7 @@ describe('a new leader', () => {
     expect(expired).toHaveLength(1);
   });
 
-  it('judges by what was decided when it began, not by what its slow disk has', () => {
+  it('uses the ages decided before it was elected, not those of its stale state', () => {
     const bench = new Bench();
     bench.paxos.decidedSlot = 1;
     bench.session(1, 3);
@@ -185,14 +185,14 @@ describe('a new leader', () => {
     expect(bench.leadership.hasBegun).toBe(false);
   });
 
-  it('adds nothing where it is alone, as ZooKeeper does', () => {
+  it('adds no slack on a standalone server, as in ZooKeeper', () => {
     const bench = new Bench(true);
     bench.session(1);
     bench.lead();
     expect(bench.pass(5_000)).toEqual(['expire 1 at 4100']);
   });
 
-  it('adds it where it decides alone and observers may speak for their sessions', () => {
+  it('adds slack as a sole voter, because observers may report sessions', () => {
     const bench = new Bench(true, 1, true);
     bench.session(1);
     bench.lead();
@@ -200,7 +200,7 @@ describe('a new leader', () => {
     expect(bench.pass(1_000)).toHaveLength(1);
   });
 
-  it('names the generation that was silent: who attached meanwhile lives on', () => {
+  it('expires only the silent generation, so that a reattached session survives', () => {
     const bench = new Bench();
     bench.session(1);
     bench.lead();
@@ -212,8 +212,8 @@ describe('a new leader', () => {
   });
 });
 
-describe('a leader that stood still', () => {
-  it('takes sessions to be as old as the log says, or younger if they have been heard since', () => {
+describe('a leader that stalled', () => {
+  it('resets sessions to their logged age, unless they have been active since', () => {
     const bench = new Bench();
     for (const [low, age] of [
       [1, 3],
@@ -233,7 +233,7 @@ describe('a leader that stood still', () => {
     expect(bench.decide()).not.toContain('expire 2');
   });
 
-  it('makes nobody young whose age it had told, and which is decided only afterwards', () => {
+  it('keeps an age that it proposed before the stall and that is decided afterwards', () => {
     const bench = new Bench();
     bench.session(1);
     bench.lead();
@@ -250,7 +250,7 @@ describe('a leader that stood still', () => {
 });
 
 describe('ages of sessions', () => {
-  it('are logged from half of the time-out on, when they change, and taken back', () => {
+  it('are logged from half the timeout on, when they change, and reset after activity', () => {
     const bench = new Bench();
     bench.session(1);
     bench.lead();
@@ -278,7 +278,7 @@ describe('ages of sessions', () => {
     expect(bench.proposals.pendingBytes).toBeLessThan(300_000);
   });
 
-  it('are not logged by a server alone', () => {
+  it('are not logged by a standalone server', () => {
     const bench = new Bench(true);
     bench.session(1);
     bench.lead();
@@ -286,17 +286,17 @@ describe('ages of sessions', () => {
     expect(bench.age(1)).toBe(0);
   });
 
-  it('are taken back in the log before a report is confirmed that speaks for the session', () => {
-    // Were the report confirmed at once, and this leader lost with what it had not got decided, its
-    // successor would leave the session half of its time-out (a quarter and the slack), while the
-    // client was answered on the strength of the report and trusts the session for all of it.
+  it('are reset in the log before a report of the session is confirmed', () => {
+    // If the report were confirmed at once and this leader died before the reset is decided, its
+    // successor would give the session half its timeout (a quarter plus the slack). The client,
+    // served on the basis of the report, would trust the session for the whole timeout.
     const bench = new Bench();
     bench.session(1, 3);
     bench.session(2);
     bench.lead();
     bench.touch(1, 2, 7);
     expect(bench.confirm()).toEqual([]);
-    // What comes behind, from whomever, would be as good as the report itself.
+    // Later reports, from any peer, wait too: confirming one would be like confirming this one.
     bench.touch(2, 2, 8);
     bench.leadership.onReport(SELF, 4, []);
     expect(bench.confirm()).toEqual([]);
@@ -307,7 +307,7 @@ describe('ages of sessions', () => {
     ]);
   });
 
-  it('are taken back though the entry that told them is not decided yet', () => {
+  it('are reset even if the entry that logged them is not decided yet', () => {
     const bench = new Bench();
     bench.session(1);
     bench.lead();
@@ -320,7 +320,7 @@ describe('ages of sessions', () => {
     expect([bench.age(1), bench.confirm()]).toEqual([0, ['report 2 7']]);
   });
 
-  it('hold up nobody for whom they are not told', () => {
+  it('do not delay reports of sessions that have no logged age', () => {
     const bench = new Bench();
     bench.session(1, 3);
     bench.session(2);
@@ -330,7 +330,7 @@ describe('ages of sessions', () => {
     expect(bench.decide()).toEqual([]);
   });
 
-  it('hold up nobody under the next leadership of the same replica', () => {
+  it('do not delay reports in a later term of the same leader', () => {
     const bench = new Bench();
     bench.session(1, 3);
     bench.lead();
@@ -344,8 +344,8 @@ describe('ages of sessions', () => {
   });
 });
 
-describe('what a leader tells', () => {
-  it('waits for a quorum that was asked after the question came', () => {
+describe('an answer from the leader', () => {
+  it('waits for a quorum that was probed after the request arrived', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
     bench.paxos.confirmedProbe = bench.paxos.probes - 1;
@@ -355,7 +355,7 @@ describe('what a leader tells', () => {
     expect(bench.confirm()).toEqual(['index 2 11 5']);
   });
 
-  it('is the slot that may have been decided when the question came, to each its own answer', () => {
+  it('is the read index at the time when each request arrived', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
     bench.paxos.readIndex = 6;
@@ -364,7 +364,7 @@ describe('what a leader tells', () => {
     expect(bench.confirm()).toEqual([]);
   });
 
-  it('is nothing any more once it has lost its leadership', () => {
+  it('is not sent after leadership is lost', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
     bench.leadership.onReport(3, 4, []);
@@ -373,8 +373,8 @@ describe('what a leader tells', () => {
   });
 });
 
-describe('a behaviour that a later version brings', () => {
-  it('begins once every voter can, and whoever else is connected', () => {
+describe('a new feature level', () => {
+  it('is proposed once all voters and all connected peers support it', () => {
     const bench = new Bench(false, 2);
     const levelAfter = (...levels: [id: number, level: number][]): number => {
       bench.levels.clear();
@@ -389,7 +389,7 @@ describe('a behaviour that a later version brings', () => {
     expect(levelAfter([2, 3], [3, 2])).toBe(2);
   });
 
-  it('is not proposed where it has begun', () => {
+  it('is not proposed if it is already active', () => {
     const bench = new Bench(false, 2);
     for (const id of [2, 3]) bench.levels.set(id, 2);
     bench.leadership.sweep();

@@ -9,16 +9,16 @@ import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Expiry, type Lease } from './sessions/expiry.ts';
 import { EXPIRY_SLACK } from './sessions/freshness.ts';
 
-/** A report of touches, to be confirmed. */
+/** A session activity report that awaits confirmation. */
 interface Report {
   readonly probe: number;
   readonly peer: number;
   readonly number: number;
-  /** The restoring of ages that has to be decided before. */
+  /** The mark of the age reset that must be decided first. */
   readonly mark: number;
 }
 
-/** A read index, to be told. */
+/** A read index request that awaits confirmation. */
 interface Question {
   readonly probe: number;
   readonly peer: number;
@@ -26,29 +26,29 @@ interface Question {
   readonly slot: number;
 }
 
-/** What of the consensus this needs. */
+/** The part of `Paxos` that `Leadership` uses. */
 export type Confirming = Pick<
   Paxos,
   'confirm' | 'confirmedProbe' | 'decidedSlot' | 'readIndex' | 'isAlone' | 'configuration'
 >;
 
-/** Where confirmations go that are this replica's own. */
+/** Receives the answers to this replica's own requests. */
 export interface OwnAnswers {
   onReportConfirmed(number: number): void;
   onReadIndex(number: number, slot: number): void;
 }
 
-/** What became of the wish to end a session; only a leader can. */
+/** The result of a request to expire a session, which only a leader can do. */
 export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 
-/** `sessionLow` of a mark of ours, to tell it from those of chunks. */
+/** The `sessionLow` that distinguishes an age reset's mark from a chunk's. */
 export const AGES_MARK = 1;
 const QUARTERS = 4;
 const PENDING_BYTES_MAX = 262_144;
 /** A gap of more ticks between sweeps means that this process stalled, not its clients. */
 const SWEEP_TICKS_MAX = 1.5;
 
-/** What a replica does for the others, and for all sessions, while it leads. */
+/** The leader's duties: session expiry, read indexes and feature level upgrades. */
 export class Leadership {
   expiry: Expiry;
   private readonly state: State;
@@ -61,7 +61,7 @@ export class Leadership {
   private readonly conversionCommand: Uint8Array | null;
   private readonly reports: Report[] = [];
   private readonly questions: Question[] = [];
-  /** Asked before this replica had opened: only then it knows what is decided. */
+  /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
   /** Sessions whose age in the log is, or will be, above 0. */
   private readonly aged = new PairMap<Lease>();
@@ -69,7 +69,9 @@ export class Leadership {
   private agesChanged = true;
   /** True while this replica leads with a state that is no older than its leadership. */
   hasBegun = false;
-  /** Clocks start when this slot has been applied; null: they have, or nobody leads. */
+  /**
+   * Session timers start once this slot is applied; null if they have started or when not leading.
+   */
   private startsAt: number | null = null;
   private sweptMs = 0;
   private sweptSlot = 0;
@@ -84,9 +86,9 @@ export class Leadership {
     peers: PeerPort;
     tickTimeMs: number;
     serverId: number;
-    /** Differs from life to life, as for the outbox: marks of an earlier one mean nothing. */
+    /** Differs between instances, as for the outbox, so that earlier marks are ignored. */
     firstNumber: number;
-    /** What founds an ensemble of this replica, if its log has not done so. */
+    /** The genesis command that turns a standalone server into an ensemble, if not yet logged. */
     conversionCommand?: Uint8Array | null;
   }) {
     this.state = options.state;
@@ -109,28 +111,27 @@ export class Leadership {
   }
 
   /**
-   * Clocks start once everything is applied that was decided when this replica began to lead, and
-   * before that nobody is heard or judged. Its disk may be slower than those of the quorum that
-   * decided, and its state of long ago: who had been silent there for three quarters of its
-   * time-out, and has spoken and been answered since, would be left one; and who was silent all the
-   * time would count as younger with each new leader, or as heard of by the clocks of a follower if
-   * a report came in the turn in which this replica opened.
+   * True once everything decided before this leadership has been applied. Until then no report is
+   * accepted and no session expires, because a leader with a slow disk may have a stale state. A
+   * session logged there as silent for three quarters of its timeout, but active since, would get
+   * only one quarter. A session that stayed silent would get younger with each new leader, or would
+   * look active by a follower's timers if a report arrived in the turn of the opening.
    */
   get isDue(): boolean {
     return this.startsAt !== null && this.state.slot >= this.startsAt;
   }
 
   /**
-   * Clocks of all sessions start now, at this leader's first commit: nobody is held to account for
-   * the time without a leader. But what the log says a session had been silent for still counts,
-   * so that it does not live for ever under leaders that follow each other fast.
+   * Starts all session timers at this leader's first commit, so time without a leader does not
+   * count. The silence recorded in the log still counts, so that a dead session expires even if
+   * leaders change frequently.
    */
   startSessionTimers(): Expiry {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
     const nowMs = this.clock.monotonicMs();
     this.sweptMs = nowMs;
-    // Whoever can be reached by others may speak for their sessions, alone as it may decide.
+    // Peers may report sessions even if this is the only voter, so allow for their delay.
     const slack = this.peers === NO_PEERS ? 0 : EXPIRY_SLACK;
     this.expiry = new Expiry(this.tickTimeMs, nowMs, slack);
     for (const { high, low, timeoutMs, age } of this.state.sessions.values()) {
@@ -147,15 +148,15 @@ export class Leadership {
     this.reports.length = 0;
     this.questions.length = 0;
     this.earlyIndexRequests.length = 0;
-    // What was proposed and not decided is proposed again by nobody.
+    // Undecided marks are not proposed again, so do not wait for them.
     this.passedMark = this.lastMark;
   }
 
   /**
-   * A replica's report, or this one's own. It is confirmed once a quorum has shown that this
-   * replica still leads, and once the log no longer calls anyone old whom it names: a session that
-   * had been silent for three quarters of its time-out, speaks, and is answered on the strength of
-   * this report, would be left a quarter of it by a leader that takes over before it is said.
+   * Handles a session report from a peer or from this replica. It is confirmed once a quorum has
+   * confirmed the leadership and the logged ages of its sessions have been reset. Otherwise a
+   * session that was silent for three quarters of its timeout could be served on the basis of this
+   * report, and then get only one quarter from a leader that takes over before the reset.
    */
   onReport(peer: number, number: number, touches: readonly Touch[]): void {
     const nowMs = this.clock.monotonicMs();
@@ -177,17 +178,17 @@ export class Leadership {
     this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
   }
 
-  /** The log has told ages, by whichever leader. */
+  /** Session ages from any leader have been applied. */
   agesApplied(): void {
     this.agesChanged = true;
   }
 
-  /** Ages restored up to this mark are decided. */
+  /** Age resets up to this mark are decided. */
   passed(mark: number): void {
     if (mark <= this.lastMark) this.passedMark = Math.max(this.passedMark, mark);
   }
 
-  /** Answers those whose question a quorum has confirmed by now. */
+  /** Answers the reports and read index requests that a quorum has confirmed. */
   answerConfirmed(own: OwnAnswers): void {
     const { reports, questions, peers, serverId } = this;
     const { confirmedProbe } = this.paxos;
@@ -211,14 +212,14 @@ export class Leadership {
   }
 
   /**
-   * Proposes the closing of silent sessions, and what all can do by now.
+   * Proposes to expire silent sessions, and any feature level upgrade that is due.
    *
-   * Not so after this process stood still, perhaps with all others (suspended machines, `docker
-   * pause`): then it goes on under the same ballot, and has not heard yet of any session that lives
-   * at another replica. They are as young then as a new leader would take them to be.
+   * Nothing expires right after this process has stalled, perhaps with all its peers (suspended
+   * machines, `docker pause`). It still leads under the same ballot, but has no recent reports from
+   * other replicas, so sessions get the ages that a new leader would give them.
    *
-   * `onEnding` has to close the session's connection here, if it has one. Were a client answered
-   * that wakes up only now, it would trust a session that is gone once the disk is done.
+   * `onEnding` must close the session's local connection, if any. Otherwise a client that resumes
+   * now would get a reply, and trust a session that ends as soon as the write completes.
    */
   sweep(onEnding: (high: number, low: number) => void = () => {}): void {
     const { sweptMs } = this;
@@ -236,16 +237,16 @@ export class Leadership {
       this.expire(high, low);
       onEnding(high, low);
     });
-    // The rest is proposed again until it has been decided: not while nothing is.
+    // The proposals below repeat until they are decided, so skip them while the log is stuck.
     if (isStuck) return;
     this.upgradeLog([]);
     if (!this.paxos.isAlone) this.logAges();
   }
 
   /**
-   * Each is as old as the last sweep had it logged. That may be decided only now: were the age
-   * taken that is applied, a session whose client is gone would count as one that has spoken since.
-   * Who has been heard meanwhile stays as young as that: its report may be confirmed already.
+   * Resets each session to the age that the last sweep proposed. The applied age may be older than
+   * that proposal, and would make a dead session look active. A session with newer activity keeps
+   * it, because its report may already be confirmed.
    */
   private discountStall(sweptMs: number, nowMs: number): void {
     for (const lease of this.expiry.values()) {
@@ -254,7 +255,7 @@ export class Leadership {
     }
   }
 
-  /** Proposes the closing of a session; false if there is none such. */
+  /** Proposes to expire a session; false if it does not exist. */
   expire(high: number, low: number): boolean {
     const session = this.state.sessions.get(high, low);
     if (session === undefined) return false;
@@ -270,7 +271,7 @@ export class Leadership {
     this.found();
   }
 
-  /** Its log began when it was alone; others may join now, and look there for who is a member. */
+  /** Adds the membership to a log that began standalone, because joining servers read it there. */
   private found(): void {
     const { conversionCommand, state, proposals } = this;
     if (conversionCommand === null || state.membership !== null) return;
@@ -279,8 +280,8 @@ export class Leadership {
   }
 
   /**
-   * All begin to behave as a later version does at one slot, once every voter can, and whoever else
-   * is connected. Who is away and can't ends when it gets there, rather than to differ.
+   * Raises the feature level at one slot, once all voters and all other connected replicas support
+   * it. An absent replica that does not support it stops at that slot instead of diverging.
    */
   private raiseLevel(absent: readonly number[]): void {
     const { state, peers, serverId, proposals } = this;
@@ -296,7 +297,7 @@ export class Leadership {
     proposals.end();
   }
 
-  /** Logs who has been silent for half of its time-out or longer, and who has spoken again. */
+  /** Logs the ages of sessions that are silent for half their timeout or more, or active again. */
   private logAges(): void {
     const nowMs = this.clock.monotonicMs();
     const changed: Aged[] = [];
@@ -310,7 +311,7 @@ export class Leadership {
     if (changed.length > 0) this.proposeAges(changed);
   }
 
-  /** Takes back the ages of those who have spoken since they were logged. */
+  /** Resets the logged ages of sessions that have become active again. */
   private restoreAges(nowMs: number): void {
     if (this.agesChanged) this.findAged();
     if (this.aged.size === 0) return;
@@ -355,7 +356,7 @@ interface Aged {
   readonly age: number;
 }
 
-/** Quarters of its time-out for which a session has been silent; 0 if less than a half. */
+/** Quarters of its timeout for which a session has been silent; 0 if less than a half. */
 function ageOf({ heardMs, timeoutMs }: Lease, nowMs: number): number {
   const quarters = Math.floor(((nowMs - heardMs) * QUARTERS) / timeoutMs);
   return quarters < QUARTERS / 2 ? 0 : Math.min(quarters, QUARTERS - 1);

@@ -19,23 +19,23 @@ export interface ReplicaOptions {
   readonly store: DurableStore;
   readonly peers: PeerPort;
   readonly clock: Clock;
-  /** Shared with the connections to peers, so that what a turn makes leaves at its end. */
+  /** Shared with the peer connections, so that a turn's output is sent at its end. */
   readonly turn?: Turn;
   readonly sessionIds: SessionIds;
-  /** Differs from life to life, and by more than a life can count: see `Outbox`. */
+  /** Differs between instances by more than one instance can count up; see `Outbox`. */
   readonly firstNumber: number;
   readonly tickTimeMs: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
   /** Absent: no append counts as slow. */
   readonly slowAppends?: SlowAppends;
-  /** Of replicas that follow and are no members. */
+  /** Looks up the identity of a non-member that follows this replica. */
   readonly identityOf: IdentityOf;
   /** See `Leadership`. */
   readonly conversionCommand?: Uint8Array | null;
   /** The log can no longer be trusted: the process has to stop and recover from disk. */
   readonly onFatal: (error: Error) => void;
-  /** Replicas differ and no majority is right, from this slot on; null: that is over. */
+  /** State digests differ from this slot on, with no majority; null when that is resolved. */
   readonly onDispute?: (slot: number | null) => void;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
   /** Sees the outcome of every command; valid during the call. */

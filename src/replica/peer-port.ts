@@ -10,20 +10,20 @@ export interface Touch {
 }
 
 /**
- * The ways to the other replicas. Messages may get lost; those of one connection come in order.
- * What only a leader can act on names the ballot it is meant for, and is ignored under another: a
- * chunk that was under way to a leader, lost, and led again, must not overtake the ones before it.
+ * Sends to other replicas. Messages may be lost, but those of one connection arrive in order. A
+ * request for the leader names a ballot and is ignored under any other: a chunk that is in flight
+ * while its leader is deposed and re-elected must not overtake earlier chunks.
  */
 export interface PeerPort {
-  /** The behaviour level that each connected replica can follow; absent: nobody is connected. */
+  /** The feature level that each connected replica supports; absent if there are no peers. */
   readonly levels?: ReadonlyMap<number, number>;
   /** The level that this replica and its dynamic observers can follow. */
   readonly ownLevel?: number;
   send(to: number, message: Message): void;
-  /** False: commands for `to` have to wait, for a turn that will come. Absent: never. */
+  /** False if commands for `to` must wait; a later turn is then scheduled. Absent means true. */
   takesCommands?(to: number): boolean;
   forward(to: number, ballot: Ballot, chunk: Chunk): void;
-  /** A chunk of an observer that hangs on this replica; the bytes may be kept. */
+  /** Relays a chunk from an observer connected to this replica. The callee may keep the bytes. */
   relay(to: number, ballot: Ballot, origin: number, number: number, bytes: Uint8Array): void;
   report(to: number, ballot: Ballot, number: number, touches: readonly Touch[]): void;
   confirmReport(to: number, number: number): void;
@@ -33,11 +33,11 @@ export interface PeerPort {
   sendDigestMismatch(to: number, ballot: Ballot, digest: StateDigest): void;
   /** This replica lacks decided entries that `from`, and perhaps others, have. */
   fetch(from: number): void;
-  /** What was said leaves now rather than at the end of the turn. */
+  /** Sends buffered messages now instead of at the end of the turn. */
   flush(): void;
 }
 
-/** An ensemble of one has nobody to talk to. */
+/** The port of a standalone server, which has no peers. */
 export const NO_PEERS: PeerPort = {
   send: () => {},
   forward: () => {},

@@ -7,7 +7,7 @@ import { Reaper, type ReaperOptions } from './reaper.ts';
 
 const CONTAINER = 4;
 
-/** A server with so many containers, of which the child has gone if they ever had one. */
+/** A server with the given number of empty containers. */
 function serverWith(
   containers: number,
   options: Partial<ReaperOptions>,
@@ -49,22 +49,22 @@ function leftAfter(server: TestServer, ...timesMs: number[]): number[] {
 }
 
 describe('the reaper', () => {
-  it('looks at every interval', () => {
+  it('checks at every interval', () => {
     const server = serverWith(3, { checkIntervalMs: 5_000 });
     expect(leftAfter(server, 4_999, 1)).toEqual([3, 0]);
   });
 
-  it('removes no more than allowed per minute, when it looks rarely', () => {
+  it('keeps to the rate limit with a long interval', () => {
     const server = serverWith(10, { checkIntervalMs: 30_000, maxPerMinute: 6 });
     expect(leftAfter(server, 30_000, 30_000, 60_000)).toEqual([7, 4, 0]);
   });
 
-  it('removes no more than allowed per minute, when it looks often', () => {
+  it('keeps to the rate limit with a short interval', () => {
     const server = serverWith(10, { checkIntervalMs: 100, maxPerMinute: 6 });
     expect(leftAfter(server, 9_000, 2_000, 49_500)).toEqual([10, 9, 4]);
   });
 
-  it('does not save up for a rush what an idle hour would have allowed', () => {
+  it('does not accumulate its budget while idle', () => {
     const server = serverWith(0, { checkIntervalMs: 10_000, maxPerMinute: 6 });
     server.clock.advance(3_600_000);
     const client = server.client(20_000);
@@ -88,7 +88,7 @@ describe('the reaper', () => {
     expect(server.replica.waitingBytes).toBeLessThan(1_200_000);
   });
 
-  it('leaves containers that never had a child, unless told how long they may wait', () => {
+  it('keeps containers that never had a child, unless a maximum age is set', () => {
     expect(leftAfter(serverWith(2, {}, false), 100_000)).toEqual([2]);
     const server = serverWith(2, { maxNeverUsedIntervalMs: 5_000 }, false);
     expect(leftAfter(server, 5_000, 1_000)).toEqual([2, 0]);

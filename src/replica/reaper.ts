@@ -9,14 +9,14 @@ export interface ReaperOptions {
 const PENDING_BYTES_MAX = 1_048_576;
 
 /**
- * Proposes to remove empty containers and outlived TTL nodes, at a bounded pace (protocol 7.2 and
- * 7.3). It only proposes: apply looks again, so a child created meanwhile saves its parent.
+ * Proposes to remove empty containers and expired TTL nodes, at a limited rate. Apply checks the
+ * condition again, so a container that gains a child in the meantime is kept.
  */
 export class Reaper {
   private readonly replica: Replica;
   private readonly options: ReaperOptions;
   private stopTimer: () => void = () => {};
-  /** Removals that may be proposed by now: a fraction that one check leaves counts for the next. */
+  /** The remaining budget of removals. A fraction carries over to the next check. */
   private allowed = 0;
 
   constructor(replica: Replica, options: ReaperOptions) {
@@ -36,7 +36,7 @@ export class Reaper {
   private check(): void {
     const { state, clock } = this.replica;
     if (!this.replica.isLeading) return;
-    // While nothing is decided, what was proposed before is still to come.
+    // Do not add to a backlog of undecided proposals.
     if (this.replica.waitingBytes > PENDING_BYTES_MAX) return;
     const { checkIntervalMs, maxPerMinute, maxNeverUsedIntervalMs } = this.options;
     const perCheck = (maxPerMinute * checkIntervalMs) / 60_000;

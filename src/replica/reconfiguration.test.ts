@@ -61,7 +61,7 @@ class Bench {
     this.progress.push(progress);
   }
 
-  /** As a leader knows it: it followed to the end, and is silent since. */
+  /** The leader's view of a dead peer: fully synced, and silent since. */
   isGone(id: number): void {
     this.silent.add(id);
   }
@@ -129,7 +129,7 @@ describe('a reconfig becomes', () => {
     expect([membership?.number, membership?.members.map(({ id }) => id)]).toEqual([2, [1, 2, 4]]);
   });
 
-  it('one with the identity of the replica that joins, as it has shown itself', () => {
+  it('a stop-sign with the identity that the joining replica has presented', () => {
     const bench = new Bench();
     bench.nonMembers.set(5, identityOf(55));
     bench.follows(5);
@@ -140,7 +140,7 @@ describe('a reconfig becomes', () => {
     expect(member?.identity).toEqual(identityOf(55));
   });
 
-  it('a refusal while nobody has seen the replica that is to join', () => {
+  it('a rejection if the joining replica has never connected', () => {
     const bench = new Bench();
     bench.follows(5);
     const proposal = bench.propose({ joining: NEWCOMER });
@@ -151,7 +151,7 @@ describe('a reconfig becomes', () => {
     expect(bench.apply(proposal)).toEqual([Err.newConfigNoQuorum, Verdict.applied]);
   });
 
-  it('a refusal while those who would decide are not all here, or have followed in nothing', () => {
+  it('a rejection if too few new voters are connected and in sync', () => {
     const bench = new Bench();
     bench.isGone(2);
     expect(bench.propose({ leaving: '3' }).kind).toBe(EntryKind.batch);
@@ -163,7 +163,7 @@ describe('a reconfig becomes', () => {
     expect(fresh.propose({ leaving: '4' }).kind).toBe(EntryKind.configuration);
   });
 
-  it('a refusal while those who are here could decide, and elect nobody who lets them', () => {
+  it('a rejection if the connected voters form a write quorum but no election quorum', () => {
     const bench = new Bench({ electionSize: 3, writeSize: 1 });
     bench.nonMembers.set(3, identityOf(33));
     const moved = 'server.2=elsewhere:2888:3888:participant;0.0.0.0:2181';
@@ -174,7 +174,7 @@ describe('a reconfig becomes', () => {
     expect(bench.propose({ joining: 'replace.3' }).kind).toBe(EntryKind.configuration);
   });
 
-  it('a refusal while only the one that is to be replaced, and runs on, makes a quorum', () => {
+  it('a rejection if the quorum depends on the replica that is being replaced', () => {
     const bench = new Bench();
     bench.nonMembers.set(3, identityOf(33));
     bench.isGone(2);

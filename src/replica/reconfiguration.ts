@@ -24,10 +24,10 @@ import {
 } from '../state/reconfig.ts';
 import type { State } from '../state/state.ts';
 
-/** What of the consensus this needs. */
+/** The part of `Paxos` that reconfiguration uses. */
 export type Reconfigured = Pick<Paxos, 'configuration' | 'isSilent' | 'progress'>;
 
-/** What becomes of a client's reconfig: an entry of its own. */
+/** The log entry for a client's reconfig, which is never batched with other commands. */
 export interface Proposal {
   readonly kind: number;
   readonly body: Uint8Array;
@@ -147,10 +147,10 @@ export function stopSignFor(present: Configuration, next: Membership, wallMs: nu
 }
 
 /**
- * False for what apply will ignore: a reconfig that was sent again after it had been decided, or
- * one of a session that has moved on. Were its stop-sign proposed all the same, the voters would be
- * others than those that the state names: with server 3 removed and added again, a late repeat of
- * the removal would take its vote and leave it a member.
+ * False if apply will ignore the command: it was resent after being decided, or its session has
+ * moved on. Its stop-sign would make the voters differ from the membership in the state. For
+ * example, after server 3 is removed and added again, a late duplicate of the removal would take
+ * its vote but leave it a member.
  */
 function willRun(command: Uint8Array, state: State): boolean {
   const header = new CommandHeader();
@@ -174,8 +174,9 @@ function nextConfiguration(
 }
 
 /**
- * New voters have to be here and to have followed: they elect a leader right behind the stop-sign,
- * and decide the next slot. Who has died stays in sync by the leader's books, and is silent.
+ * True if enough of the new voters are alive and in sync, because they must elect a leader and
+ * decide the next slot right after the stop-sign. A dead peer still shows as synced, so silent
+ * peers are excluded.
  */
 function hasQuorum(
   plan: ReconfigPlan,
@@ -187,11 +188,11 @@ function hasQuorum(
   for (const peer of paxos.progress) {
     if (follows(peer) && !paxos.isSilent(peer)) here.add(peer.id);
   }
-  // Who is replaced may run on, and votes no more.
+  // A replaced replica may still be running, but it loses its vote.
   const successors = plan.isReplacement ? plan.joiners : [];
   for (const id of successors) here.delete(id);
   const quorums = new Quorums(plan.quorums);
-  // A lost disk's successor votes as soon as it is started again, and can't be here before.
+  // A replacement cannot follow before the change, but votes as soon as it restarts.
   const voting = new Set([...here, ...successors]);
   return quorums.isWriteQuorum(here) && quorums.isElectionQuorum(voting);
 }
@@ -216,7 +217,7 @@ function bodyOffset(command: Uint8Array): number {
   return header.bodyAt;
 }
 
-/** The same write of the same session, refused: it keeps its place among its session's writes. */
+/** Turns the command into a rejection that keeps its position among its session's writes. */
 function rejection(command: Uint8Array, error: number): Uint8Array {
   const reader = new Reader(command);
   reader.skip(LENGTH_BYTES);

@@ -3,10 +3,7 @@ import type { Entry } from '../paxos/entry.ts';
 import type { State } from '../state/state.ts';
 import { openEntry } from './pipeline/applier.ts';
 
-/**
- * Applies recovered entries to the state and returns how many commands they held; nobody waits for
- * their outcomes any more.
- */
+/** Applies recovered entries and returns their number of commands. Outcomes are discarded. */
 export function replay(state: State, entries: readonly Entry[]): number {
   const reader = new Reader();
   const command = new Reader();

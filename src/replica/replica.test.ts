@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { TestClient, TestGroup } from './group.test-helper.ts';
 
 describe('replicas that decide together', () => {
-  it('apply the writes of all their clients, everywhere alike', () => {
+  it('apply the writes of all clients identically', () => {
     const group = new TestGroup();
     group.leader();
     const clients = [1, 2, 3].map((id) => group.client(id));
@@ -30,7 +30,7 @@ describe('replicas that decide together', () => {
     expect(order.slice(told)).toEqual([...Array(4).fill('decide'), 'leaves', 'applied']);
   });
 
-  it('answer what they and the leader have, before the leader knows that they have it', () => {
+  it('reply once they and the leader have an entry, before the leader gets their acknowledgement', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [follower, other] = group.followers();
@@ -77,8 +77,8 @@ describe('replicas that decide together', () => {
     group.clock.settle();
     for (const id of [one, two, leader]) group.cutOff(id);
     group.clock.advance(2_000);
-    // It leads again. That the chunk's slot is decided it hears while its own first entry is on
-    // the way to its disk, and the chunk, for the second time, waits for that one.
+    // It leads again, and learns that the chunk's slot is decided while its own opening is being
+    // written. The resent chunk waits for that opening.
     group.asleep.add(one);
     group.store(leader).automatic = false;
     group.mend(leader, one);
@@ -98,7 +98,7 @@ describe('replicas that decide together', () => {
     expect(group.digest(one)).toBe(group.digest(leader));
   });
 
-  it('apply more than may be under way to the leader at once', () => {
+  it('apply more commands than fit in the forwarding window', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
@@ -123,7 +123,7 @@ describe('replicas that decide together', () => {
     expect(group.has(leader, '/a')).toBe(false);
   });
 
-  it('open sessions for those who still wait when there is a leader, not for who has gone', () => {
+  it('open sessions after an election only for clients that are still connected', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
@@ -138,7 +138,7 @@ describe('replicas that decide together', () => {
     expect(group.replica(one).state.sessions.size).toBe(1);
   });
 
-  it('open few sessions for who has gone, however long a leader could decide nothing', () => {
+  it('open few sessions for disconnected clients, however long the leader was stuck', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
@@ -161,7 +161,7 @@ describe('replicas that decide together', () => {
     expect(group.replica(one).state.sessions.size).toBeLessThan(1_100);
   });
 
-  it('answer at once who has waited for a leader for longer than sessions live', () => {
+  it('reply at once to a client that waited for a leader longer than a session timeout', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
@@ -177,7 +177,7 @@ describe('replicas that decide together', () => {
     expect(client.told).toEqual(['attached']);
   });
 
-  it('give a barrier only after what was decided before it', () => {
+  it('complete a barrier only after the entries decided before it', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [one] = group.followers();
@@ -208,7 +208,7 @@ describe('replicas that decide together', () => {
     expect(group.replica(leader).pendingSyncs).toBe(0);
   });
 
-  it('give a barrier as soon as that has been applied, however much is decided behind it', () => {
+  it('complete a barrier as soon as its slot is applied, however many entries follow', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
@@ -227,7 +227,7 @@ describe('replicas that decide together', () => {
     expect(writer.told).toEqual(['attached', ...replies]);
   });
 
-  it('use the memory of what has been applied again, however much is decided behind it', () => {
+  it('reuse the buffers of applied entries, however many entries follow', () => {
     const group = new TestGroup(1, 0);
     const { clock } = group;
     const client = group.client(1);
@@ -251,7 +251,7 @@ describe('replicas that decide together', () => {
     expect(buffers.size).toBeLessThan(10);
   });
 
-  it('ask for a barrier again when the way of the answer was broken and nobody noticed', () => {
+  it('request a read index again when the reply was silently lost', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const [one] = group.followers();
@@ -265,7 +265,7 @@ describe('replicas that decide together', () => {
     expect([group.leader(), reader.told]).toEqual([leader, ['attached', 'barrier']]);
   });
 
-  it('give the barriers that were asked for during an election as soon as somebody leads', () => {
+  it('complete barriers requested during an election as soon as there is a leader', () => {
     const group = new TestGroup();
     const former = group.leader();
     const ids = group.followers();
@@ -299,7 +299,7 @@ describe('replicas that decide together', () => {
     expect(reader.told).toEqual(['attached', 'barrier']);
   });
 
-  it('never give a barrier on the word of a leader that has lost its quorum', () => {
+  it('never complete a barrier through a leader that has lost its quorum', () => {
     const group = new TestGroup();
     const leader = group.leader();
     const client = group.client(leader);
@@ -309,7 +309,7 @@ describe('replicas that decide together', () => {
     expect(client.told).toEqual(['attached']);
   });
 
-  it('fall silent towards a client before its session can expire elsewhere', () => {
+  it('stop replying to a client before its session can expire elsewhere', () => {
     const group = new TestGroup();
     group.leader();
     const [one, two] = group.followers();
@@ -335,8 +335,8 @@ describe('replicas that decide together', () => {
     expect(clock.monotonicMs()).toBeGreaterThan(answeredMs + (4_000 * 2) / 3);
   });
 
-  it('answer nobody who was silent until its session had ended, however far they lag', () => {
-    // Its process stood still, with its connection open; here its end is not on the disk yet.
+  it('do not reply to a client whose session has expired, however far they lag', () => {
+    // The client stalled with its connection open. The expiry is not durable here yet.
     const group = new TestGroup();
     const leader = group.leader();
     const [lagging] = group.followers();

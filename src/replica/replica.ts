@@ -40,9 +40,9 @@ const WRITES_BYTES_MAX = 33_554_432;
 const STALL_TICKS = 4;
 
 /**
- * The one loop: events in, the consensus stepped, its obligations carried out in an order that
- * keeps promises behind durability. A reply is written only by `apply`, and `apply` sees only what
- * is decided and durable here.
+ * The replica's main loop. It feeds events to Paxos and performs the resulting writes and sends, so
+ * that nothing is promised before it is durable. Only `apply` produces replies, and it sees only
+ * entries that are decided and durable here.
  */
 export class Replica {
   readonly state: State;
@@ -234,14 +234,14 @@ export class Replica {
     return this.leadership.expiry;
   }
 
-  /** So much is on its way to the disk that no more should come. */
+  /** True if so many bytes wait for the disk that callers should add no more. */
   get hasDiskBacklog(): boolean {
     return this.writes.pendingBytes > WRITES_BYTES_MAX;
   }
 
   /**
-   * How long the disk here has owed an answer while the others have gone on deciding without it; 0
-   * if they have not. A disk that they all share, and that hangs for all, is nobody's fault.
+   * How long a local write has been pending while peers have decided further without it; otherwise
+   * 0. A hung disk that all replicas share therefore counts against none of them.
    */
   get heldUpMs(): number {
     const { decidedSlot, deliveredSlot } = this.paxos;
@@ -263,12 +263,12 @@ export class Replica {
     return this.paxos.isOpen;
   }
 
-  /** About when the outcome that is being delivered came to be, on the monotonic clock. */
+  /** The approximate monotonic time at which the outcome being delivered was applied. */
   get appliedMs(): number {
     return this.applier.appliedMs;
   }
 
-  /** True while somebody leads, as far as is known here. */
+  /** True while this replica knows of a leader. */
   get hasLeader(): boolean {
     return this.paxos.leaderId !== null && (this.paxos.role !== 'leader' || this.leader.wasOpen);
   }
@@ -277,7 +277,7 @@ export class Replica {
     return this.applier.isBusy;
   }
 
-  /** Nothing is being applied, and nothing is on its way to the disk. */
+  /** True if nothing is being applied and no write is in flight. */
   get isQuiet(): boolean {
     return !this.applier.isBusy && this.writes.isIdle;
   }
@@ -287,12 +287,12 @@ export class Replica {
     return !this.outbox.isEmpty;
   }
 
-  /** An id for a session that the log never hears of. */
+  /** An id for a session that is never written to the log. */
   newSessionId(): SessionId {
     return this.sessions.newId();
   }
 
-  /** Opens a new session for `client`, which hears of it by `onAttached`. */
+  /** Opens a new session and calls `client.onAttached`. */
   openSession(client: Client, timeoutMs: number, passwordHash: Uint8Array): void {
     const askedMs = this.clock.monotonicMs();
     this.sessions.open(client, { timeoutMs, passwordHash, askedMs });
@@ -310,7 +310,7 @@ export class Replica {
     this.sessions.attach(client, high, low, { timeoutMs, passwordHash, askedMs });
   }
 
-  /** The connection has gone: its session lives on until it expires, its watches don't. */
+  /** Drops the watches of a closed connection. Its session remains until it expires. */
   detach(client: Client, attachment: Attachment | null): void {
     this.watches.drop(client);
     this.sessions.detach(client, attachment);
@@ -321,7 +321,7 @@ export class Replica {
     return this.leadership.pendingSyncs;
   }
 
-  /** `client` hears by `onBarrier` once all is applied here that was decided when it asked. */
+  /** Calls `client.onBarrier` once everything decided before this call is applied here. */
   requestBarrier(client: Client): void {
     this.readIndexes.request(client);
     this.turn.wake();
@@ -334,15 +334,15 @@ export class Replica {
     return this.readDelay.begin(client, paxos.lastSlot, nowMs);
   }
 
-  /** Proposes to remove an empty container or an outlived TTL node; only a leader can. */
+  /** Proposes to remove an empty container or an expired TTL node. Leader only. */
   submitReap(path: Uint8Array): void {
     this.leadership.proposeReap(path);
     this.turn.wake();
   }
 
   /**
-   * Looks for silent sessions. Run it after the input of the turn has been handled: when the loop
-   * itself was stalled, pings that wait in the sockets are heard before anyone is accused.
+   * Expires silent sessions. Call it after the turn's input has been handled, so that after an
+   * event loop stall the pings waiting in sockets are read first.
    */
   sweepSessions(): void {
     if (!this.leader.tracksSessions) return;
@@ -377,7 +377,7 @@ export class Replica {
     return true;
   }
 
-  /** Time passes for the consensus; call it every `periodMs`. */
+  /** Advances the Paxos timers. Call it every `periodMs`. */
   tick(periodMs: number): void {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.lastTickMs > periodMs * STALL_TICKS) this.paxos.stalled();
@@ -389,7 +389,7 @@ export class Replica {
     this.step();
   }
 
-  /** Tells the leader which sessions live here; call it every heartbeat. */
+  /** Reports this replica's active sessions to the leader. Call it every heartbeat. */
   reportTouches(): void {
     this.forwarder.reportTouches();
     if (this.isLeading) this.turn.wake();
@@ -400,36 +400,36 @@ export class Replica {
     this.leader.follow(leaderId, ballot);
   }
 
-  /** Entries that are chosen, from another replica; false if they do not fit. */
+  /** Learns chosen entries from another replica; false if they do not fit the log. */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
     const fits = this.paxos.learn(after, entries, hash);
     this.turn.wake();
     return fits;
   }
 
-  /** Hands leadership over; false if there is nobody to take it. */
+  /** Hands leadership over; false if no voter can take it. */
   handOver(): boolean {
     const isAsked = this.paxos.handOver();
     this.turn.wake();
     return isAsked;
   }
 
-  /** Calls back once everything submitted so far has been applied and nothing is under way. */
+  /** Calls back once everything submitted so far has been applied and nothing is in flight. */
   whenIdle(task: () => void): void {
     this.onIdle = task;
     this.turn.wake();
   }
 
-  /** Calls back once nothing is on its way to the disk. */
+  /** Calls back once no write is in flight. */
   whenWritten(task: () => void): void {
     if (this.writes.isSettled) task();
     else this.clock.after(1, () => this.whenWritten(task));
   }
 
   /**
-   * All input of the turn has been handled, or the disk has answered. What others wait for comes
-   * first: what gathered leaves for the leader, the disk and the other replicas, and while they
-   * work this one applies. What is decided by now travels with the proposal.
+   * Runs after a turn's input and after each completed write. Forwards, writes and messages go out
+   * first, so that the disk and the peers work while this replica applies. The latest decided slot
+   * is sent with the proposal.
    */
   private advance(): void {
     this.leader.noteLeader();
@@ -442,7 +442,7 @@ export class Replica {
   }
 
   private propose(): void {
-    // States that differ may not drift further apart; whoever leads next still opens.
+    // Diverged states must not drift further apart. A new leader still proposes its opening.
     if (this.digests.isDisputed && this.isLeading) return;
     const { proposer, writes } = this;
     const hasProposed = proposer.propose(writes.isIdle, writes.pendingBytes);
@@ -454,7 +454,7 @@ export class Replica {
     this.applier.run();
   }
 
-  /** Carries out what the consensus asks for; what is decided is only noted. */
+  /** Performs the output of Paxos. Decided entries are only queued for the applier. */
   private carryOut(): void {
     const { options } = this;
     const output = this.paxos.drain();
@@ -476,7 +476,7 @@ export class Replica {
     this.advance();
   }
 
-  /** The applier has come to the end of what is decided. */
+  /** Called when the applier has applied every decided entry. */
   private applied(): void {
     if (this.proposals.pendingReconfig !== null) this.turn.wake();
     this.reportIdle();

@@ -85,7 +85,7 @@ describe('snapshots', () => {
     },
   );
 
-  it('are written at the next slot when one is missing, and then no more than usual', async () => {
+  it('are written at the next slot on request, then at the usual interval', async () => {
     const { store, snapshotter } = setUp();
     snapshotter.applied(1, HASH);
     snapshotter.request();
@@ -96,10 +96,10 @@ describe('snapshots', () => {
     expect(store.slots).toEqual([2]);
   });
 
-  it('at the end name where the state stands once no other is being written any more', async () => {
+  it('at shutdown use the slot reached after the running snapshot has ended', async () => {
     for (const [then, slots] of [
       [{ slot: 7, hash: HASH }, [5, 7]],
-      // In the middle of a slot there is no place for one.
+      // No snapshot can start in the middle of a slot.
       [null, [5]],
     ] as const) {
       const { store, snapshotter } = setUp();
@@ -136,7 +136,7 @@ describe('snapshots', () => {
     expect([store.slots, snapshotter.failed, fatal]).toEqual([[3], 1, []]);
   });
 
-  it('that somebody lacks find no space again and again only at long intervals', async () => {
+  it('requested by a peer are retried only at long intervals while the disk is full', async () => {
     const { store, clock, snapshotter } = setUp();
     store.error = new DiskError('ENOSPC', 'x', 'full');
     for (let i = 0; i < 100; i++) {
@@ -146,7 +146,7 @@ describe('snapshots', () => {
       clock.advance(100);
     }
     expect(snapshotter.failed).toBe(1);
-    // Nobody need ask again once there is space.
+    // The request is remembered until there is space.
     store.error = null;
     clock.advance(30_000);
     snapshotter.applied(2, HASH);

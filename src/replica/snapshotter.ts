@@ -7,7 +7,7 @@ import type { StateImage } from '../state/image.ts';
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
 
-/** Where a snapshot stands in the history. */
+/** The log position of a snapshot. */
 export interface SnapshotPoint {
   readonly slot: number;
   readonly hash: Uint8Array;
@@ -21,7 +21,7 @@ export interface SnapshotSource {
   throwIfCancelled(): void;
 }
 
-/** Makes snapshots durable and lets go of the log behind them. */
+/** Makes snapshots durable and trims the log that they cover. */
 export interface SnapshotStore {
   /** Log bytes since the last snapshot was begun, those that recovery read included. */
   readonly bytesSinceSnapshot: number;
@@ -33,8 +33,8 @@ export interface SnapshotStore {
 /** Replayed in about half a second. */
 const LOG_BYTES_MIN = 67_108_864;
 /**
- * So long one that is missing waits behind one that found no space: each try takes all that there
- * is, the reserve included, and another server may ask for it ten times a second.
+ * The delay before a requested snapshot is retried after a full disk. Each attempt uses all free
+ * space, including the reserve, and a peer may request one ten times a second.
  */
 const REST_MS = 30_000;
 /** A byte of log takes about as long to replay as this many bytes of state take to load. */
@@ -50,8 +50,8 @@ const WRITTEN_SHARE = 0.85;
 class CancelledError extends Error {}
 
 /**
- * Decides when an image of the state is written: after so many bytes of log, and at shutdown. One
- * at a time; while it is written, commands go on and the image stays exact at its slot.
+ * Decides when to write a snapshot: after enough log bytes, and at shutdown. One is written at a
+ * time. Commands continue meanwhile, and the snapshot stays consistent with its slot.
  */
 export class Snapshotter {
   private readonly state: State;
@@ -102,7 +102,7 @@ export class Snapshotter {
     this.onBacklog = options.onBacklog;
   }
 
-  /** Call it after each slot, between two commands: only there an image is exact at its slot. */
+  /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
   applied(slot: number, hash: Uint8Array): void {
     // During shutdown `finish` decides about all but a repair.
     if (this.shutdownMs !== null && this.repaired === this.repairs) return;
@@ -116,7 +116,7 @@ export class Snapshotter {
     });
   }
 
-  /** One is missing: the next slot is a place for it, however little log there is. */
+  /** Requests a snapshot at the next slot, however short the log is. */
   request(): void {
     this.isWanted = true;
   }
@@ -132,15 +132,15 @@ export class Snapshotter {
     this.shutdownMs ??= this.clock.monotonicMs();
   }
 
-  /** No snapshot is being written any more. */
+  /** Resolves when the snapshot in progress, if any, has ended. */
   async settled(): Promise<void> {
     await this.running;
   }
 
   /**
-   * The last snapshot of a clean end, so that the next start need not replay the log. Where it is
-   * taken is asked for only when no other is being written: what the others sent goes on being
-   * applied meanwhile, and an image of a later state under an earlier slot would be a false one.
+   * Writes the final snapshot of a clean shutdown, so that the next start need not replay the log.
+   * `now` is called only after any running snapshot has ended: entries are still applied until
+   * then, and the snapshot must not label a later state with an earlier slot.
    */
   async finish(now: () => { slot: number; hash: Uint8Array } | null): Promise<void> {
     while (this.running !== null) await this.running;

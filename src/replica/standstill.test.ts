@@ -3,7 +3,7 @@ import { TestGroup } from './group.test-helper.ts';
 
 const TIMEOUT_MS = 4_000;
 
-it('a leader that stood still with all others accuses none of their sessions, but those that are gone', () => {
+it('after the whole ensemble stalls, expires only sessions whose clients are gone', () => {
   const group = new TestGroup();
   const leader = group.leader();
   const [follower] = group.followers();
@@ -14,11 +14,11 @@ it('a leader that stood still with all others accuses none of their sessions, bu
   for (const id of group.members.keys()) group.asleep.add(id);
   group.clock.advance(3 * TIMEOUT_MS);
   group.asleep.clear();
-  // It wakes up first: nothing that waits at the others has reached it.
+  // The leader resumes first, before any report from its peers has arrived.
   group.replica(leader).sweepSessions();
   attachment.lease.heardMs = group.clock.monotonicMs();
   group.clock.advance(1_000);
-  // The follower can't know that the leader forgives: the client has to ask for its session.
+  // The follower cannot know that the leader discounts the stall, so the client must reattach.
   expect(alive.told).toEqual(['attached', 'detached']);
   const { high, low } = attachment;
   group.replica(follower).attachSession(alive, high, low, TIMEOUT_MS, new Uint8Array(32));

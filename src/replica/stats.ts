@@ -1,6 +1,6 @@
 import { Summary } from '../base/summary.ts';
 
-/** Which appends count as slow, and who hears of one. */
+/** The threshold for a slow append, and the callback that reports one. */
 export interface SlowAppends {
   readonly thresholdMs: number;
   readonly report: (tookMs: number, bytes: number) => void;
@@ -11,13 +11,13 @@ export class ReplicaStats {
   commandsProposed = 0;
   commandsApplied = 0;
   sessionsExpired = 0;
-  /** Appends that took longer than somebody finds normal. */
+  /** Appends that took longer than the threshold. */
   slowAppends = 0;
   /** How often this replica was without a leader. */
   elections = 0;
   /** When this replica last began to lead, on the monotonic clock. */
   ledSinceMs = 0;
-  /** For how long, until it had one. */
+  /** The duration of each period without a leader. */
   readonly electionMs: Summary = new Summary();
   /** Writing a batch to the log, until it was durable. */
   readonly appendMs: Summary = new Summary();
@@ -25,10 +25,10 @@ export class ReplicaStats {
 
   private lookingSinceMs: number | null = null;
 
-  /** Told of each change: who leads, null for nobody. */
+  /** Called at each leader change, with null if there is no leader. */
   onLeader: (leaderId: number | null) => void = () => {};
 
-  /** Somebody leads, or nobody does, from now on. */
+  /** Records a leader change. */
   noteLeader(leaderId: number | null, nowMs: number): void {
     const isThere = leaderId !== null;
     this.onLeader(leaderId);

@@ -12,7 +12,7 @@ export interface Flushable {
 export class Turn {
   private readonly clock: Clock;
   private dirty: Flushable[] = [];
-  /** Empty, for those that become dirty while the others are flushed. */
+  /** An empty array that collects what becomes dirty during a flush. */
   private spare: Flushable[] = [];
   private first: (() => void) | null = null;
   private scheduled = false;
@@ -27,7 +27,7 @@ export class Turn {
     this.clock = clock;
   }
 
-  /** What runs before the flushes of a turn that somebody has woken. */
+  /** Sets the task that runs before the flushes in each turn in which `wake` was called. */
   before(task: () => void): void {
     this.first = task;
   }
@@ -57,7 +57,7 @@ export class Turn {
     }
     this.nowMs = this.clock.monotonicMs();
     this.number = (this.number + 1) | 0;
-    // What `first` has made dirty leaves here too, and needs no turn of its own.
+    // Output from `first` is flushed here too, without another turn.
     const { dirty } = this;
     this.dirty = this.spare;
     for (const flushable of dirty) flushable.flush();

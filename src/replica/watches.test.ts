@@ -32,7 +32,7 @@ function change(watches: Watches, kind: number, path: string, acl = OPEN, parent
   watches.match(changes, 1);
 }
 
-/** The table of protocol section 9.3: who hears what, for a watch held on /p/x. */
+/** The events that each kind of watch on /p/x receives. */
 function hears(mode: number, at: string, ...steps: [number, string][]): string[][] {
   const watches = new Watches();
   const listener = new Listener();
@@ -45,8 +45,8 @@ function hears(mode: number, at: string, ...steps: [number, string][]): string[]
 
 const { created, deleted, dataChanged } = ChangeKind;
 
-describe('watches (protocol 9.2 to 9.4)', () => {
-  it('tell a data watch of one change or of the deletion, once', () => {
+describe('watches', () => {
+  it('fire a data watch once, for a change or the deletion', () => {
     expect(hears(WatchMode.data, '/p/x', [dataChanged, '/p/x'], [dataChanged, '/p/x'])).toEqual([
       ['changed /p/x'],
       [],
@@ -57,14 +57,14 @@ describe('watches (protocol 9.2 to 9.4)', () => {
     ]);
   });
 
-  it('tell a child watch of a created or deleted child, once', () => {
+  it('fire a child watch once, for a created or deleted child', () => {
     expect(
       hears(WatchMode.child, '/p/x', [dataChanged, '/p/x'], [created, '/p/x/k'], [deleted, '/p/x']),
     ).toEqual([[], ['children /p/x'], []]);
     expect(hears(WatchMode.child, '/', [created, '/a'])).toEqual([['children /']]);
   });
 
-  it('tell of a deletion once, even if data and child were watched, and consume both', () => {
+  it('report a deletion once to a client with data and child watches, and consume both', () => {
     const both = WatchMode.data | WatchMode.child;
     expect(hears(both, '/p/x', [deleted, '/p/x'], [created, '/p/x'], [deleted, '/p/x'])).toEqual([
       ['deleted /p/x'],
@@ -86,7 +86,7 @@ describe('watches (protocol 9.2 to 9.4)', () => {
     ).toEqual([['children /p/x'], ['children /p/x'], ['deleted /p/x'], ['created /p/x']]);
   });
 
-  it('tell a recursive watch of the node itself and all below, never of children lists', () => {
+  it('fire a recursive watch for the node and its descendants, never for child lists', () => {
     expect(
       hears(
         WatchMode.recursive,
@@ -108,7 +108,7 @@ describe('watches (protocol 9.2 to 9.4)', () => {
     ]);
   });
 
-  it('say nothing to whoever may not read, and consume the one-shot watch all the same', () => {
+  it('send no event without read permission, but still consume a one-shot watch', () => {
     const watches = new Watches();
     const listener = new Listener();
     watches.add(listener, '/p', WatchMode.data | WatchMode.child);
@@ -147,7 +147,7 @@ describe('watches (protocol 9.2 to 9.4)', () => {
     expect([watches.count, watches.pathCount]).toEqual([0, 0]);
   });
 
-  it('count how many were told of each type of event', () => {
+  it('count notifications by event type', () => {
     const watches = new Watches();
     for (const listener of [new Listener(), new Listener()]) {
       watches.add(listener, '/p', WatchMode.data | WatchMode.recursive);
@@ -179,7 +179,7 @@ it('the heap estimate includes the length of paths', () => {
   expect(watches.heapBytes).toBe(0);
 });
 
-it('a watcher that an event ends leaves nothing behind', () => {
+it('a watcher that is closed during an event leaves no watches', () => {
   const watches = new Watches();
   class Slow extends Listener {
     override notify(): void {

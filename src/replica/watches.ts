@@ -27,7 +27,7 @@ export function watchBytes(count: number, chars: number): number {
   return count * (PATH_BYTES + WATCHER_BYTES) + 2 * chars;
 }
 
-/** Whoever watches: a client's connection. */
+/** A client connection that holds watches. */
 export interface Watcher {
   /** Paths this watcher watches, kept by `Watches` so that a closed connection is forgotten. */
   readonly watched: Set<PathWatch>;
@@ -37,7 +37,7 @@ export interface Watcher {
   notify(type: number, path: Uint8Array, from: number, to: number, zxid: number): void;
 }
 
-/** All who watch one path. */
+/** All watchers of one path. */
 export interface PathWatch {
   readonly path: string;
   readonly modes: Map<Watcher, number>;
@@ -55,7 +55,7 @@ export class Watches {
   /** Watchers of each path, in ZooKeeper's two tables. */
   dataCount = 0;
   childCount = 0;
-  /** How many were told of an event, by its type; what nobody watched counts nothing. */
+  /** Notifications per event, by event type. Events without watchers are not recorded. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
   private notifications = 0;
   /** Estimated heap of all watches. */
@@ -104,7 +104,7 @@ export class Watches {
     return this.paths.values();
   }
 
-  /** Tells watchers about the changes of one command, in order (protocol 9.2 to 9.4). */
+  /** Notifies watchers of the changes of one command, in order. */
   match(changes: Changes, zxid: number): void {
     if (this.paths.size === 0) return;
     for (let i = 0; i < changes.count; i++) this.matchOne(changes, i, zxid);
@@ -125,7 +125,7 @@ export class Watches {
     const created = kind === ChangeKind.created;
     const type = created ? Event.nodeCreated : Event.nodeDeleted;
     this.fire(path, DATA_TABLE, type, acl, bytes, from, to, zxid);
-    // The same trigger number: who was told of the deletion by the data table is not told twice.
+    // Reuse the trigger number, so that a watcher in both tables gets the deletion only once.
     if (!created) this.fire(path, CHILD_TABLE, type, acl, bytes, from, to, zxid);
     this.trigger++;
     const slash = path.lastIndexOf('/');
@@ -159,7 +159,7 @@ export class Watches {
     if (exact !== undefined) {
       for (const [watcher, modes] of exact.modes) {
         if ((modes & table) === 0) continue;
-        // First, because the event may end a watcher that does not read, with all its watches.
+        // Remove the watch first: notifying a slow client may close it and drop all its watches.
         const oneShot = table === DATA_TABLE ? WatchMode.data : WatchMode.child;
         if (modes & oneShot) this.store(exact, watcher, modes, modes & ~oneShot);
         this.emit(watcher, type, acl, bytes, from, to, zxid);
