@@ -16,18 +16,18 @@ function entryAt(slot: number): Entry {
   return { slot, round: 1, replica: 1, kind: EntryKind.batch, body, hash: HASH };
 }
 
-/** A member whose log and snapshot reach so far, and the types of the frames that it sends. */
+/** A member with the given log and snapshot, and the types of the frames that it sends. */
 class Bench {
   readonly frames: number[] = [];
   written = 0;
   opened = 0;
-  /** How often all of the snapshot was read, to see whether it is whole. */
+  /** How often the whole snapshot was read for verification. */
   verified = 0;
   /** Slots that are decided as soon as the log is read. */
   decidesWhileReading = 0;
   decidedLate = 0;
   readonly clock: SimClock = new SimClock();
-  /** What the other side has not taken. */
+  /** Bytes that the receiver has not read yet. */
   bufferedBytes = 0;
   isEnded = false;
   anchor: { slot: number; hash: Uint8Array } | null = null;

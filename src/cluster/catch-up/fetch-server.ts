@@ -10,26 +10,26 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
 
 const CHUNK_BYTES = 262_144;
-/** Sent ahead of what the other side has taken. */
+/** The most bytes buffered for a receiver before sending pauses. */
 const AHEAD_BYTES = 4_194_304;
 /**
- * Whoever asks for nothing, or takes nothing of that, for so long is let go: the log is kept as far
- * back as the snapshot that is being sent. A line that carries 40 kB a second is fast enough.
+ * A peer that requests or reads nothing for this long is disconnected, because a snapshot transfer
+ * keeps the log from being trimmed. A link of 40 kB per second is fast enough.
  */
 const PATIENCE_MS = 120_000;
 
-/** What others may fetch. */
+/** The log and snapshots that peers can fetch. */
 export interface FetchSource {
   readonly clock: Clock;
   /** What slot 1 follows. */
   readonly beginning: Anchor;
-  /** Up to here the log on disk is decided, and will never be another one. */
+  /** The log on disk is decided up to this slot, and can no longer change. */
   readonly decidedSlot: number;
   readLog(fromSlot: number, maxBytes: number): Promise<Entry[] | null>;
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
   anchorUpTo(slot: number): Anchor | null;
   openNewestSnapshot(): Promise<SnapshotSource | null>;
-  /** Neither reaches as far as somebody needs: writes a snapshot of what has been applied. */
+  /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
 }
 
@@ -37,14 +37,14 @@ export interface SnapshotSource extends Anchor {
   readonly zxid: number;
   readonly bytes: number;
   read(target: Uint8Array, at: number): Promise<number>;
-  /** False: it is damaged, and from now on another one is the newest. */
+  /** Verifies the snapshot. A corrupt one is no longer offered as the newest. */
   isWhole(): Promise<boolean>;
   close(): Promise<void>;
 }
 
 /**
- * Decided entries for whoever lacks them, as far as the log reaches back; else the newest snapshot.
- * Any replica serves, so that catching up costs the leader nothing it need not pay.
+ * Serves decided entries to lagging peers, or the newest snapshot if the log has been trimmed.
+ * Every replica serves fetches, which takes load off the leader.
  */
 export function serveFetches(
   listener: PeerListener,
@@ -61,8 +61,8 @@ export function serveFetches(
     if (reason !== null) return reason;
     const { serverId } = hello;
     if (!isDynamicObserver(hello)) {
-      // Once for each snapshot: whoever has no space for it comes many times a second, and to read
-      // all of it takes seconds.
+      // Verify each snapshot at most once: that takes seconds, and a peer with a full disk asks
+      // many times a second.
       const isDoubtful = (slot: number): boolean => {
         const hadIt = sent.get(serverId) === slot;
         sent.set(serverId, slot);
@@ -72,7 +72,7 @@ export function serveFetches(
       };
       return new Fetch(frames, source, logger, () => {}, isDoubtful);
     }
-    // A thousand of them may come at once; members, without whom nothing is decided, come first.
+    // A thousand observers may ask at once. Limit them, because decisions depend on the members.
     if (forObservers >= OBSERVER_FETCHES_MAX)
       return 'too many observers are catching up from this server';
     forObservers++;
@@ -132,7 +132,8 @@ class Fetch implements FrameHandler {
   private async serve(fromSlot: number): Promise<void> {
     let slot = fromSlot;
     while (!this.isClosed) {
-      // Before anything is read: what is decided meanwhile takes the place of what was read.
+      // Take the decided slot before reading: an entry read earlier may be replaced by a decided
+      // one.
       const { decidedSlot } = this.source;
       if (slot > decidedSlot) {
         if (slot === fromSlot) this.sendAnchor(decidedSlot);
@@ -157,7 +158,7 @@ class Fetch implements FrameHandler {
     this.frames.finish();
   }
 
-  /** What the entries follow: the receiver holds it against what it has. */
+  /** The anchor of the entries, which the receiver compares with its own log. */
   private async entryAt(slot: number): Promise<Anchor | null> {
     return (await this.source.readLog(slot, 1))?.[0] ?? null;
   }
@@ -178,9 +179,9 @@ class Fetch implements FrameHandler {
   }
 
   /**
-   * The log may not reach back although the snapshot is older than what is asked for: with entries
-   * damaged that the snapshot covers, the one behind it can't be shown to follow them. If this is
-   * the leader, and a quorum lacks that entry, no other write will ever bring the next snapshot.
+   * Sends the newest snapshot, or requests a new one if it is too old. That happens when an entry
+   * covered by the snapshot is corrupt, so that the next entry has no anchor. If this is the leader
+   * and a quorum lacks that next entry, no write would ever trigger another snapshot.
    */
   private async sendSnapshot(slot: number): Promise<void> {
     const snapshot = await this.source.openNewestSnapshot();
@@ -206,8 +207,8 @@ class Fetch implements FrameHandler {
         await this.hasRoom();
       }
     } finally {
-      // Who comes again for the same one could not use it. If nobody else has another, that would
-      // go on until the scrubber comes by.
+      // A peer that asks for the same snapshot again could not use it, so verify it. If no other
+      // peer has one, the retries would otherwise continue until the scrubber finds the corruption.
       if (isDoubtful && !(await snapshot.isWhole())) this.source.writeSnapshot();
       await snapshot.close();
     }

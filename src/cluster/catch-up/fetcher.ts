@@ -11,25 +11,28 @@ import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
 const HASH_BYTES = 32;
-/** Nothing came for so long: another one is asked. */
+/** After this long without data, the next peer is tried. */
 const SILENCE_MS_MAX = 5_000;
-/** Whoever lacks something is told ten times a second, and may have no space to take it. */
+/**
+ * The minimum time between rounds over all peers. A lagging replica is told to fetch ten times a
+ * second, and may have no disk space for the data.
+ */
 const ROUND_MS_MIN = 900;
 
 /** Takes a snapshot's bytes, in order. */
 export interface SnapshotSink {
   write(bytes: Uint8Array): Promise<void>;
-  /** Ends this life of the replica; the next one begins with what was taken. */
+  /** Stops this replica instance. The next one starts from the received snapshot. */
   finish(): Promise<unknown>;
   abort(): Promise<void>;
 }
 
 export interface FetchTarget {
-  /** What is to be fetched follows this. */
+  /** The anchor after which entries are fetched. */
   readonly learnFrom: Anchor;
   /** False if the entries do not fit. */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean;
-  /** True while so much waits for the disk that no more should come. */
+  /** True while so many bytes wait for the disk that the transfer should pause. */
   readonly hasDiskBacklog: boolean;
   beginInstall(announced: Anchor & { zxid: number; bytes: number }): Promise<SnapshotSink | null>;
 }
@@ -40,7 +43,7 @@ export interface FetcherOptions {
   readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
   readonly peers: () => readonly PeerAddress[];
   readonly target: FetchTarget;
-  /** What this peer has behind `after` does not fit the log here. */
+  /** The peer's log after `after` does not fit the log here. */
   readonly onRefused?: (from: number, after: Anchor) => void;
   /** Resolves to true if `decided` contradicts the log here, which ends the transfer. */
   readonly conflicts?: (from: number, address: Peer, decided: Anchor) => Promise<boolean>;
@@ -52,7 +55,7 @@ export interface FetcherOptions {
 export class Fetcher {
   private readonly options: FetcherOptions;
   private current: Transfer | null = null;
-  /** Who told, and how many have been asked since somebody helped. */
+  /** The index of the first peer to try; `next` counts attempts since the last success. */
   private first = 0;
   private next = 0;
   private roundMs = 0;
@@ -65,13 +68,13 @@ export class Fetcher {
     return this.current !== null;
   }
 
-  /** Begins with `from`; not while a transfer is under way, or the disk has enough to do. */
+  /** Starts fetching, first from `from`. Does nothing during a transfer or a disk backlog. */
   start(from: number): void {
     if (this.current !== null || this.options.target.hasDiskBacklog) return;
     const { io } = this.options;
     const peers = this.options.peers();
     const preferred = peers.findIndex(({ serverId }) => serverId === from);
-    // The one that told is asked first; when that did not help, each other one in turn.
+    // Try the peer that reported the lag first, then each other peer in turn.
     if (this.next === 0) this.first = Math.max(0, preferred);
     const peer = peers[(this.first + this.next) % peers.length];
     if (peer === undefined) return;
@@ -106,7 +109,7 @@ class Transfer implements FrameHandler {
   private stopWatching: () => void = () => {};
   private sink: SnapshotSink | null = null;
   private bytesLeft = 0;
-  /** What has arrived is dealt with one after the other: the disk is slower than the network. */
+  /** Received frames are processed one at a time, because the disk is slower than the network. */
   private work: Promise<void> = Promise.resolve();
   private tasksLeft = 0;
   private helped = false;
@@ -141,7 +144,7 @@ class Transfer implements FrameHandler {
       greeting,
       (frames) => {
         this.frames = frames;
-        // Behind the greeting, which is written when this returns.
+        // Send the request after the hello, which is written when this callback returns.
         clock.afterTurn(() => this.ask());
         return this;
       },
@@ -248,7 +251,7 @@ class Transfer implements FrameHandler {
     if (frames === null) return;
     if (this.sink === null && !this.options.target.hasDiskBacklog) frames.stream.resume();
     const nowMs = this.options.io.nowMs();
-    // Who is not listened to while the disk here is slow is not silent.
+    // Do not count the time in which reading is paused for the local disk.
     if (this.tasksLeft > 0) frames.heardMs = nowMs;
     if (nowMs - frames.heardMs > SILENCE_MS_MAX) this.end();
   }

@@ -7,8 +7,9 @@ import type { PeerIo } from './listener.ts';
 const DIAL_MS_MAX = 2_000;
 
 /**
- * One connection to another replica, for one purpose: either `handler` gets it, and then hears of
- * its end, or `failed` is called. The result ends it. Who is not trusted sends short frames only.
+ * Opens one connection to a peer, for one purpose. Either `handler` gets the connection and its
+ * close event, or `failed` is called. The returned function closes it. An untrusted peer may send
+ * only short frames.
  */
 export function dial(
   io: PeerIo,

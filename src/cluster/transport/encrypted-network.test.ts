@@ -34,7 +34,7 @@ function dial(network: EncryptedNetwork): Promise<End> {
   });
 }
 
-it('ends the connections that hang on a key which is no more in the file, and no others', async () => {
+it('closes only the connections whose key was removed from the file', async () => {
   const server = encryptedWith([NEW, OLD], new NodeNetwork());
   const ends = await listen(server);
   const [old, fresh] = [await dial(encryptedWith([OLD], new NodeNetwork())), await dial(server)];
@@ -46,7 +46,7 @@ it('ends the connections that hang on a key which is no more in the file, and no
   expect(fresh.closed).toBe(0);
 });
 
-it('seals with the key of when it opens, not of when it was dialled', async () => {
+it('encrypts with the key that is current when the connection opens', async () => {
   const ends = await listen(encryptedWith([NEW], new NodeNetwork()));
   const network = encryptedWith([OLD, NEW], new NodeNetwork());
   const dialled = dial(network);
@@ -55,7 +55,7 @@ it('seals with the key of when it opens, not of when it was dialled', async () =
   await expect.poll(() => ends.map(({ text }) => text)).toEqual(['hello']);
 });
 
-it('tells of strangers once in a while, however many come', async () => {
+it('rate-limits log messages about peers without a key', async () => {
   const logged: string[] = [];
   const logger: Logger = { ...silentLogger, warn: (_fields, message) => logged.push(message) };
   await listen(encryptedWith([NEW], new NodeNetwork(), logger));

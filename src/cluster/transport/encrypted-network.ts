@@ -17,7 +17,7 @@ import {
 } from './encrypted-stream.ts';
 import { refusalFrame } from './frames.ts';
 
-/** Whoever dials again and again, or lets dial, does not fill the log. */
+/** The minimum time between log messages, so that repeated attempts cannot flood the log. */
 const SILENCE_MS = 60_000;
 const REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
 
@@ -36,13 +36,13 @@ export interface EncryptedNetworkOptions {
   readonly logger: Logger;
   readonly nowMs: () => number;
   /**
-   * The first seals, all open. One of no bytes stands for none: where it is first, connections are
-   * plain, and where it is at all, plain ones are taken.
+   * The first key encrypts, and all keys decrypt. An empty key means no encryption: in first place
+   * it makes outgoing connections plaintext, and in any place it allows incoming plaintext.
    */
   readonly keys: readonly Uint8Array[];
 }
 
-/** Connections between replicas for those only who have a key. */
+/** Encrypts connections between replicas, and admits only peers that have a shared key. */
 export class EncryptedNetwork implements Network {
   private readonly options: EncryptedNetworkOptions;
   private readonly context: EncryptionContext;
@@ -64,7 +64,7 @@ export class EncryptedNetwork implements Network {
     };
   }
 
-  /** Connections that hang on a key which is no more among them end: it may have been stolen. */
+  /** Sets the keys and closes connections that use a removed key, which may have been stolen. */
   setKeys(keys: readonly Uint8Array[]): void {
     this.keys = keys;
     const names = new Set(keys.map(nameOf));
@@ -92,7 +92,7 @@ export class EncryptedNetwork implements Network {
     failed: (error: Error) => void,
   ): () => void {
     const begin = (stream: Stream): StreamHandler => {
-      // Not the first of when it was dialled: that one may be gone, and `setKeys` did not see it.
+      // Use the current first key: `setKeys` cannot see a connection that is still being dialled.
       const [key] = this.keys;
       if (key === undefined) throw new Error('no encryption key is configured');
       const encrypted = new EncryptedStream(stream, this.context, key);

@@ -1,21 +1,21 @@
 import { viewOf } from '../../base/bytes.ts';
 import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../../io/ciphers.ts';
 
-/** First byte of a record: neither a greeting's nor a plain frame's, which is a zero. */
+/** The first byte of a record. It differs from a greeting's and from a plain frame's zero. */
 const RECORD = 0x53;
-/** That byte, and the length of what is sealed. */
+/** The `RECORD` byte and the length of the encrypted data. */
 export const HEADER_BYTES = 4;
-/** So much is sealed at once: a slow link shows signs of life only by whole records. */
+/** Records are small, because only a complete record shows that a slow peer is alive. */
 const RECORD_BYTES_MAX = 16_384;
 
-/** Bytes that follow this header; null: it is none. */
+/** The number of bytes that follow this header; null if the header is invalid. */
 export function recordBytes(header: Uint8Array): number | null {
   const length = viewOf(header).getUint32(0) & 0xffffff;
   const isRecord = header[0] === RECORD && length <= RECORD_BYTES_MAX;
   return isRecord ? length + CIPHER_TAG_BYTES : null;
 }
 
-/** One direction of a connection: a key, and how many records it has sealed. */
+/** One direction of a connection: a key, and how many records it has processed. */
 export class Direction {
   private readonly ciphers: Ciphers;
   private readonly key: Uint8Array;

@@ -8,7 +8,7 @@ import { EncryptedStream } from './encrypted-stream.ts';
 const [KEY, OTHER, PLAIN] = [keyOf(1), keyOf(2), new Uint8Array(0)];
 const REFUSAL = bytesOf('\0 no key');
 
-/** What one side sends, until somebody carries it over. */
+/** Buffers one side's output until the test delivers it. */
 class Wire implements Stream {
   readonly remoteAddress = '10.0.0.1';
   readonly remotePort = 1;
@@ -38,7 +38,7 @@ class Wire implements Stream {
   }
 }
 
-/** One side of a connection: a sealed stream, what it sends, what its owner hears. */
+/** One side of a connection: an encrypted stream, its output, and what its handler receives. */
 class Side {
   readonly wire = new Wire();
   readonly stream: EncryptedStream;
@@ -97,8 +97,8 @@ beforeEach(() => {
   recorded = [];
 });
 
-describe('a sealed connection', () => {
-  it('says both ways what nobody can read on the way', () => {
+describe('an encrypted connection', () => {
+  it('carries data in both directions without exposing the plaintext', () => {
     begin([KEY], [KEY]);
     expect(dialler.stream.write(bytesOf('hello'))).toBe(false);
     carry();
@@ -110,14 +110,14 @@ describe('a sealed connection', () => {
     expect(sent).not.toContain('hello');
   });
 
-  it('comes about with any key that both have', () => {
+  it('succeeds with any shared key', () => {
     begin([KEY, OTHER], [OTHER, KEY]);
     dialler.stream.write(bytesOf('hello'));
     carry();
     expect([listener.heard, listener.stream.key]).toEqual(['hello', KEY]);
   });
 
-  it('is plain where the dialler has none yet, as long as the listener bears that', () => {
+  it('is plaintext if the dialler has no key yet and the listener allows that', () => {
     begin([PLAIN, KEY], [KEY, PLAIN]);
     dialler.stream.write(bytesOf('hello'));
     expect(dialler.wire.take()).toEqual(bytesOf('hello'));
@@ -125,7 +125,7 @@ describe('a sealed connection', () => {
     expect(listener.heard).toBe('hello');
   });
 
-  it('does not come about without a key, and whoever lacks it is told in plain', () => {
+  it('fails without a key, with a plaintext refusal', () => {
     begin([PLAIN], [KEY]);
     dialler.stream.write(bytesOf('hello'));
     carry();
@@ -137,7 +137,7 @@ describe('a sealed connection', () => {
     expect(dialler.heard).toBe('\0 no key');
   });
 
-  it('does not come about with another key, and both sides know why', () => {
+  it('fails with a different key, and both sides report why', () => {
     begin([OTHER], [KEY]);
     dialler.stream.write(bytesOf('hello'));
     carry();
@@ -149,7 +149,7 @@ describe('a sealed connection', () => {
     expect([dialler.heard, dialler.troubles, dialler.wire.isOver]).toEqual(['', ['refused'], true]);
   });
 
-  it('carries what the listener wrote before it was greeted, and its end', () => {
+  it('delivers the data and the close that the listener issued before the handshake', () => {
     for (const keys of [[KEY], [PLAIN]]) {
       begin(keys, keys);
       expect(listener.stream.write(bytesOf('first '))).toBe(false);
@@ -163,7 +163,7 @@ describe('a sealed connection', () => {
     }
   });
 
-  it('that ends without a greeting may have met somebody without keys', () => {
+  it('reports a close without a greeting, as from a peer without keys', () => {
     begin([KEY], [KEY]);
     dialler.stream.write(bytesOf('hello'));
     dialler.stream.onClose();
@@ -174,7 +174,7 @@ describe('a sealed connection', () => {
     expect(dialler.troubles).toEqual([]);
   });
 
-  it('can not be played again to the listener', () => {
+  it('cannot be replayed to the listener', () => {
     begin([KEY], [KEY]);
     dialler.stream.write(bytesOf('write'));
     carry();
@@ -203,7 +203,7 @@ describe('a sealed connection', () => {
     }
   });
 
-  it('carries on whatever pieces the bytes come in', () => {
+  it('works however the bytes are fragmented', () => {
     fc.assert(
       fc.property(fc.array(fc.string()), fc.integer({ min: 1, max: 40 }), (texts, size) => {
         begin([KEY], [KEY]);
@@ -219,7 +219,7 @@ describe('a sealed connection', () => {
     );
   });
 
-  it('gives the owner nothing of what strangers send, and keeps little of it', () => {
+  it('delivers no data from a peer without a key, and buffers little of it', () => {
     const start = fc.constantFrom([], [0x51], [...new Uint8Array(17).fill(0x51), 0x53, 0]);
     fc.assert(
       fc.property(start, fc.uint8Array({ maxLength: 200 }), (first, rest) => {

@@ -12,31 +12,31 @@ const GREETING_BYTES = 1 + SALT_BYTES;
 const PURPOSE = new Uint8Array([...'quoll peers 1'].map((letter) => letter.charCodeAt(0)));
 const [FROM_DIALLER, FROM_LISTENER] = [1, 2];
 
-/** Why a connection did not come about. */
+/** Why a handshake failed. */
 export type EncryptionFailure =
-  /** The one who dialled has no key, and one is needed here. */
+  /** The dialler has no key, but this server requires one. */
   | 'plain'
-  /** What came was sealed with no key of ours. */
+  /** The peer encrypted with a key that this server does not have. */
   | 'wrongKey'
-  /** The one who was dialled wants nothing to do with our key. */
+  /** The listener rejected our key. */
   | 'refused'
-  /** The one who was dialled has ended the connection without a word, as one without keys does. */
+  /** The listener closed the connection without replying, as a server without keys does. */
   | 'silent';
 
 /** What all streams of a network have in common. */
 export interface EncryptionContext {
   readonly ciphers: Ciphers;
   readonly secrets: Secrets;
-  /** All that open; without a key of no bytes, nothing plain is taken. */
+  /** The keys that decrypt. Plaintext is accepted only if one of them is empty. */
   readonly keys: () => readonly Uint8Array[];
-  /** What one who can't read anything sealed is told, before the connection ends. */
+  /** The plaintext sent to a peer without a matching key before the connection is closed. */
   readonly refusal: Uint8Array;
   readonly onFailure: (failure: EncryptionFailure, stream: Stream) => void;
   readonly onClose: (stream: EncryptedStream) => void;
 }
 
 /**
- * One connection whose bytes only those read and make who have a key.
+ * A connection that is encrypted and authenticated with a shared key.
  *
  * ```
  * dialler  → 0x51 salt:16
@@ -44,13 +44,13 @@ export interface EncryptionContext {
  * both     → records: 0x53 length:u24 gcm(bytes) tag:16
  * ```
  * Each direction has a key of its own, HMAC-SHA-256(key, "quoll peers 1" ‖ direction ‖ salts), and
- * counts its records in the nonce. Both sides draw a salt: with the dialler's alone, whoever has
- * recorded a connection could play it to the listener again, writes of clients included. The
- * dialler seals with its first key; which one that is, the listener finds out by the first record.
+ * counts its records in the nonce. Both sides draw a salt: with only the dialler's, an attacker who
+ * recorded a connection could replay it to the listener, including client writes. The
+ * dialler encrypts with its first key, and the listener identifies that key from the first record.
  */
 export class EncryptedStream implements Stream, StreamHandler {
   handler: StreamHandler | null = null;
-  /** The one of the file that this connection hangs on; of no bytes: plain. Null: not known yet. */
+  /** The key that this connection uses: empty for plaintext, null while unknown. */
   key: Uint8Array | null;
   private readonly stream: Stream;
   private readonly context: EncryptionContext;
@@ -64,14 +64,14 @@ export class EncryptedStream implements Stream, StreamHandler {
   private readonly header = new Uint8Array(HEADER_BYTES);
   private target: Uint8Array = this.greeting;
   private filled = 0;
-  /** What was written before there was anything to seal it with. */
+  /** Data written before the handshake completed. */
   private readonly waiting: Uint8Array[] = [];
   private isEnding = false;
   private hasOpened = false;
-  /** Nothing that still comes is heard. */
+  /** True once further input is ignored. */
   private isOver = false;
 
-  /** `key`: what to seal with, for the side that dials. */
+  /** `key` is the dialler's encryption key, or null on the listener's side. */
   constructor(stream: Stream, context: EncryptionContext, key: Uint8Array | null) {
     this.stream = stream;
     this.context = context;
@@ -101,7 +101,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     return false;
   }
 
-  /** What has been read from the socket already still comes. */
+  /** Data already read from the socket is still delivered. */
   pause(): void {
     this.stream.pause();
   }
@@ -146,7 +146,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     return this.key?.length === 0;
   }
 
-  /** Whoever dials says by the first byte whether it has a key. */
+  /** The dialler's first byte shows whether it uses encryption. */
   private beginWith(bytes: Uint8Array): void {
     if (bytes[0] === GREETING) return;
     this.key = NO_KEY;
@@ -159,7 +159,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     const count = Math.min(target.length - this.filled, bytes.length - at);
     copyBytes(bytes, at, at + count, target, this.filled);
     this.filled += count;
-    // Whoever refuses does so in plain, perhaps in fewer bytes than a greeting has.
+    // A refusal is plaintext, and may be shorter than a greeting.
     const isRefusal = this.theirSalt === null && this.greeting[0] !== GREETING;
     if (isRefusal) this.fail('refused');
     if (isRefusal || this.filled < target.length) return at + count;
@@ -240,7 +240,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     this.receiving = directed(isDialler ? FROM_LISTENER : FROM_DIALLER);
   }
 
-  /** What was written too early leaves as soon as it is known how. */
+  /** Sends the buffered data once the handshake has determined how to encrypt it. */
   private sendWaiting(): void {
     const isKnown = this.isPlain || this.sending !== null;
     if (!isKnown || this.waiting.length === 0) return;
@@ -250,7 +250,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     if (isGone) this.handler?.onDrain();
   }
 
-  /** In plain, because whoever has no key of ours could not read anything else. */
+  /** Refuses in plaintext, because a peer without our key could not read anything else. */
   private refuse(failure: EncryptionFailure): void {
     this.isOver = true;
     this.context.onFailure(failure, this.stream);
@@ -260,7 +260,7 @@ export class EncryptedStream implements Stream, StreamHandler {
 
   private fail(failure: EncryptionFailure): void {
     this.isOver = true;
-    // Later it is the connection that is broken, not what the two have in common.
+    // After the handshake, a failure means a broken connection, not a key mismatch.
     if (!this.hasOpened) this.context.onFailure(failure, this.stream);
     this.stream.destroy();
   }

@@ -3,7 +3,7 @@ import { Writer } from '../../base/writer.ts';
 import { encodeMessage } from '../../paxos/codec.ts';
 import { PASSING_BYTES_MAX } from './frames.ts';
 
-it('no frame that is taken for a passing one can hold an entry, whose body stays', () => {
+it('a frame with an entry is too long for the shared slab', () => {
   const [ballot, hash] = [{ round: 1, replica: 1 }, new Uint8Array(32)];
   const entry = { slot: 2, round: 1, replica: 1, kind: 0, body: new Uint8Array(0), hash };
   const writer = new Writer(256);

@@ -13,14 +13,13 @@ import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { Flushable, Turn } from '../../replica/turn.ts';
 
 /**
- * What a frame between replicas is. A number is never used again for something else: 21 and 28 had
- * to do with ids of sessions.
+ * The types of frames between replicas. Never reuse a number: 21 and 28 were used for session ids.
  */
 export const FrameType = {
   hello: 1,
   welcome: 2,
   refused: 3,
-  /** A sign of life; from whoever dials with what a member says of itself. */
+  /** A keepalive. From the dialler, it also carries that member's status. */
   alive: 4,
   message: 5,
   forward: 6,
@@ -50,7 +49,7 @@ export const FrameType = {
   voterDigests: 32,
   probeReply: 33,
   gossipKeys: 47,
-  /** Those of gossip's port; what stands between belongs to others. */
+  /** Frames on the gossip port. The numbers in between are used elsewhere. */
   gossipChallenge: 48,
   gossip: 49,
   findSessions: 50,
@@ -59,21 +58,22 @@ export const FrameType = {
 
 /** `length:u32 crc32:u32 type:u8 payload`; length and checksum cover type and payload. */
 const HEADER_BYTES = 8;
-/** Whoever has not said who he is may not make us keep more than this. */
+/** The frame size limit for a peer that has not identified itself. */
 const GREETING_BYTES_MAX = 65_536;
-/** To begin with: it grows to what the connection carries. */
+/** The initial size. The buffer grows with the traffic. */
 const BUFFER_BYTES = 4_096;
 /** Room for a frame's header and its fixed fields. */
 const HEADROOM_BYTES = 512;
 const KEPT_BYTES_MAX = 4_194_304;
 /**
- * Heartbeats and acknowledgements are shorter, and nobody keeps them. Whatever has an entry is
- * longer: its body stays for as long as somebody may lack it, and would keep a slab with it.
+ * Frames up to this size, such as heartbeats and acknowledgements, share a slab because they are
+ * not retained. Any frame with an entry is longer: its body is retained for lagging peers, and
+ * would pin the slab.
  */
 export const PASSING_BYTES_MAX = 128;
 const passing = new Slab();
 
-/** A frame `refused` by itself, for one whose connection can't come about. */
+/** A standalone `refused` frame, for a peer whose handshake has failed. */
 export function refusalFrame(checksums: Checksums, reason: string): Uint8Array {
   const writer = new Writer(HEADER_BYTES + 1 + 4 * reason.length);
   writer.at = HEADER_BYTES;
@@ -93,7 +93,9 @@ function complete(writer: Writer, frameAt: number, checksums: Checksums): void {
 export interface FrameHandler {
   /** Large frames arrive in a `buffer` from `writeBuffers`, which the handler may release. */
   readonly poolsFrames?: boolean;
-  /** A whole frame; its bytes are the handler's to keep. DecodeError: they make no sense. */
+  /**
+   * A complete frame. The handler may keep its bytes, and throws DecodeError if they are invalid.
+   */
   onFrame(type: number, payload: Reader, buffer?: Writer): void;
   onClose(): void;
 }
@@ -102,9 +104,9 @@ export interface FrameHandler {
 export class FrameStream implements StreamHandler, Flushable {
   readonly stream: Stream;
   handler: FrameHandler;
-  /** When something was last heard, on the monotonic clock. */
+  /** When data was last received, on the monotonic clock. */
   heardMs: number;
-  /** Called when everything has left. */
+  /** Called when all buffered output has been sent. */
   onRoom: () => void = () => {};
   private readonly checksums: Checksums;
   private readonly turn: Turn;
@@ -115,7 +117,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private frameAt = 0;
   private isClosed = false;
   private ending = false;
-  /** Somebody has commands to send, and was told to wait. */
+  /** `takesCommands` returned false, so a turn is due when the output drains. */
   private isAwaited = false;
   /** The frame that is arriving: its header, then its body. */
   private readonly header = new Uint8Array(HEADER_BYTES);
@@ -139,17 +141,17 @@ export class FrameStream implements StreamHandler, Flushable {
     this.handler = handler;
   }
 
-  /** The other side has shown who it is: longer frames are welcome. */
+  /** Allows long frames, once the peer has identified itself. */
   trust(): void {
     this.frameBytesMax = PEER_FRAME_BYTES_MAX;
   }
 
-  /** Bytes that have not left yet. */
+  /** Bytes not yet sent. */
   get bufferedBytes(): number {
     return this.writer.at + (this.inFlight?.at ?? 0);
   }
 
-  /** False: commands would hold up what is said behind them. A turn comes when all has left. */
+  /** False if more commands would delay later messages. A turn is scheduled when output drains. */
   takesCommands(): boolean {
     this.isAwaited = this.bufferedBytes > COMMANDS_AHEAD_BYTES;
     return !this.isAwaited;
@@ -167,7 +169,7 @@ export class FrameStream implements StreamHandler, Flushable {
 
   end(): void {
     complete(this.writer, this.frameAt, this.checksums);
-    // A peer that does not read is cut off rather than queued for without bound.
+    // Disconnect a peer that does not read, instead of buffering without limit.
     if (this.bufferedBytes > PEER_OUTPUT_BYTES_MAX) this.destroy();
     else this.markDirty();
   }
@@ -189,7 +191,7 @@ export class FrameStream implements StreamHandler, Flushable {
     }
   }
 
-  /** Closes once everything has left. */
+  /** Closes once all output has been sent. */
   finish(): void {
     this.ending = true;
     this.markDirty();
@@ -277,7 +279,7 @@ export class FrameStream implements StreamHandler, Flushable {
   }
 
   private recycle(writer: Writer): void {
-    // A buffer that one large frame blew up is not kept.
+    // Do not keep a buffer that grew for one large frame.
     const isUsual = writer.bytes.length <= KEPT_BYTES_MAX;
     if (isUsual) writer.clear();
     this.writer = isUsual ? writer : new Writer(BUFFER_BYTES);

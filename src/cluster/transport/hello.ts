@@ -10,15 +10,15 @@ import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 
 /** What a connection between replicas is for. */
 export const Purpose = {
-  /** Messages of the consensus and what belongs to them, from the one who dialled. */
+  /** Paxos and related messages, from the dialler. */
   messages: 1,
-  /** Decided entries and snapshots, for the one who dialled. */
+  /** Decided entries and snapshots, for the dialler. */
   fetch: 2,
-  /** What is known of the ensemble, for one who is about to found or to enter it. */
+  /** Information about the ensemble, for a server that is about to bootstrap or join it. */
   bootstrap: 3,
-  /** What is known of the ensemble, for one who joins as an observer that nobody configured. */
+  /** Information about the ensemble, for a dynamic observer that is joining. */
   joining: 4,
-  /** The one link of such an observer. */
+  /** A dynamic observer's only connection. */
   observing: 5,
   /** Asks which replica runs at this address. */
   probe: 6,
@@ -28,11 +28,11 @@ export const Purpose = {
   sessions: 17,
 } as const;
 
-/** Whom somebody asks that knows an address and no server: `toServerId` of one who joins. */
+/** The `toServerId` of a joining observer that knows an address but no server id. */
 export const ANYBODY = 0;
 
 const MAGIC = 0x51504552;
-/** Of the frames and messages between replicas; each side refuses what it does not know. */
+/** The version of the peer protocol. Each side refuses a version that it does not know. */
 const VERSION = 1;
 export const ID_BYTES = 16;
 const NO_CLUSTER = new Uint8Array(ID_BYTES);
@@ -43,11 +43,11 @@ export interface Hello {
   /** Null from a replica that belongs to no ensemble yet. */
   readonly clusterId: Uint8Array | null;
   readonly serverId: number;
-  /** Which replica bears that id: a wiped one comes back as another. */
+  /** The identity of the replica with that id. A wiped server comes back with a new one. */
   readonly identity: Uint8Array;
-  /** Whom the sender believes to talk to. */
+  /** The server id that the sender expects to reach. */
   readonly toServerId: number;
-  /** The sender's own server line, so that one whom nobody has configured can be reached. */
+  /** The sender's own server line, so that a server that is not configured here can be dialled. */
   readonly line: string;
   /** Encoded `ServerLines`, if the sender's files control the membership. */
   readonly serverLines?: Uint8Array | undefined;
@@ -55,9 +55,9 @@ export interface Hello {
   readonly process?: Uint8Array | undefined;
 }
 
-/** A hello as it comes from somebody. */
+/** A received hello. */
 export interface Greeting extends Hello {
-  /** The behaviour level that the sender's version can follow. */
+  /** The feature level that the sender's version supports. */
   readonly level: number;
 }
 
@@ -94,7 +94,7 @@ export function decodeHello(reader: Reader): Greeting {
     identity: takeId(reader),
     toServerId: reader.i32(),
     line: reader.ustring() ?? '',
-    // The first version says none.
+    // The first version sends no level.
     level: reader.remaining > 0 ? reader.i32() : 1,
     serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
     process: reader.remaining > 0 ? takeId(reader) : undefined,

@@ -49,7 +49,7 @@ describe('the file of keys', () => {
     expect(told).toEqual([[2, 1]]);
   });
 
-  it('is looked at now and then without being asked, until the end', async () => {
+  it('is polled until it is stopped', async () => {
     await write(line(1));
     await file.begin();
     await write(line(2));
@@ -63,7 +63,7 @@ describe('the file of keys', () => {
     expect(told).toEqual([[2]]);
   });
 
-  it('that is bad changes nothing, and is complained of once', async () => {
+  it('keeps its keys when the file becomes invalid, and logs that once', async () => {
     await write(line(1));
     await file.begin();
     await write('nonsense');
@@ -78,7 +78,7 @@ describe('the file of keys', () => {
     expect(told).toEqual([[4]]);
   });
 
-  it('that is bad from the beginning is an error: nothing leaves unsealed', async () => {
+  it('fails at startup if it is invalid, so that nothing is sent unencrypted', async () => {
     await write('');
     await expect(file.begin()).rejects.toThrow('the file holds no key');
     await disk.remove(PATH);

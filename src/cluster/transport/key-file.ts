@@ -6,7 +6,7 @@ import type { Logger } from '../../io/logger.ts';
 
 /** How soon a change of the file is noticed without a signal. */
 const POLL_EVERY_MS = 5_000;
-/** Far more than so many keys with a comment each. */
+/** Far more than the maximum number of keys needs, with a comment on each. */
 const FILE_BYTES_MAX = 65_536;
 
 export interface KeyFileOptions {
@@ -20,7 +20,7 @@ type Listener = (keys: readonly Uint8Array[]) => void;
 
 /** The file of the keys that servers share: read at the start, and again when it changes. */
 export class KeyFile {
-  /** The first seals, all open; one of no bytes stands for none. */
+  /** The first key encrypts, and all keys decrypt. An empty key means no encryption. */
   keys: readonly Uint8Array[] = [];
   private readonly options: KeyFileOptions;
   private readonly listeners = new Set<Listener>();
@@ -34,7 +34,7 @@ export class KeyFile {
     this.options = options;
   }
 
-  /** Throws if there are no keys to begin with: nothing may leave unsealed then. */
+  /** Throws if no keys can be read at startup, so that nothing is sent unencrypted. */
   async begin(): Promise<void> {
     const { path, clock } = this.options;
     const text = await this.read();
@@ -46,7 +46,7 @@ export class KeyFile {
     this.stopPolling = clock.every(POLL_EVERY_MS, () => void this.reload());
   }
 
-  /** `listener` hears of other keys than those before, until the result is called. */
+  /** Calls `listener` when the keys change. Returns a function that unsubscribes. */
   onKeys(listener: Listener): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
@@ -56,7 +56,7 @@ export class KeyFile {
     this.stopPolling();
   }
 
-  /** Reads the file again. One that is bad changes nothing. */
+  /** Reads the file again. An invalid file leaves the keys unchanged. */
   async reload(): Promise<void> {
     if (this.isReading || this.text === null) return;
     this.isReading = true;

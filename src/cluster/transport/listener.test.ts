@@ -61,7 +61,7 @@ async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentL
   frames.end();
   clock.settle();
   const [question] = asker.written as [Uint8Array];
-  /** Connects, and says who it is after so long. */
+  /** Connects, and sends its hello after a delay. */
   const ask = (afterMs = 0): Held => {
     const held = new Held();
     const handler = accept(held);
@@ -77,7 +77,7 @@ async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentL
 }
 
 describe('the port for other servers', () => {
-  it('answers whoever asks, and is not held open by those who never hang up', async () => {
+  it('answers queries, and closes even if callers never disconnect', async () => {
     const { clock, listener, ask } = await listening();
     const all = Array.from({ length: 200 }, () => ask());
     expect(all.every(({ written }) => written.length === 1)).toBe(true);
@@ -87,10 +87,10 @@ describe('the port for other servers', () => {
     expect(all.filter(({ isOpen }) => isOpen)).toEqual([]);
   });
 
-  it('lets some in of very many that come from far away at once', async () => {
+  it('admits some of a flood of high-latency connections', async () => {
     const { clock, ask } = await listening();
     const all: Held[] = [];
-    // With a key a greeting takes a round trip: here as long as 100 others need to come.
+    // With a key, a hello takes a round trip, during which 100 more connections arrive here.
     for (let i = 0; i < 2_000; i++) {
       all.push(ask(50));
       clock.advance(0.5);
@@ -98,7 +98,7 @@ describe('the port for other servers', () => {
     expect(all.filter(({ written }) => written.length > 0).length).toBeGreaterThan(200);
   });
 
-  it('says once a minute that it refuses a server, however often that comes', async () => {
+  it('logs the refusal of a server once a minute, however often it retries', async () => {
     const said: string[] = [];
     const logger = { ...silentLogger, warn: (_: unknown, message: string) => said.push(message) };
     const { clock, ask } = await listening({ toServerId: 5 }, logger);
@@ -112,7 +112,7 @@ describe('the port for other servers', () => {
     expect(said.length).toBe(2);
   });
 
-  it('takes it for nothing special that a server comes before it is ready', async () => {
+  it('does not warn when a server connects before the port is ready', async () => {
     const said: string[] = [];
     const note = (level: string) => () => said.push(level);
     const logger = { ...silentLogger, info: note('info'), warn: note('warn') };

@@ -8,7 +8,7 @@ import type { Turn } from '../../replica/turn.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { ANYBODY, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
 
-/** Takes over a connection after its greeting, or says why not; null: it has been answered. */
+/** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
 
 export interface PeerIo {
@@ -17,14 +17,14 @@ export interface PeerIo {
   readonly turn: Turn;
   readonly logger: Logger;
   readonly nowMs: () => number;
-  /** The behaviour level that others are told; absent: what this version can follow. */
+  /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }
 
 /** Refusal during startup. Peers compare this text, so it is part of the wire protocol. */
 export const NOT_READY = 'this server is not ready yet';
 
-/** A server that starts or ends is not ready for a moment, and nothing is wrong. */
+/** Logs `NOT_READY` as info, because it is normal while a server starts or stops. */
 export function logRefusal(
   logger: Logger,
   fields: { readonly reason: string; readonly server: number; readonly from?: string },
@@ -35,14 +35,14 @@ export function logRefusal(
 }
 
 const LOG_EVERY_MS = 60_000;
-/** Strangers may give any number of reasons. */
+/** Bounded, because unknown callers can cause any number of distinct reasons. */
 const LOGGED_REASONS_MAX = 64;
 
-/** Connections of replicas that never say who they are, at most. */
+/** The most connections that may be open without an accepted hello. */
 const STRANGERS_MAX = 64;
 const GREETING_MS_MAX = 5_000;
 
-/** The port for other replicas. What a connection is for decides who gets it. */
+/** The peer port. Dispatches each connection by the purpose in its hello. */
 export class PeerListener {
   /** Returns the reason if the caller's credentials do not permit this hello. */
   authorize: (hello: Greeting, stream: Stream) => string | null = () => null;
@@ -52,7 +52,7 @@ export class PeerListener {
   private readonly unidentified = new Set<FrameStream>();
   private readonly known = new Map<FrameStream, Greeting>();
   private readonly lots = new Prng(1);
-  /** What has been said lately. */
+  /** When each recently logged refusal may be logged again. */
   private readonly quietUntilMs = new Map<string, number>();
   private readonly sockets: ListenerSet;
 
@@ -76,18 +76,18 @@ export class PeerListener {
     return this.sockets.first?.port ?? 0;
   }
 
-  /** Where it listens, as the operating system has it: a name may mean something unexpected. */
+  /** The bound address as the OS reports it, since a name may resolve unexpectedly. */
   get address(): string {
     return this.sockets.first?.address ?? '';
   }
 
-  /** Who takes connections of this purpose; null: nobody any more. */
+  /** Sets the handler for connections of this purpose; null removes it. */
   serve(purpose: number, acceptance: Acceptance | null): void {
     if (acceptance === null) this.acceptances.delete(purpose);
     else this.acceptances.set(purpose, acceptance);
   }
 
-  /** Ends connections that did not greet in time; call it now and then. */
+  /** Closes connections that sent no hello in time. Call it periodically. */
   sweep(): void {
     const nowMs = this.io.nowMs();
     for (const frames of this.unidentified) {
@@ -109,8 +109,8 @@ export class PeerListener {
 
   private accept(stream: Stream): FrameStream | null {
     this.sweep();
-    // One goes, so that those who say nothing can't keep out those who would. Not the oldest: when
-    // a thousand observers far away come again and again, nobody would have the time to greet.
+    // Evict one, so that silent connections cannot lock out real peers. Pick at random: if a
+    // thousand distant observers keep reconnecting, evicting the oldest lets none finish its hello.
     if (this.unidentified.size >= STRANGERS_MAX) this.lots.pick([...this.unidentified]).destroy();
     const frames: FrameStream = new FrameStream(stream, this.io, {
       onFrame: (type, payload) => this.greet(frames, type, payload),
@@ -128,7 +128,7 @@ export class PeerListener {
     const hello = reachableAt(decodeHello(payload), frames.stream.remoteAddress);
     const accepted = this.decide(hello, frames);
     if (accepted === null) {
-      // Who only asks has shown nothing: it stays among the strangers, who are few and soon go.
+      // A one-off query proves no identity, so it stays under the unidentified limit and timeout.
       frames.finish();
       frames.handler = {
         onFrame: () => frames.destroy(),
@@ -156,7 +156,7 @@ export class PeerListener {
     frames.finish();
   }
 
-  /** Whoever is refused comes again twice a second, for as long as nobody does something. */
+  /** Rate-limited, because a refused peer retries twice a second until the cause is fixed. */
   private logFailure(from: string, server: number, reason: string): void {
     const nowMs = this.io.nowMs();
     const { quietUntilMs } = this;

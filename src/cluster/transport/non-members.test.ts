@@ -13,8 +13,8 @@ function hello(identity: Uint8Array): Hello {
   return { purpose, clusterId: null, serverId: 1, identity, toServerId: 2, line: '' };
 }
 
-describe('strangers', () => {
-  it('are known by the id that they bear, the latest of them', () => {
+describe('non-members', () => {
+  it('are looked up by server id, and the latest one wins', () => {
     const nonMembers = new NonMembers();
     expect(nonMembers.identityOf(1, lost)).toBeUndefined();
     nonMembers.note(hello(first));
@@ -24,7 +24,7 @@ describe('strangers', () => {
     expect(nonMembers.identityOf(1, lost)).toBe(second);
   });
 
-  it('are none any more once they are members: the next replica has yet to show up', () => {
+  it('are not returned once they have become members', () => {
     const nonMembers = new NonMembers();
     nonMembers.note(hello(first));
     expect(nonMembers.identityOf(1, first)).toBeUndefined();

@@ -1,7 +1,7 @@
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { type Hello, sameId } from './hello.ts';
 
-/** Replicas that have shown up and are no members, by the id that they bear. */
+/** The identities of non-members that have connected, by server id. */
 export class NonMembers {
   private readonly identities = new Map<number, Uint8Array>();
 
@@ -15,9 +15,9 @@ export class NonMembers {
   }
 
   /**
-   * Who is about to become the member with this id; `present` bears it now. A stranger that has
-   * become the member is none any more: when its disk is lost in its turn, it would be taken for
-   * the next replica, `quoll replace` would succeed and replace nothing.
+   * The identity of the replica that is waiting to take this id; `present` is the current member's.
+   * An identity that has become the member is not returned. Otherwise, after that member loses its
+   * disk, `quoll replace` would take it for the replacement and succeed without replacing anything.
    */
   identityOf(serverId: number, present: Uint8Array | null): Uint8Array | undefined {
     const identity = this.identities.get(serverId);

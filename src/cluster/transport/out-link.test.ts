@@ -42,8 +42,8 @@ function linkTo(hosts: readonly string[]) {
   return { clock, network, link, said, warned };
 }
 
-describe('the way to another server', () => {
-  it('has its name resolved anew at each connect, so that a server may move', () => {
+describe('the link to another server', () => {
+  it('resolves the name at each connect, so that a server may move', () => {
     const { clock, network, said } = linkTo(['zk3']);
     expect(network.reached).toEqual(['unknown']);
     network.names.set('zk3', '10.0.0.3');
@@ -60,7 +60,7 @@ describe('the way to another server', () => {
     expect(said).toEqual(['open', 'closed', 'open']);
   });
 
-  it('does not wait for its next attempt once the other has shown that it is there', () => {
+  it('skips the backoff once the peer is known to be up', () => {
     const { clock, network, link, said } = linkTo(['zk3']);
     clock.advance(5_000);
     const before = network.reached.length;
@@ -76,7 +76,7 @@ describe('the way to another server', () => {
     expect(network.reached.length).toBe(before + 1);
   });
 
-  it('tries the addresses of a server one after the other, more slowly the longer none answers', () => {
+  it('tries the addresses of a server in turn, with increasing backoff', () => {
     const { clock, network } = linkTo(['a', 'b']);
     network.names.set('a', '10.0.0.1');
     network.names.set('b', '10.0.0.2');
@@ -87,7 +87,7 @@ describe('the way to another server', () => {
     expect(network.reached.length - before).toBeLessThanOrEqual(11);
   });
 
-  it('begins with who is there, for whom, and how it can be reached', () => {
+  it('starts with a hello that names the sender, the receiver and the server line', () => {
     const { clock, network } = linkTo(['zk3']);
     network.names.set('zk3', '10.0.0.3');
     network.listening.add('10.0.0.3');
@@ -104,7 +104,7 @@ describe('the way to another server', () => {
     ]);
   });
 
-  it('is none to another replica under the same id', () => {
+  it('refuses a different replica with the same server id', () => {
     const { clock, network, link, said } = linkTo(['zk3']);
     network.names.set('zk3', '10.0.0.3');
     network.listening.add('10.0.0.3');
@@ -114,7 +114,7 @@ describe('the way to another server', () => {
     expect(link.refusal).toContain('identity does not match');
   });
 
-  it('says each reason once, though another one is given at each address', () => {
+  it('logs each reason once, even if each address gives a different one', () => {
     const { clock, network, warned } = linkTo(['a', 'b']);
     for (const [name, address] of Object.entries({ a: '10.0.0.1', b: '10.0.0.2' })) {
       network.names.set(name, address);
@@ -131,12 +131,12 @@ describe('the way to another server', () => {
     expect(warned.sort()).toEqual(['10.0.0.1', '10.0.0.2']);
   });
 
-  it('is another one when the address, or whoever is there, has changed', () => {
+  it('no longer matches when the address or the identity has changed', () => {
     const { link } = linkTo(['zk3']);
     const same = [{ host: 'zk3', port: 2888 }];
     expect(link.leadsTo(same, IDENTITY)).toBe(true);
     expect(link.leadsTo(same, new Uint8Array(16).fill(9))).toBe(false);
-    // Nobody says any more who it has to be, and this one would insist.
+    // No identity is required any more, but this link would still require the old one.
     expect(link.leadsTo(same, null)).toBe(false);
     expect(link.leadsTo([{ host: 'zk3', port: 2889 }], IDENTITY)).toBe(false);
     expect(link.leadsTo([...same, { host: 'zk4', port: 2888 }], IDENTITY)).toBe(false);

@@ -11,22 +11,22 @@ import { logRefusal, type PeerIo } from './listener.ts';
 
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 500;
-/** One for each address, and some that change. */
+/** Enough for one reason per address, plus a few that change. */
 const REASONS_MAX = 8;
-/** Nothing heard for so long: the other host, or the way to it, is gone without a word. */
+/** After this long without data, the peer or the network is presumed to have failed. */
 export const SILENCE_MS_MAX = 2_500;
 
 export interface OutLinkOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
-  /** Where the other server may be reached, in the order to be tried. Names are resolved anew. */
+  /** Where the other server may be reached, in the order to be tried. Resolved at each dial. */
   readonly addresses: readonly Peer[];
-  /** Where else this replica has been seen since. */
+  /** Other addresses at which the peer has been seen. */
   readonly seenAt?: () => readonly Peer[];
   readonly hello: Hello;
   /** The feature level to report, if it can change. */
   readonly level?: () => number;
-  /** The identity that the other one must have; null: whichever. */
+  /** The identity that the peer must have; null accepts any. */
   readonly identity: Uint8Array | null;
   /** Returns the reason if the process that answers is the wrong one. */
   readonly check?: (welcome: Welcome) => string | null;
@@ -37,8 +37,8 @@ export interface OutLinkOptions {
 }
 
 /**
- * The way to one other replica: dials it, again and again, until `close`. Only what this replica
- * sends travels on it, but for signs of life.
+ * The outgoing connection to one peer, redialled until `close`. Apart from the handshake and
+ * keepalives, it carries data only from this replica to the peer.
  */
 export class OutLink implements FrameHandler {
   readonly serverId: number;
@@ -46,10 +46,10 @@ export class OutLink implements FrameHandler {
   frames: FrameStream | null = null;
   /** Null while there is no connection. */
   welcome: Welcome | null = null;
-  /** Why the other one did not let us in, as it says; null if it did. */
+  /** Why the last connection was refused; null once one is accepted. */
   refusal: string | null = null;
   private readonly options: OutLinkOptions;
-  /** Each reason is said once: whoever answers at another address may give another one. */
+  /** Each reason is logged once. A set, because each address may give a different reason. */
   private readonly loggedReasons = new Set<string>();
   private dialled: FrameStream | null = null;
   private address: Peer | undefined;
@@ -58,7 +58,7 @@ export class OutLink implements FrameHandler {
   private retryMs = RETRY_MS_MIN;
   private giveUp: () => void = () => {};
   private isClosed = false;
-  /** Nothing is under way until the next attempt. */
+  /** True between connection attempts. */
   private isWaiting = false;
 
   constructor(options: OutLinkOptions) {
@@ -68,13 +68,13 @@ export class OutLink implements FrameHandler {
   }
 
   /**
-   * Whether this is the way to `member` as it is now: a reconfiguration may have moved it, or have
-   * taken its vote. Then it may be whichever replica, and a link that goes on to ask for the one
-   * that had the vote would refuse a server for ever whose disk is lost after that.
+   * True if this link still matches the member's addresses and identity. A reconfiguration may have
+   * moved the member or removed its vote. A non-voter may have any identity, and a link that still
+   * required the old one would refuse the server forever after it loses its disk.
    */
   leadsTo(addresses: readonly Peer[], identity: Uint8Array | null): boolean {
     const { options } = this;
-    // Before the log is read the identity of the other one is what it says it is.
+    // Until the log has been read, the peer's identity is the one that it presented.
     const present = this.welcome?.identity ?? options.identity;
     const isSame = identity !== null && (present === null || sameId(identity, present));
     return (
@@ -113,7 +113,7 @@ export class OutLink implements FrameHandler {
     this.dialled?.destroy();
   }
 
-  /** The other server has shown that it is there: the next attempt need not wait any longer. */
+  /** Dials now instead of after the backoff, because the peer is known to be up. */
   hurry(): void {
     if (!this.isWaiting || this.isClosed) return;
     this.giveUp();
@@ -175,7 +175,7 @@ export class OutLink implements FrameHandler {
     this.isWaiting = false;
     const { clock, addresses, seenAt, level } = this.options;
     const io = level === undefined ? this.options.io : { ...this.options.io, level: level() };
-    // What the configuration says comes first: whoever makes up the rest leads nobody astray.
+    // Try configured addresses first, so that forged ones cannot divert the connection.
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];
     this.address = address;

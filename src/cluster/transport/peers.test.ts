@@ -91,7 +91,7 @@ async function side(id: number) {
   return { peers, ears, listener, identity, room };
 }
 
-it('what replicas tell each other arrives as it was told, a long report in frames of bounded size', async () => {
+it('messages arrive unchanged, and a long report is split into bounded frames', async () => {
   const [one, two] = [await side(1), await side(2)];
   const addresses = [{ host: '127.0.0.1', port: two.listener.port }];
   one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
@@ -124,7 +124,7 @@ it('what replicas tell each other arrives as it was told, a long report in frame
   }
 });
 
-it('members tell each other whether their logs have room', async () => {
+it('members report whether they have disk space for the log', async () => {
   const [one, two] = [await side(1), await side(2)];
   const addresses = [{ host: '127.0.0.1', port: two.listener.port }];
   expect(two.peers.hasRoom(1)).toBe(false);

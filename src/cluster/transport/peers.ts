@@ -31,7 +31,7 @@ import { OutLink, SILENCE_MS_MAX } from './out-link.ts';
 const CHECK_EVERY_MS = 500;
 /** A running peer has sent something within this time. */
 const ALIVE_MS = 2 * CHECK_EVERY_MS;
-/** Of a report that goes on in the next frame: its confirmation means nothing. */
+/** The number of a partial report that continues in the next frame. Its confirmation is ignored. */
 const NO_REPORT = -1;
 
 /** Another member, as this replica may reach it. */
@@ -60,7 +60,7 @@ export interface PeersOptions {
   readonly hasRoom: () => boolean;
   /** The highest feature level that this member's dynamic observers allow. */
   readonly levelLimit?: () => number;
-  /** Where else a member has been seen than where the configuration has it. */
+  /** Addresses at which a member has been seen, besides its configured ones. */
   readonly seenAt?: (member: PeerAddress) => readonly Peer[];
 }
 
@@ -75,7 +75,7 @@ export class Peers implements PeerPort, Connections {
   private readonly options: PeersOptions;
   private readonly outgoing = new Map<number, OutLink>();
   private readonly incoming = new Map<number, Caller>();
-  /** Those that have said last that their log has room. */
+  /** Peers whose last keepalive reported free disk space for the log. */
   private readonly withDiskSpace = new Set<number>();
   private replica: Replica | null = null;
   private stopChecks: () => void = () => {};
@@ -85,7 +85,7 @@ export class Peers implements PeerPort, Connections {
     this.options = options;
   }
 
-  /** Connects everyone with `replica`, from now on. */
+  /** Starts accepting connections and passing their messages to `replica`. */
   start(replica: Replica): void {
     const { listener, clock, io } = this.options;
     this.replica = replica;
@@ -105,7 +105,7 @@ export class Peers implements PeerPort, Connections {
     this.replica = null;
   }
 
-  /** Who there is besides this replica; links to others, or to where one was before, end. */
+  /** Sets the peers. Links to removed members and to outdated addresses are closed. */
   setMembers(members: readonly PeerAddress[]): void {
     const wanted = new Map(members.map((member) => [member.serverId, member]));
     wanted.delete(this.options.serverId);
@@ -120,7 +120,7 @@ export class Peers implements PeerPort, Connections {
     }
   }
 
-  /** Ends the connection that another replica speaks on; it may come again, and be refused. */
+  /** Closes a peer's incoming connection. If it reconnects, it is checked again. */
   letGo(id: number): void {
     this.incoming.get(id)?.frames.destroy();
   }
@@ -166,7 +166,7 @@ export class Peers implements PeerPort, Connections {
     return this.outgoing.get(id)?.frames != null;
   }
 
-  /** False, too, until it has said so. */
+  /** True if the peer has reported free disk space; false before its first report. */
   hasRoom(id: number): boolean {
     return this.withDiskSpace.has(id);
   }
@@ -199,7 +199,7 @@ export class Peers implements PeerPort, Connections {
     });
   }
 
-  /** Who has the last frame has all. */
+  /** Only the last frame carries the report number, because frames arrive in order. */
   report(to: number, ballot: Ballot, number: number, touches: readonly Touch[]): void {
     const parts = inFrames(touches);
     parts.forEach((part, i) => {
@@ -379,7 +379,7 @@ export class Peers implements PeerPort, Connections {
 
   private check(): void {
     const nowMs = this.options.io.nowMs();
-    // After a stall of this process signs of life wait in the sockets: they are heard first.
+    // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
     this.lastCheckMs = nowMs;
     for (const { frames } of this.incoming.values()) {
