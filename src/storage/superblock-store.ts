@@ -27,8 +27,8 @@ export class SuperblockStore {
   private readonly files: readonly DiskFile[];
   private block: Superblock;
   /**
-   * Of the last attempt. One that failed may have reached some copies: were its number used again,
-   * two superblocks that differ would count as the same.
+   * The sequence number of the last attempted write. A failed write may have reached some copies,
+   * so reusing its number would make two different superblocks look equal.
    */
   private sequence: number;
   private turn: Promise<unknown> = Promise.resolve();
@@ -50,9 +50,9 @@ export class SuperblockStore {
   }
 
   /**
-   * Writes again what was read: of a copy that the device refused an earlier process may have seen
-   * the kernel's pages only (see `renewLastWrite`). One after the other, the first last: that one
-   * was durable before the others were begun, so that a crash always leaves a good one.
+   * Rewrites the superblock that was read, because after a failed write a copy may exist only in
+   * the page cache (see `renewLastWrite`). Copies are written one at a time and the first one last:
+   * it was durable before the others were started, so a crash always leaves a valid copy.
    */
   renew(): Promise<void> {
     return this.inTurn(async () => {
@@ -63,22 +63,22 @@ export class SuperblockStore {
     });
   }
 
-  /** As it is on the device. */
+  /** The durable superblock. */
   get current(): Superblock {
     return this.block;
   }
 
-  /** A number that no superblock had before. */
+  /** A sequence number that no earlier superblock has used. */
   get nextSequence(): number {
     return this.sequence + 1;
   }
 
-  /** Changes some of the content, durably; one change waits for the one before. */
+  /** Changes the given fields durably. Updates are serialized. */
   update(change: Partial<SuperblockContent>): Promise<void> {
     return this.inTurn(() => this.write(change));
   }
 
-  /** `close` waits for it, too: the system gives the number of a closed file to the next one. */
+  /** Serializes `work`. `close` waits for it, because the OS reuses a closed file descriptor. */
   private inTurn(work: () => Promise<void>): Promise<void> {
     const turn = this.turn.then(work);
     this.turn = turn.catch(() => {});
@@ -92,7 +92,7 @@ export class SuperblockStore {
     const [first, ...others] = this.files as [DiskFile, ...DiskFile[]];
     await this.place.reserve.write(first, [bytes], 0);
     const writing = others.map((file) => this.place.reserve.write(file, [bytes], 0));
-    // All have ended before this fails: `close` would take the file from under one that goes on.
+    // Wait for all writes before failing, or `close` could close a file during a write.
     for (const one of await Promise.allSettled(writing)) {
       if (one.status === 'rejected') throw one.reason;
     }

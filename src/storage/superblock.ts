@@ -8,15 +8,15 @@ import { getU64, setU64 } from './record.ts';
 import type { Identity } from './types.ts';
 
 /**
- * What peers can't restore: who this is, what it promised, and which change of its files
- * is under way. Three files with the same content; the newest valid one counts.
+ * The state that peers cannot restore: this replica's identity, its promise, and which file change
+ * is in progress. Three files hold the same content, and the newest valid one is used.
  *
  * ```
  *  0  header CRC-32, over bytes 4 to 128     60  log generation, 3 bytes; flags, 1 byte
  *  4  magic "QSUP"                           64  segment that the log began with, 8 bytes
- *  8  format version, 4 bytes                72    and behind which slot, 8 bytes
+ *  8  format version, 4 bytes                72    and after which slot, 8 bytes
  * 12  state length                           80  slot of the snapshot being installed, or 0
- * 16  sequence, 8 bytes                      88  adoption under way: its first slot, or 0
+ * 16  sequence, 8 bytes                      88  pending adoption: its first slot, or 0
  * 24  cluster id, 16 bytes                   96    its last slot
  * 40  replica id, 16 bytes                  104    number of the file that holds its entries
  * 56  state CRC-32                          112    segment in which the log is cut for it
@@ -50,8 +50,8 @@ export interface PendingAdoption {
 }
 
 /**
- * Where the log began when it was last made: with which segment, behind which slot. A log without
- * any entry that begins elsewhere has lost those it had.
+ * The segment and preceding slot with which the log was last created. An empty log that starts
+ * elsewhere has lost its entries.
  */
 export interface LogStart {
   readonly segment: number;
@@ -62,14 +62,14 @@ export interface LogStart {
 export interface SuperblockContent {
   /** Vote, promise, configuration: bytes of the consensus protocol. */
   readonly state: Uint8Array;
-  /** Entries that were acknowledged may be missing: until they are back, no vote. */
+  /** Acknowledged entries may be missing. The replica does not vote until they are restored. */
   readonly isDamaged: boolean;
   /** The only reason for `isDamaged` is that the whole log was absent at a start. */
   readonly isLogAbsent: boolean;
   readonly logStart: LogStart;
   /** The highest generation given to a substitute log. Older versions reset it to 0. */
   readonly logGeneration: number;
-  /** A snapshot of this slot takes the place of the whole log once it has its name; 0: none. */
+  /** The slot of a snapshot that replaces the whole log once it has its final name; 0 if none. */
   readonly installSlot: number;
   readonly adoption: PendingAdoption | null;
 }
@@ -225,7 +225,7 @@ function sameIdentity(a: Identity, b: Identity): boolean {
   );
 }
 
-/** Null if there is none; why the device does not give it, if it has a bad sector there. */
+/** Returns null if the file is missing, or the error message if a sector is unreadable. */
 async function readCopy(disk: Disk, path: string): Promise<Uint8Array | string | null> {
   try {
     return await withFile(disk, path, async (file) => {
@@ -240,7 +240,7 @@ async function readCopy(disk: Disk, path: string): Promise<Uint8Array | string |
   }
 }
 
-/** Makes the given copies anew, each whole or not at all. */
+/** Recreates the given copies, each one atomically. */
 export async function createSuperblocks(
   disk: Disk,
   checksums: Checksums,
@@ -252,27 +252,27 @@ export async function createSuperblocks(
   const rest = ZEROS.subarray(0, Math.max(0, FILE_BYTES - bytes.length));
   const create = (copy: number): Promise<void> =>
     createWhole(disk, directory, superblockName(copy), (file) => writeAll(file, [bytes, rest], 0));
-  // All have ended before this fails: done again, it would meet what is still being made.
+  // Wait for all copies before failing, or a retry would collide with an unfinished one.
   const made = await Promise.allSettled(copies.map(create));
   for (const [index, one] of made.entries()) {
     if (one.status === 'fulfilled') continue;
     if (!isDiskError(one.reason, 'ENOSPC')) throw one.reason;
-    // There is still the space of the old copy, if there is one.
+    // The disk is full, so reuse the space of the old copy, if there is one.
     const path = `${directory}/${superblockName(copies[index] as number)}`;
     await overwrite(disk, path, bytes).catch(() => Promise.reject(one.reason));
   }
 }
 
 /**
- * Writes over a copy that was outdated. One at a time: a crash may tear it, and of the newest one
- * there may be nothing but what the kernel shows (see `SuperblockStore.renew`).
+ * Overwrites an outdated copy in place. Call it for one copy at a time: a crash may tear it, and
+ * the newest copy may exist only in the page cache (see `SuperblockStore.renew`).
  */
 async function overwrite(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const file = await disk.open(path, 'writeDurable');
   await writeAll(file, [bytes], 0).finally(() => file.close());
 }
 
-/** Whether the directory, `quoll` in a data directory, holds data of ours. */
+/** Whether the directory, `quoll` in a data directory, holds Quoll data. */
 export async function isFormatted(disk: Disk, directory: string): Promise<boolean> {
   const names = await listIfThere(disk, directory);
   return names.some((name) => name.startsWith('superblock.') && !name.endsWith('.tmp'));
