@@ -96,6 +96,7 @@ export class ProcessStatus implements ServerStatus {
   storage: StorageStatus = unopenedStorage();
   tls: NonNullable<ServerStatus['tls']> = () => null;
   securePort: () => number | null = () => null;
+  lineage: NonNullable<ServerStatus['lineage']> = { conflict: null, setAside: [] };
   lateWrites: NonNullable<ServerStatus['lateWrites']> = { isDetected: false };
   /** Null until the first instance accepts clients. */
   clients: ClientAccess | null = null;

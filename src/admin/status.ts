@@ -174,6 +174,7 @@ export interface ServerStatus {
   readonly tls?: TransportSecurity['status'];
   /** Whether ZooKeeper's log has grown since the take-over. */
   readonly lateWrites?: { readonly isDetected: boolean };
+  readonly lineage?: LineageStatus;
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
   readonly storage: StorageStatus;
@@ -208,4 +209,18 @@ const COMPATIBLE_WITH = '3.9.5';
 export function versionText(packageVersion: string, builtAt: string): string {
   const [day, minute] = [builtAt.slice(0, 10), builtAt.slice(11, 16)];
   return `${COMPATIBLE_WITH}-quoll-${packageVersion}, built on ${day} ${minute} UTC`;
+}
+
+/** An ensemble and another that was meant to replace it are both running. */
+export interface EnsembleConflict {
+  /** This server's side. The new side refuses clients until `quoll resolve` chooses one. */
+  readonly side: 'old' | 'new';
+  /** Servers of the other side; may be empty. */
+  readonly servers: readonly number[];
+}
+
+export interface LineageStatus {
+  readonly conflict: EnsembleConflict | null;
+  /** Former data of this server, until the operator removes it. */
+  readonly setAside: readonly { readonly dataDir: string; readonly reason: string }[];
 }

@@ -31,7 +31,7 @@ export async function runRescue(
   }
   terminal.out(
     'Start a server on the new directory with only its own server line and standaloneEnabled=false.\n' +
-      'Then add empty servers with reconfig. Never restart the old members.\n',
+      'Then add the other servers. Old members that have no later writes set their data aside and join.\n',
   );
   return ExitCode.ok;
 }

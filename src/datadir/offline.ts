@@ -72,7 +72,7 @@ export async function openLog(storage: Storage): Promise<void> {
 export async function replayAll(
   storage: Storage,
   { clock, secrets }: OfflineIo,
-): Promise<{ state: State; end: Anchor; hardState: HardState }> {
+): Promise<{ state: State; end: Anchor; decidedSlot: number; hardState: HardState }> {
   const { state, applied, undecided, hardState } = await recover({
     storage,
     clock,
@@ -83,5 +83,6 @@ export async function replayAll(
     firstConfiguration: LONE_CONFIGURATION,
   });
   replay(state, undecided);
-  return { state, end: undecided.at(-1) ?? applied, hardState };
+  const { slot, hash } = undecided.at(-1) ?? applied;
+  return { state, end: { slot, hash }, decidedSlot: applied.slot, hardState };
 }

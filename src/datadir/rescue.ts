@@ -1,9 +1,8 @@
-import { type Ballot, compareBallots, NO_BALLOT } from '../paxos/ballot.ts';
-import type { HardState } from '../paxos/hard-state.ts';
+import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
+import { type Position, positionOf } from '../cluster/lineage/position.ts';
 import type { State } from '../state/state.ts';
-import type { Storage } from '../storage/storage.ts';
-import type { Anchor } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
+import { readAncestors } from './ancestors.ts';
 import {
   copyMyid,
   type Directories,
@@ -12,50 +11,49 @@ import {
   requireData,
   withStorage,
 } from './offline.ts';
-import { seedDirectory } from './seed.ts';
+import { type SeedContent, seedDirectory } from './seed.ts';
+import { logDirOf } from './set-aside.ts';
 
 export interface RescueOptions extends OfflineIo {
   /** Of a member that does not run, or of a copy of its directories. */
   readonly from: Directories;
-  /** Where the server alone is to have its data. */
+  /** The dataDir of the new server. */
   readonly into: string;
 }
 
-/**
- * Of several members the one to go on with is the one with the highest configuration, then ballot,
- * then slot. A log that is merely longer may end in what was never decided, where another one has
- * what took its place and was acknowledged.
- */
-export interface Rescued {
-  readonly configurationId: number;
-  readonly ballot: Ballot;
-  readonly slot: number;
+export interface Rescued extends Position {
   /** It may lack entries that it had acknowledged, and that the others were to bring back. */
   readonly isDamaged: boolean;
   readonly znodes: number;
 }
 
 /**
- * Makes what one member knows the data of a server alone, for when the majority is gone for good.
- * That server belongs to an ensemble of another id: should one of the lost come back, neither takes
- * the other for one of its own.
+ * Turns one member's data into that of a standalone server, after a majority is permanently lost.
+ * The result has a new cluster id, and records the old one as its ancestor.
  */
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
   await requireData(disk, from.dataDir);
   await refuseUnfinished(disk, from.dataDir);
-  const { state, ...position } = await seedDirectory(
-    options,
-    { dataDir: into },
-    'rescue',
-    async () => {
-      const loaded = await loadStopped(options, from);
-      loaded.state.disband();
-      await copyMyid(disk, from.dataDir, into);
-      return loaded;
-    },
-  );
-  return position;
+  const load = async (): Promise<Rescued & SeedContent> => {
+    const dataLogDir = await logDirOf(disk, from);
+    const loaded = await loadSuccessor(options, { dataDir: from.dataDir, dataLogDir });
+    await copyMyid(disk, from.dataDir, into);
+    return loaded;
+  };
+  const seeded = await seedDirectory(options, { dataDir: into }, 'rescue', load);
+  const { configurationId, ballot, slot, isDamaged, znodes } = seeded;
+  return { configurationId, ballot, slot, isDamaged, znodes };
+}
+
+/** The first state of an ensemble that succeeds the one in `from`. */
+export async function loadSuccessor(
+  io: OfflineIo,
+  from: Directories,
+): Promise<Rescued & SeedContent> {
+  const { parent, ...loaded } = await loadStopped(io, from);
+  loaded.state.disband();
+  return { ...loaded, ancestors: descend(parent, await readAncestors(io, from.dataDir)) };
 }
 
 /** The state after a stopped server's whole log, and its position among the members. */
@@ -63,28 +61,21 @@ export function loadStopped(
   io: OfflineIo,
   from: Directories,
   beforeUnlock?: () => Promise<void>,
-): Promise<Rescued & { state: State }> {
+): Promise<Rescued & { state: State; parent: Omit<Ancestor, 'succession'> }> {
   return withStorage(io, from, null, async (source) => {
-    const { state, end, hardState } = await replayAll(source, io);
+    const { state, end, decidedSlot, hardState } = await replayAll(source, io);
+    const { isDamaged, identity } = source;
     const configurationId = hardState.configuration.id;
-    const ballot = await ballotOf(source, end, hardState);
-    const { isDamaged } = source;
+    const position = await positionOf(
+      source,
+      configurationId,
+      isDamaged ? null : hardState.accepted,
+    );
+    // A member that is still catching up knows a configuration that its log has not reached.
+    const isComplete = !isDamaged && (state.membership?.number ?? 1) >= configurationId;
+    const { clusterId } = identity;
+    const parent = { clusterId, end, decidedSlot, position: isComplete ? position : null };
     await beforeUnlock?.();
-    return { state, configurationId, ballot, slot: end.slot, isDamaged, znodes: state.tree.count };
+    return { ...position, state, isDamaged, znodes: state.tree.count, parent };
   });
-}
-
-/**
- * The highest ballot whose leader's log this is. Who has fetched what was decided, as observers do
- * that joined, accepted none of it: there the last entry tells. And who is damaged has lost part of
- * what it accepted.
- */
-async function ballotOf(
-  source: Storage,
-  { slot }: Anchor,
-  { accepted }: HardState,
-): Promise<Ballot> {
-  const [last] = (await source.readLog(slot, 1)) ?? [];
-  const proposed = last === undefined ? NO_BALLOT : { round: last.round, replica: last.replica };
-  return source.isDamaged || compareBallots(proposed, accepted) > 0 ? proposed : accepted;
 }

@@ -1,5 +1,6 @@
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
+import { descend } from '../cluster/lineage/ancestor.ts';
 import { openEntry } from '../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../state/command.ts';
 import { Identities } from '../state/identities.ts';
@@ -8,8 +9,9 @@ import { StorageError } from '../storage/errors.ts';
 import { withFile } from '../storage/files.ts';
 import { readSnapshotInfo, snapshotDamage } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
-import type { LogEntry } from '../storage/types.ts';
+import type { Anchor, LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
+import { readAncestors } from './ancestors.ts';
 import type { LogPosition } from './log/record.ts';
 import { copyMyid, type Directories, type OfflineIo, requireData } from './offline.ts';
 import type { OnProgress } from './progress.ts';
@@ -45,7 +47,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     await requireData(disk, from.dataDir);
   }
   const load = async (): Promise<Restored> => {
-    const state = await ('file' in from
+    const { state, ancestors } = await ('file' in from
       ? loadBackup(options, from.file)
       : loadDirectory(options, from));
     const { zxid, timeMs } = state;
@@ -58,6 +60,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
       zxid,
       timeMs,
       expiredSessions,
+      ancestors,
       seed: { kind: 'restore', epoch: 0, acceptedEpoch: 0, zxid },
     };
   };
@@ -82,21 +85,28 @@ function expireSessions(state: State): number {
   return sessions.length;
 }
 
+type Loaded = Required<Pick<SeedContent, 'state' | 'ancestors'>>;
+
 function loadBackup(
   { disk, checksums, secrets, onProgress }: RestoreOptions,
   path: string,
-): Promise<State> {
+): Promise<Loaded> {
   return withFile(disk, path, async (file) => {
     const loader = new SnapshotLoader({ seed: seedOf(secrets), keepsSlices: true }, secrets);
     let done = 0;
     try {
-      const { bytes, footer } = await readSnapshotInfo(file, checksums, null);
+      const { bytes, footer, clusterId, slot, hash } = await readSnapshotInfo(
+        file,
+        checksums,
+        null,
+      );
       for await (const slice of readSlices(file, checksums, bytes, footer, true)) {
         loader.accept(slice);
         done += slice.length;
         onProgress?.({ step: `reading ${path}`, done, total: bytes });
       }
-      return loader.finish();
+      const parent = { clusterId, end: { slot, hash }, decidedSlot: slot, position: null };
+      return { state: loader.finish(), ancestors: descend(parent, []) };
     } catch (error) {
       if (error instanceof DecodeError) throw snapshotDamage(path, -1, error.message);
       if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
@@ -109,7 +119,7 @@ function loadBackup(
 async function loadDirectory(
   options: RestoreOptions,
   { dataDir, dataLogDir, until }: DirectorySource,
-): Promise<State> {
+): Promise<Loaded> {
   const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const log = await StoredLog.open(options, dataDir, dataLogDir);
   const start = await loadBase(log, limit);
@@ -120,9 +130,13 @@ async function loadDirectory(
   );
   if (start === null) throw tooEarly;
   const { base, state } = start;
+  let end: Anchor = base;
   for await (const entries of log.entries(base)) {
     options.onProgress?.({ step: `replaying the log of ${dataDir}`, done: 0, total: 0 });
-    if (!entries.every((entry) => applyUpTo(state, entry, limit))) break;
+    const last = entries.findIndex((entry) => !applyUpTo(state, entry, limit));
+    const { slot, hash } = (last < 0 ? entries.at(-1) : entries[last - 1]) ?? end;
+    end = { slot, hash: hash.slice() };
+    if (last >= 0) break;
   }
   // The first state of a history has no time.
   if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
@@ -136,7 +150,8 @@ async function loadDirectory(
     const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(state.zxid)}`;
     throw unusable(dataDir, what, 'Look up the zxid with "quoll log"');
   }
-  return state;
+  const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
+  return { state, ancestors: descend(parent, await readAncestors(options, dataDir)) };
 }
 
 type Limit = Pick<State, 'zxid' | 'timeMs'>;

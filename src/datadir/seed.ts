@@ -1,4 +1,5 @@
 import { type Seed, SPENT, seedOf } from '../cluster/bootstrap/seeds.ts';
+import type { Ancestor } from '../cluster/lineage/ancestor.ts';
 import type { Disk } from '../io/disk.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
@@ -13,6 +14,7 @@ import type { Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Identity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
+import { writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
 import { unusable } from './unusable.ts';
 
@@ -26,6 +28,7 @@ export interface SeedContent {
   readonly state: State;
   /** Absent: a member that starts on the directory is the sole voter, and waits for no peer. */
   readonly seed?: Seed;
+  readonly ancestors?: readonly Ancestor[];
 }
 
 /** A state whose snapshot is already written, except for its header. */
@@ -71,6 +74,7 @@ export async function seedDirectory<T extends SeedContent>(
   await removeSeedFiles(disk, dataDir);
   await removeIdentity(disk, dataDir);
   const identity = { clusterId: secrets.randomBytes(16), replicaId: secrets.randomBytes(16) };
+  await writeAncestors(io, dataDir, content.ancestors ?? []);
   await formatWith(io, target, identity, content.state);
   await writeSeed(disk, dataDir, content.seed ?? SPENT);
   await markFinished(disk, dataDir);

@@ -11,9 +11,11 @@ const PENDING = 'setting-aside';
 /** In each numbered directory: `key=value` lines. */
 const ABOUT = 'about';
 const DETAIL_LENGTH_MAX = 150;
-/** These belong to the process, the volume or the way the server was started, not to its history. */
-const STAYS =
-  /^(set-aside|setting-aside|log|snapshots|lock-.*|local-access|joined|zookeeper-end|rescuing|lost\+found)$/;
+/** Besides the locks: what belongs to the process, the volume or the move, not to the history. */
+const STAYING = [
+  ...[FOLDER, PENDING, 'rescuing', 'log', 'snapshots', 'lost+found'],
+  ...['local-access', 'joined', 'zookeeper-end'],
+];
 
 export interface SetAsideCause {
   /** A constant word, fit for a metric's label, such as `conflicting-history`. */
@@ -169,7 +171,9 @@ async function moveFiles(
   isWanted: (name: string) => boolean = () => true,
 ): Promise<void> {
   const present = await listIfThere(disk, from);
-  const names = present.filter((name) => !STAYS.test(name) && isWanted(name));
+  const names = present.filter(
+    (name) => !STAYING.includes(name) && !name.startsWith('lock-') && isWanted(name),
+  );
   if (names.length > 0) await disk.makeDirectory(to);
   for (const name of names) {
     await disk.rename(`${from}/${name}`, `${to}/${name}`).catch(async (error: unknown) => {

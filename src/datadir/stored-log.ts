@@ -51,6 +51,10 @@ export class StoredLog {
     this.endSlot = endSlot;
   }
 
+  get clusterId(): Uint8Array {
+    return this.place.clusterId;
+  }
+
   static async open(io: StoredLogIo, dataDir: string, dataLogDir?: string): Promise<StoredLog> {
     const configured = pathsOf(dataDir, await logDirOf(io.disk, { dataDir, dataLogDir }));
     const paths = (await isMovePending(io.disk, configured)) ? pathsOf(dataDir) : configured;

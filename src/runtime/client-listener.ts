@@ -5,6 +5,7 @@ import { ListenerSet } from '../io/listener-set.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress } from '../protocol/server-line.ts';
 import { type Accept, EarlyConnection } from '../server/early-connection.ts';
+import type { OperatorHandler } from '../server/operator-request.ts';
 import type { Io } from './io.ts';
 import { writeLocalAccess } from './local-access.ts';
 
@@ -21,6 +22,7 @@ export class ClientListener {
   readonly fourLetterWord: FourLetterWords;
   /** Set for a standalone server, whose clients have no other server to try. */
   holdsClients = false;
+  answerOperator: OperatorHandler | undefined;
   private readonly config: ServerConfig;
   private readonly io: Io;
   private readonly sockets: ListenerSet;
@@ -125,6 +127,7 @@ export class ClientListener {
     const cancelTimeout = io.clock.after(config.sessionlessTimeoutMs, () => connection.close());
     const connection: EarlyConnection = new EarlyConnection(stream, {
       answerWord: (word, mask) => this.fourLetterWord(word, null, mask),
+      answerOperator: this.answerOperator,
       holdsClients: this.holdsClients,
       onDone: () => {
         cancelTimeout();

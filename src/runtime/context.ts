@@ -37,6 +37,7 @@ export function createContext(options: {
   isExhausted: () => boolean;
   openBackup: ServerContext['openBackup'];
   fourLetterWord: ServerContext['fourLetterWord'];
+  answerOperator?: ServerContext['answerOperator'];
   availability: Pick<Availability, 'isReadOnly' | 'refusesClients' | 'leaderlessMs'>;
 }): ServerContext {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
@@ -78,6 +79,7 @@ export function createContext(options: {
     ),
     refusals: new Refusals(replica.clock, options.logger),
     openBackup: options.openBackup,
+    answerOperator: options.answerOperator,
     writable: hasRoom,
     attachable: () => !isExhausted(),
     readOnly: () => options.availability.isReadOnly,
@@ -88,7 +90,7 @@ export function createContext(options: {
   };
 }
 
-function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {
+export function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {
   return {
     digestEnabled: config.digestEnabled,
     digestAlgorithm: config.digestAlg,

@@ -1,18 +1,20 @@
 import type { Stream, StreamHandler } from '../io/network.ts';
 import { readWord, type WordHandler } from './handshake.ts';
 import { Input } from './input.ts';
+import { type OperatorHandler, readOperatorRequest } from './operator-request.ts';
 
 export type Accept = (stream: Stream) => StreamHandler | null;
 
 export interface EarlyConnectionOptions {
   readonly answerWord: WordHandler;
+  readonly answerOperator?: OperatorHandler | undefined;
   /** Clients wait for the replica instead of being disconnected. */
   readonly holdsClients: boolean;
   /** The connection has closed, or now belongs to the replica. */
   readonly onDone: () => void;
 }
 
-/** A connection accepted while no replica is running. It can answer a four-letter word. */
+/** A connection accepted while no replica is running. It answers words and operator requests. */
 export class EarlyConnection implements StreamHandler {
   private readonly stream: Stream;
   private readonly options: EarlyConnectionOptions;
@@ -62,13 +64,25 @@ export class EarlyConnection implements StreamHandler {
   private receive(bytes: Uint8Array): void {
     const { input, stream, options } = this;
     input.append(bytes, 0, bytes.length, 0);
+    const request = readOperatorRequest(input.view, 0, input.to);
+    if (request === undefined) return;
+    if (request !== null && options.answerOperator !== undefined) {
+      this.isFinished = true;
+      const { remoteAddress, credentials } = stream;
+      const caller = { remoteAddress, certificateSubject: credentials?.subject };
+      void options.answerOperator(request, caller).then((reply) => this.sendText(reply));
+      return;
+    }
     const answer = readWord(input.view, 0, input.to, options.answerWord);
     if (answer === undefined) return;
-    if (answer !== null) {
-      this.isFinished = true;
-      stream.write(new TextEncoder().encode(answer));
-      stream.end();
-    } else if (options.holdsClients) stream.pause();
+    if (answer !== null) this.sendText(answer);
+    else if (options.holdsClients) stream.pause();
     else this.close();
+  }
+
+  private sendText(text: string): void {
+    this.isFinished = true;
+    this.stream.write(new TextEncoder().encode(text));
+    this.stream.end();
   }
 }

@@ -5,6 +5,7 @@ import type { Attachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
 import { shouldFailOver } from './leaderless.ts';
+import { readOperatorRequest } from './operator-request.ts';
 
 const PASSWORD_BYTES = 16;
 const WORD_BYTES = 4;
@@ -37,6 +38,8 @@ export class Handshake {
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private askedMs = 0;
+  /** An operator request is being answered; further input is ignored. */
+  private isOperator = false;
   /** Null unless the client has asked for a session that needs a leader. */
   private timeoutMs: number | null = null;
 
@@ -50,19 +53,34 @@ export class Handshake {
     return timeoutMs !== null && shouldFailOver(caller.context.leaderlessMs(), timeoutMs);
   }
 
-  /** Answers a four-letter word, if that is what the first four bytes are. */
+  /** Answers a four-letter word or an operator request, if the connection starts with one. */
   takeWord(view: DataView, at: number, to: number): 'none' | 'incomplete' | 'answered' {
+    if (this.isOperator) return 'answered';
     const { caller } = this;
+    const { answerOperator } = caller.context;
+    const request = readOperatorRequest(view, at, to);
+    if (request === undefined) return 'incomplete';
+    if (request !== null && answerOperator !== undefined) {
+      this.isOperator = true;
+      void answerOperator(request, caller).then((reply) => this.sendText(reply));
+      return 'answered';
+    }
     const answer = readWord(view, at, to, this.answerWord);
     if (answer === null) return 'none';
     if (answer === undefined) return 'incomplete';
+    this.sendText(answer);
+    return 'answered';
+  }
+
+  private sendText(text: string): void {
+    const { caller } = this;
+    if (caller.phase !== 'greeting') return;
     const writer = caller.replies.raw();
-    writer.ustring(answer);
+    writer.ustring(text);
     // The text goes out as it is, without the length that a jute string has in front.
     writer.bytes.copyWithin(0, 4, writer.at);
     writer.at -= 4;
     caller.leave();
-    return 'answered';
   }
 
   receive(reader: Reader): void {

@@ -8,6 +8,7 @@ import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
 import type { ChildLists } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
+import type { OperatorHandler } from './operator-request.ts';
 import type { OutputPool } from './output-pool.ts';
 import type { InFlight } from './pending.ts';
 import type { Refusals } from './refusals.ts';
@@ -81,6 +82,8 @@ export interface Services {
   memoryFull(): boolean;
   /** A snapshot of everything applied so far, for the client at this address. */
   openBackup(client: string): Promise<BackupFile>;
+  /** Absent: operator requests are rejected like any oversized frame. */
+  readonly answerOperator?: OperatorHandler | undefined;
 }
 
 /** `Services`, plus the parts that refer to the connections of a port, which have type `C`. */

@@ -132,7 +132,7 @@ export async function readSnapshotInfo(
   file: ReadableFile,
   checksums: Checksums,
   clusterId: Uint8Array | null,
-): Promise<SnapshotInfo & { footer: Uint8Array }> {
+): Promise<SnapshotInfo & { footer: Uint8Array; clusterId: Uint8Array }> {
   const { path } = file;
   const size = await file.size();
   if (size < SNAPSHOT_HEADER_BYTES + FOOTER_BYTES)
@@ -143,7 +143,7 @@ export async function readSnapshotInfo(
   const footer = new Uint8Array(FOOTER_BYTES);
   await readAround(file, footer, size - FOOTER_BYTES);
   checkFooter(checksums, footer, path, size);
-  return { ...info, file: path, bytes: size, footer };
+  return { ...info, file: path, bytes: size, footer, clusterId: header.slice(32, 48) };
 }
 
 export function decodeSnapshotHeader(

@@ -25,6 +25,7 @@ const scenarios = [
   'reconfig',
   'gossip',
   'locks',
+  'old-volumes',
 ];
 
 const { values: options } = parseArgs({

@@ -127,6 +127,8 @@ function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink
   sink.counter('quoll_connections_accepted', counters.connectionsAccepted);
   sink.counter('quoll_slow_consumers_dropped', counters.slowConsumersDropped);
   sink.counter('quoll_frames_refused', counters.framesRefused);
+  sink.gauge('quoll_ensemble_conflict', status.lineage?.conflict == null ? 0 : 1);
+  sink.gauge('quoll_set_aside_directories', status.lineage?.setAside.length ?? 0);
   sink.gauge('quoll_zookeeper_log_grown', status.lateWrites?.isDetected ? 1 : 0);
   sink.gauge('quoll_writes_refused', storage.refusesWrites() ? 1 : 0);
   sink.counter('quoll_requests_refused_no_space', counters.requestsRefusedNoSpace);

@@ -16,6 +16,7 @@ import { registerLock } from './lock.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
 import { registerPreflight } from './preflight.ts';
+import { registerRecover, registerResolve } from './recover.ts';
 import { registerReplace } from './replace.ts';
 import { registerRescue } from './rescue.ts';
 import { registerRestore } from './restore.ts';
@@ -35,7 +36,9 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerCheck,
   registerBackup,
   registerRestore,
+  registerRecover,
   registerRescue,
+  registerResolve,
   registerPreflight,
   registerCutover,
   registerCerts,

@@ -15,7 +15,7 @@ Examples:
   quoll rescue /var/lib/quoll --into /var/lib/quoll-new
   quoll rescue /backup/zk2 --into /var/lib/quoll
 
-Stop the server first.
+Stop the server first. For a server that keeps running, use "quoll recover".
 Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or empty, or target not empty.`;
 
 export function registerRescue(program: Command, { terminal, setExitCode }: CommandContext): void {

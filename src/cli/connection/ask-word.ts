@@ -4,11 +4,11 @@ const ANSWER_TIMEOUT_MS = 5_000;
 /** Enough for `mbrs` with 5,000 live members and as many that are gone. */
 const ANSWER_BYTES_MAX = 16_777_216;
 
-/** The whole answer to a four-letter word. It needs no authentication other than TLS. */
+/** The whole answer to a four-letter word or an operator request. Neither needs a session. */
 export function askWord(
   network: Pick<Network, 'connect'>,
   server: Peer,
-  word: string,
+  word: string | Uint8Array,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const parts: Buffer[] = [];

@@ -44,6 +44,7 @@ export class ReplacedError extends Error {
 interface IdentityConflict {
   /** Null: the leader is expected to resolve it. */
   readonly error: ReplacedError | null;
+  readonly clusterId: Uint8Array;
   readonly configurationId: number;
   readonly sinceMs: number;
 }
@@ -232,7 +233,10 @@ export class EnsembleBootstrap {
   private checkEnsemble(from: number, ensemble: Ensemble): void {
     const { serverId, identity, io } = this.options;
     const { id: configurationId } = ensemble.configuration;
-    if (configurationId > (this.conflict?.configurationId ?? 0)) {
+    const { clusterId } = ensemble;
+    // A successor numbers its configurations from 1 again.
+    const isOther = this.conflict !== null && !sameId(this.conflict.clusterId, clusterId);
+    if (isOther || configurationId > (this.conflict?.configurationId ?? 0)) {
       const known = ensemble.members.find((member) => member.serverId === serverId);
       const { seed, voters } = this.options;
       const hasData = seed !== undefined && seed.kind !== 'spent' && voters.includes(serverId);
@@ -248,7 +252,8 @@ export class EnsembleBootstrap {
       const sinceMs = this.conflict?.sinceMs ?? io.nowMs();
       const waits = this.options.awaitsReplacement === true || !isBound(known.identity);
       if (waits && this.conflict === null) logAwaitingAdmission(io, serverId);
-      this.conflict = { error: waits ? null : replacedError(serverId), configurationId, sinceMs };
+      const error = waits ? null : replacedError(serverId);
+      this.conflict = { error, clusterId, configurationId, sinceMs };
     }
     this.failOnceIdentityKnown();
   }

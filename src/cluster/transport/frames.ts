@@ -48,6 +48,7 @@ export const FrameType = {
   pull: 31,
   voterDigests: 32,
   probeReply: 33,
+  lineage: 40,
   gossipKeys: 47,
   /** Frames on the gossip port. The numbers in between are used elsewhere. */
   gossipChallenge: 48,

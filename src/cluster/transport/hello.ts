@@ -22,6 +22,12 @@ export const Purpose = {
   observing: 5,
   /** Asks which replica runs at this address. */
   probe: 6,
+  /** Asks which history a server holds, and from which ensembles that descends. */
+  lineage: 10,
+  /** The same, with a report on the ensemble that the hello names: see `lineage/exchange.ts`. */
+  contest: 11,
+  keepNew: 12,
+  keepOld: 13,
   /** Subscribes to the temporary gossip keys of a secured ensemble. */
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */

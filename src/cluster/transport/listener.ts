@@ -169,7 +169,9 @@ export class PeerListener {
 
   private decide(hello: Greeting, frames: FrameStream): FrameHandler | string | null {
     const isAnybody = hello.purpose === Purpose.joining && hello.toServerId === ANYBODY;
-    if (hello.toServerId !== this.serverId && !isAnybody) {
+    // A restored ensemble may have other ids at the same addresses.
+    const isLineage = hello.purpose >= Purpose.lineage && hello.purpose <= Purpose.keepOld;
+    if (hello.toServerId !== this.serverId && !isAnybody && !isLineage) {
       return `this is server ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
     }
     const denial = this.authorize(hello, frames.stream);

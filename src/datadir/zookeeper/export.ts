@@ -44,7 +44,11 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
   await refuseUnfinished(disk, from.dataDir);
   await prepare(disk, into, directory);
   onProgress?.({ step: `reading ${from.dataDir}`, done: 0, total: 0 });
-  const { state, ...position } = await loadStopped(options, from, async () => {
+  const {
+    state,
+    parent: _,
+    ...position
+  } = await loadStopped(options, from, async () => {
     if (fence) await markExported(disk, from.dataDir);
   });
   // The zxid stays exact: ZooKeeper servers with equal zxids assume that their trees are equal.

@@ -117,6 +117,7 @@ export class ReplicaInstance {
       isExhausted: () => disk.isExhausted,
       openBackup: (client) => this.openBackup(client),
       fourLetterWord: options.listener.fourLetterWord,
+      answerOperator: options.listener.answerOperator,
       availability: this.availability,
     });
     this.clientPort = new ClientPort(this.context);
@@ -139,6 +140,14 @@ export class ReplicaInstance {
     const { storage, status } = this.options;
     status.clients = { context: this.context, storage, lookup, accept };
     this.peering.start(this.replica, config, this.gossip);
+    role.lineage?.attach({
+      replica: this.replica,
+      storage: this.options.storage,
+      others: () => this.peering.others?.() ?? [],
+      isConnected: (id) => this.peering.isConnected(id),
+      hasHadClients: () => this.context.counters.connectRequests > 0,
+      startOver: (request) => this.startOver(request),
+    });
     this.gossip?.start();
     this.followMembership();
     this.availability.start((which) => this.clientPort.drop(which));
@@ -365,6 +374,7 @@ export class ReplicaInstance {
   }
 
   private stopTimers(): void {
+    this.options.role.lineage?.detach();
     this.reaper.stop();
     this.availability.stop();
     this.stopSweep();

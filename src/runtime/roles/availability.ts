@@ -27,7 +27,7 @@ export interface AvailabilityOptions {
   readonly disk: DiskPolicy;
   /** False while the leader is heard here, and hears nothing from here. */
   readonly reachesLeader: () => boolean;
-  /** True once another ensemble has claimed this server (`SplitGuard`). */
+  /** True while another ensemble disputes this one's place (`Lineage`). */
   readonly isSplit?: () => boolean;
 }
 

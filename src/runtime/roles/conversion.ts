@@ -10,6 +10,8 @@ import { encodeHardState } from '../../paxos/hard-state.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
+import type { Lineage } from '../lineage/lineage.ts';
+import type { StartOverRequest } from '../startup/start-over.ts';
 import { completed } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
@@ -18,7 +20,7 @@ const PEERS_HAVE_DATA =
   'data directory belongs to a standalone server, but its peers have the data of another ensemble';
 
 interface ConversionOptions {
-  readonly role: ReplicatedRole;
+  readonly role: ReplicatedRole & { readonly lineage: Lineage };
   readonly io: Io;
   readonly storage: Storage;
   readonly dataDir: string;
@@ -31,9 +33,10 @@ interface ConversionOptions {
 export async function convertStandaloneData(
   options: ConversionOptions,
   recovered: Recovered,
-): Promise<Recovered> {
+): Promise<Recovered | StartOverRequest> {
   const { role, storage } = options;
   await awaitEmptyQuorum(options);
+  if (role.lineage.abandonment !== null) return role.lineage.abandonment;
   if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
   const voters = [{ id: role.serverId, weight: 1, group: 0 }];
   const configuration = {
@@ -54,6 +57,8 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
   const empty = new Set([role.serverId]);
   const ask = async ({ serverId, addresses }: PeerAddress): Promise<void> => {
     for (const { clusterId } of await probes.ask(serverId, addresses)) {
+      // It will give way, or contest.
+      if (role.lineage.isAncestor(clusterId)) continue;
       if (!sameId(clusterId ?? own, own)) {
         const advice =
           'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
@@ -64,7 +69,9 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
   };
   for (let round = 0; ; round++) {
     await Promise.all(peers.map(ask));
-    if (quorums.isElectionQuorum(empty) && quorums.isWriteQuorum(empty)) return;
+    if (role.lineage.abandonment !== null) return;
+    const isQuorum = quorums.isElectionQuorum(empty) && quorums.isWriteQuorum(empty);
+    if (isQuorum && !role.lineage.refusesClients) return;
     io.stopped?.throwIfAborted();
     if (round === 0) {
       const servers = peers.map(({ serverId }) => serverId).filter((id) => !empty.has(id));

@@ -30,12 +30,12 @@ import { NO_SERVER } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
+import type { Lineage } from '../lineage/lineage.ts';
 import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
 import { MemberAdmission } from './member-admission.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
-import { SplitGuard } from './split-guard.ts';
 
 /** How long a leader that is told to stop waits for another one. */
 const TRANSFER_MS_MAX = 1_000;
@@ -48,6 +48,7 @@ const CHECKS_BEFORE_WARNING = 10;
 export interface MemberPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
     readonly line: string;
+    readonly lineage: Lineage;
     readonly serverLines: ServerLines | null;
     readonly nonMembers: NonMembers;
     readonly memory: PeerMemory;
@@ -57,7 +58,6 @@ export interface MemberPeeringOptions extends PeeringOptions {
 /** Everything that a member has to do with the others. */
 export class MemberPeering implements Peering {
   readonly peers: Peers;
-  readonly splitGuard: SplitGuard;
   readonly admission: MemberAdmission;
   private readonly observers: Observers;
   private readonly options: MemberPeeringOptions;
@@ -80,7 +80,6 @@ export class MemberPeering implements Peering {
     const { peerIo, listener, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
-    this.splitGuard = new SplitGuard(options, role.config);
     this.target = new ReplicaTarget(options);
     this.admission = new MemberAdmission({
       ...options,
@@ -116,6 +115,7 @@ export class MemberPeering implements Peering {
       levelLimit: () => this.observers.levelLimit.value,
       hasRoom: () => storage.log.hasRoom,
     });
+    this.admission.holdWhile(() => role.lineage.hold.isHeld);
     this.observers = new Observers({
       io: peerIo,
       clock: io.clock,
@@ -123,7 +123,7 @@ export class MemberPeering implements Peering {
       identity,
       refuse: (hello) => this.refuse(hello),
       applied: options.applied,
-      isCatchingUp: () => this.fetcher.isBusy,
+      isCatchingUp: () => this.fetcher.isBusy || role.lineage.refusesClients,
       reachesLeader: () => this.reachesLeader,
     });
   }
@@ -385,7 +385,7 @@ export class MemberPeering implements Peering {
   private refuse(hello: Hello): string | null {
     const { storage, role } = this.options;
     if (hello.clusterId === null || !sameId(hello.clusterId, storage.identity.clusterId)) {
-      void this.splitGuard.noteForeign(hello);
+      role.lineage.noteForeign(hello);
       return 'cluster id mismatch: the peer belongs to another ensemble';
     }
     if (hello.serverId === role.config.serverId)

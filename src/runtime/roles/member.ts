@@ -28,6 +28,7 @@ import {
   serversInFiles,
 } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
+import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
@@ -38,9 +39,11 @@ import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { chainHash } from '../../storage/record.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
+import { Lineage } from '../lineage/lineage.ts';
 import { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import { PublishedAddress } from '../reconfig/published-address.ts';
 import { isIncomplete } from '../startup/history.ts';
+import type { StartOverRequest } from '../startup/start-over.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
@@ -58,6 +61,7 @@ const HANDOFF_MS = 30_000;
 export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = false;
   readonly local: LocalConfiguration;
+  readonly lineage: Lineage;
   readonly line: string;
   readonly nonMembers: NonMembers = new NonMembers();
   /** Null if the files do not control the membership. */
@@ -71,10 +75,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private bootstrapper: EnsembleBootstrap | null = null;
   private peerMemory: PeerMemory | null = null;
 
-  constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
-    super(io, config, identity, dataDir);
+  constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, place: Directories) {
+    super(io, config, identity, place.dataDir);
     this.startSecurity(false);
-    this.published = new PublishedAddress(io, this, dataDir);
+    this.published = new PublishedAddress(io, this, place.dataDir);
     this.local = new LocalConfiguration(
       io,
       config,
@@ -82,6 +86,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       this.published,
       () => this.trustsLog,
     );
+    this.lineage = new Lineage(this, io, place);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -109,12 +114,14 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   /** Loads or creates the replica id, and opens the quorum port. */
-  static async open(io: Io, config: EnsembleConfig, dataDir: string): Promise<MemberRole> {
+  static async open(io: Io, config: EnsembleConfig, place: Directories): Promise<MemberRole> {
     const { disk, checksums, secrets } = io;
     const fresh = secrets.randomBytes(16);
-    const identity = await loadOrCreateIdentity(disk, checksums, dataDir, fresh);
-    const role = new MemberRole(io, config, identity, dataDir);
+    const identity = await loadOrCreateIdentity(disk, checksums, place.dataDir, fresh);
+    const role = new MemberRole(io, config, identity, place);
+    await role.lineage.load();
     await openQuorumPort(role.listener, config, io);
+    role.lineage.start();
     return role;
   }
 
@@ -122,11 +129,22 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return recovered;
   }
 
-  async prepare({ plan, found, storage, recovered }: Preparing): Promise<Recovered> {
+  async prepare({
+    plan,
+    found,
+    storage,
+    recovered,
+  }: Preparing): Promise<Recovered | StartOverRequest> {
     const { io, dataDir, config } = this;
     let result = recovered;
+    this.lineage.belongsTo(storage.identity.clusterId);
     if (plan.kind === 'convert') {
-      result = await convertStandaloneData({ role: this, io, storage, dataDir }, recovered);
+      const converted = await convertStandaloneData(
+        { role: this, io, storage, dataDir },
+        recovered,
+      );
+      if ('change' in converted) return converted;
+      result = converted;
     }
     await this.loadMemory({ plan, found, storage, recovered });
     if (this.reconciles) {
@@ -270,6 +288,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     this.bootstrapper?.stop();
     this.cancelHandoffTimer();
     this.published.stop();
+    await this.lineage.stop();
     await this.local.close();
     await this.listener.close();
     await this.peerMemory?.flush();

@@ -27,6 +27,7 @@ import type { Preparing, ServerRole } from './role.ts';
  */
 export class ObserverRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = true;
+  readonly lineage: null = null;
   readonly hasPeers = true;
   trustsLog = false;
   private readonly addresses: readonly JoinAddress[];

@@ -37,7 +37,6 @@ export interface Peering {
   /** Why there is no leader, once that has lasted. */
   readonly diagnosis?: Diagnosis | null;
   readonly peers: PeerPort;
-  readonly splitGuard?: { readonly isSplit: boolean };
   /** Absent: not a member. */
   readonly admissionStatus?: AdmissionStatus;
   isConnected(serverId: number): boolean;

@@ -6,6 +6,7 @@ import type { Configuration } from '../../paxos/configuration.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
+import type { Lineage } from '../lineage/lineage.ts';
 import { type Availability, EnsembleAvailability } from './availability.ts';
 import { abortable, type BootstrapResult, persistBootstrap } from './bootstrap.ts';
 import { notingNameFailures } from './name-failures.ts';
@@ -22,6 +23,7 @@ export abstract class ReplicatedRole {
   abstract readonly trustsLog: boolean;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
+  abstract readonly lineage: Lineage | null;
   protected readonly io: Io;
   protected readonly dataDir: string;
   /** Host names of peers that do not resolve. */
@@ -76,7 +78,7 @@ export abstract class ReplicatedRole {
     const ensemble = this.config;
     parts.replica.stats.onLeader = onLeader;
     const reachesLeader = (): boolean => peering.reachesLeader;
-    const isSplit = (): boolean => peering.splitGuard?.isSplit === true;
+    const isSplit = (): boolean => this.lineage?.refusesClients === true;
     return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader, isSplit });
   }
 

@@ -7,6 +7,7 @@ import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 import type { GossipRole } from '../gossip/meta.ts';
+import type { Lineage } from '../lineage/lineage.ts';
 import type { LocalConfiguration } from '../reconfig/local-configuration.ts';
 import type { Found } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
@@ -41,6 +42,8 @@ export interface ServerRole extends GossipRole {
   readonly isReplicated: boolean;
   /** Only a server that has a server line follows reconfig. */
   readonly local?: LocalConfiguration;
+  /** Only a server that has a server line looks for successors and ancestors. */
+  readonly lineage?: Lineage | null;
   readonly timing: Pick<EnsembleConfig, 'heartbeatIntervalMs' | 'electionTimeoutMs'>;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;

@@ -1,12 +1,14 @@
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { PeerSecurity } from '../../cluster/security/peer-security.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
 import { finishSettingAside } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { claimDirectory } from '../../storage/identity.ts';
 import { usesGossip } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
+import type { OperatorDesk } from '../lineage/operator-desk.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
 import { type RoleHost, RoleRunner } from '../role-runner.ts';
 import { MemberRole } from '../roles/member.ts';
@@ -29,6 +31,7 @@ const UNENCRYPTED =
 const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; starting with an empty directory';
 
 export interface ProcessParts extends RoleHost {
+  readonly desk: OperatorDesk;
   /** Opens the HTTP ports, unless they are open. */
   readonly openHttp: () => Promise<void>;
 }
@@ -44,6 +47,9 @@ export async function startRole(
   switch (plan.kind) {
     case 'refuse':
       throw plan.error;
+    case 'finish-rescue':
+      await finishRescueInPlace(io, config);
+      return startRole(config, io, process);
     case 'finish-setting-aside':
       await finishSettingAside(io.disk, config);
       return startRole(config, io, process);
@@ -51,6 +57,7 @@ export async function startRole(
       await finishSeedStep(io.disk, config.dataDir, plan.step);
       return startRole(config, io, process);
     case 'start': {
+      void process.desk.setAsideWatch.refresh();
       const start = new RoleStart(config, io, process, found);
       const result = await start.run(plan.role, plan.source);
       if ('runner' in result) return result.runner;
@@ -128,7 +135,6 @@ class RoleStart {
   /** Creates the role, which turns the offer into the first snapshot or discards it. */
   private async openRole(plan: RolePlan): Promise<ServerRole> {
     const { config, io, offer } = this;
-    const { dataDir } = config;
     switch (plan.kind) {
       case 'standalone':
         this.role = new StandaloneRole(io);
@@ -138,8 +144,9 @@ class RoleStart {
         this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined);
         return this.role;
       case 'member': {
-        const member = await MemberRole.open(io, plan.ensemble, dataDir);
+        const member = await MemberRole.open(io, plan.ensemble, config);
         this.role = member;
+        this.process.desk.lineage = member.lineage;
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();
         if (offer !== null) await seedMember(config, io, member, offer);
@@ -183,6 +190,8 @@ class RoleStart {
       return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
     }
     status.enter('bootstrapping');
+    // The wait for peers may last until `quoll resolve`, which needs the token.
+    if (plan.kind === 'convert') await process.listener.writeLocalAccess();
     const prepared = await role.prepare({ plan, found, storage, recovered });
     if ('change' in prepared) {
       io.logger.warn({ reason: prepared.reason }, RESTARTING);

@@ -1,6 +1,7 @@
 import { readPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { isExported } from '../../datadir/export-fence.ts';
+import { readRescueMarkers } from '../../datadir/rescue-in-place.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
 import { isSettingAside } from '../../datadir/set-aside.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
@@ -19,6 +20,10 @@ export interface Found {
   readonly missingDirectory: string | null;
   /** A crash has interrupted the move of the data to `set-aside/`. */
   readonly isSettingAside: boolean;
+  /** A crash has interrupted `quoll recover`. */
+  readonly isRescuing: boolean;
+  /** The server for which `quoll recover` has made this data. */
+  readonly rescuedBy: number | null;
   readonly isExported: boolean;
   /** The command that has not finished writing the directory. */
   readonly unfinishedCommand: string | null;
@@ -46,6 +51,8 @@ export interface ZooKeeperFiles {
 export const NOTHING_FOUND: Found = {
   missingDirectory: null,
   isSettingAside: false,
+  isRescuing: false,
+  rescuedBy: null,
   isExported: false,
   unfinishedCommand: null,
   isFormatted: false,
@@ -68,6 +75,7 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
   if (missingDirectory !== null) return { ...NOTHING_FOUND, missingDirectory };
   const own = {
     isSettingAside: await isSettingAside(disk, dataDir),
+    ...(await readRescueMarkers(disk, dataDir)),
     isExported: await isExported(disk, dataDir),
     unfinishedCommand: await unfinishedCommand(disk, dataDir),
     isFormatted: await isFormatted(disk, pathsOf(dataDir).own),

@@ -110,7 +110,8 @@ function planMember(
 ): HistoryPlan {
   const { serverId, servers } = ensemble;
   if (isStandaloneData(serverId, found, history)) {
-    const problem = firstVoterProblem(ensemble);
+    // `quoll recover` has made sure that no peer has such data too.
+    const problem = found.rescuedBy === serverId ? null : firstVoterProblem(ensemble);
     return problem === null ? { kind: 'convert' } : refusal(dataDir, problem);
   }
   const problem = ownerProblem(ensemble, history);

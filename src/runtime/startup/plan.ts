@@ -35,7 +35,7 @@ export interface Refusal {
 export type StartPlan =
   | Refusal
   /** Finish the step that a crash interrupted, then inspect again. */
-  | { readonly kind: 'finish-setting-aside' }
+  | { readonly kind: 'finish-setting-aside' | 'finish-rescue' }
   | { readonly kind: 'finish-seed-step'; readonly step: InterruptedSeedStep }
   | { readonly kind: 'start'; readonly role: RolePlan; readonly source: Source };
 
@@ -44,6 +44,7 @@ export function planStart(config: ServerConfig, found: Found): StartPlan {
   const { dataDir } = config;
   const { missingDirectory, unfinishedCommand, seed } = found;
   if (missingDirectory !== null) return refuse(missingDirectoryError(missingDirectory));
+  if (found.isRescuing) return { kind: 'finish-rescue' };
   if (found.isSettingAside) return { kind: 'finish-setting-aside' };
   if (found.isExported) return refuse(exportedError(dataDir));
   if (unfinishedCommand !== null) return refuse(unfinishedError(dataDir, unfinishedCommand));

@@ -97,7 +97,7 @@ export class Migration {
     if (line.includes('preloaded: run')) this.preloaded.add(/\bs\d+\b/.exec(line)?.[0] ?? '');
   }
 
-  private compare(slot: number, digest: string): void {
+  protected compare(slot: number, digest: string): void {
     if ((this.digests.get(slot) ?? digest) !== digest)
       throw new Error(`servers differ at slot ${slot}`);
     this.digests.set(slot, digest);

@@ -1,0 +1,98 @@
+import { createInterface } from 'node:readline';
+import { errorOf } from '../base/error-of.ts';
+import { printable } from '../base/printable.ts';
+import type {
+  OperatorCommand,
+  OperatorCredential,
+  OperatorReply,
+  OperatorResults,
+  OperatorStatus,
+} from '../runtime/lineage/operator-messages.ts';
+import { encodeOperatorRequest } from '../server/operator-request.ts';
+import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
+import { askWord } from './connection/ask-word.ts';
+import { CommandError, InvocationError } from './exit-code.ts';
+import { parseServer } from './server-address.ts';
+import type { Stdio } from './stdio.ts';
+import type { Terminal } from './terminal.ts';
+
+const POLL_MS = 200;
+/** A server that restarts in place closes its connections, but not for longer than this. */
+const SILENCE_MS_MAX = 15_000;
+
+/** The server could not be reached, or closed the connection without an answer. */
+export class NoAnswerError extends CommandError {}
+
+/** Sends the requests that need no session to one server. */
+export class OperatorClient {
+  readonly server: string;
+  private readonly host: AdminHost;
+  private readonly credentials: readonly OperatorCredential[];
+
+  constructor(target: AdminTarget, host: AdminHost) {
+    const { server, token } = resolveTarget(target, host);
+    parseServer(server);
+    this.server = server;
+    this.host = host;
+    const given = (host.authentication.auth ?? []).map(({ scheme, auth }) => ({
+      scheme,
+      auth: Buffer.from(auth).toString(),
+    }));
+    this.credentials = token === null ? given : [{ scheme: 'local', auth: token }];
+  }
+
+  async send<C extends OperatorCommand>(command: C): Promise<OperatorResults[C['command']]> {
+    const { server, host, credentials } = this;
+    const request = encodeOperatorRequest(JSON.stringify({ ...command, credentials }));
+    const text = await askWord(host.network, parseServer(server), request).catch(
+      (error: unknown) => {
+        throw new NoAnswerError(`${server}: ${errorOf(error).message}`);
+      },
+    );
+    let reply: OperatorReply<OperatorResults[C['command']]>;
+    try {
+      reply = Object(JSON.parse(text));
+    } catch {
+      throw new NoAnswerError(
+        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later. On a stopped server, use "quoll rescue"`,
+      );
+    }
+    if ('result' in reply) return reply.result;
+    throw new CommandError(`${server}: ${printable(String(reply.error))}`);
+  }
+
+  /** Polls until `isDone`, or for `timeoutMs`. Returns the last status. */
+  async until(
+    isDone: (status: OperatorStatus) => boolean,
+    timeoutMs: number,
+  ): Promise<OperatorStatus> {
+    const startedMs = performance.now();
+    for (let heardMs = startedMs; ; await new Promise((wake) => setTimeout(wake, POLL_MS))) {
+      try {
+        const status = await this.send({ command: 'status' });
+        heardMs = performance.now();
+        if (isDone(status) || heardMs - startedMs > timeoutMs) return status;
+      } catch (error) {
+        const isOverdue = performance.now() - heardMs > SILENCE_MS_MAX;
+        if (!(error instanceof NoAnswerError) || isOverdue) throw error;
+      }
+    }
+  }
+}
+
+/** Throws unless the user types "yes". */
+export async function confirm(
+  question: string,
+  terminal: Terminal,
+  stdin: Stdio['stdin'],
+): Promise<void> {
+  terminal.err(`${question} Type "yes" to continue: `);
+  const lines = createInterface({ input: stdin, terminal: false });
+  const { value: answer } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (answer === undefined) {
+    terminal.err('\n');
+    throw new InvocationError('no answer on standard input; pass --yes, or use "kubectl exec -it"');
+  }
+  if (answer.trim().toLowerCase() !== 'yes') throw new CommandError('cancelled; nothing changed');
+}

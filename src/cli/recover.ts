@@ -1,0 +1,96 @@
+import { printable } from '../base/printable.ts';
+import { positionText } from '../cluster/lineage/position.ts';
+import type { SurvivorState } from '../cluster/lineage/recovery-plan.ts';
+import { zxidText } from '../datadir/zookeeper/format.ts';
+import type { RecoveryReport } from '../runtime/lineage/operator-messages.ts';
+import { CommandError } from './exit-code.ts';
+import { confirm, type OperatorClient } from './operator.ts';
+import type { Stdio } from './stdio.ts';
+import { columns, type Terminal } from './terminal.ts';
+
+const SERVING_WAIT_MS = 15_000;
+
+const STATES: Readonly<Record<SurvivorState, string>> = {
+  intact: 'intact log',
+  corrupt: 'corrupt or incomplete log',
+  empty: 'empty',
+  unreachable: 'unreachable',
+  serving: 'has a leader',
+  starting: 'starting',
+  unknown: 'earlier version',
+  recovering: 'being recovered',
+  recovered: 'already recovered',
+  foreign: 'another ensemble',
+};
+
+export interface RecoverArguments {
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Makes a running survivor the first voter of a new ensemble. Throws if it is refused. */
+export async function recoverQuorum(
+  { yes, dryRun }: RecoverArguments,
+  client: OperatorClient,
+  terminal: Terminal,
+  stdin: Stdio['stdin'],
+): Promise<void> {
+  const report = await client.send({ command: 'plan-recovery' });
+  terminal.out(comparisonOf(report));
+  if (report.refusal !== null)
+    throw new CommandError(`not recovered: ${printable(report.refusal)}`);
+  terminal.out(`\n${lossOf(report)}`);
+  if (dryRun) return;
+  const id = report.servers[0]?.serverId;
+  if (!yes) await confirm(`Start a new ensemble from the data of server ${id}?`, terminal, stdin);
+  const before = await client.send({ command: 'recover', confirmed: report.fingerprint });
+  const { failure } = await client.until(
+    ({ clusterId, failure }) => failure !== null || ![null, before.clusterId].includes(clusterId),
+    Number.POSITIVE_INFINITY,
+  );
+  if (failure !== null) throw new CommandError(`recovery failed: ${printable(failure)}`);
+  const { isServing, conflict, setAside } = await client.until(
+    (status) => status.isServing || status.conflict !== null,
+    SERVING_WAIT_MS,
+  );
+  terminal.out(`Recovered. The old data is in ${printable(setAside.at(-1) ?? 'set-aside/')}.\n`);
+  if (conflict !== null) {
+    throw new CommandError(
+      'servers of the old ensemble are running and have not given way; run "quoll resolve"',
+    );
+  }
+  terminal.out(
+    isServing
+      ? `Server ${id} is serving, and the other servers are joining it. Check with "quoll status".\n`
+      : `Server ${id} serves once a quorum of the voters in its file answers. Start the lost servers with empty data directories, or remove their lines and restart it.\n`,
+  );
+}
+
+function comparisonOf({ servers }: RecoveryReport): string {
+  const rows = servers.map(({ serverId, isVoter, state, position }, i) => [
+    `${serverId}${i === 0 ? ' (this server)' : ''}`,
+    isVoter ? 'yes' : 'no',
+    STATES[state],
+    position === null ? '' : positionText(position),
+  ]);
+  const printed = rows.map((row) => row.map((cell) => printable(String(cell))));
+  return columns([['SERVER', 'VOTER', 'STATE', 'POSITION'], ...printed]);
+}
+
+function lossOf({ mayLoseWrites, uncompared, zxid, timeMs, servers }: RecoveryReport): string {
+  const time = timeMs > 0 ? ` (${new Date(timeMs).toISOString()})` : '';
+  const unreachable = servers.filter(({ state, isVoter }) => isVoter && state === 'unreachable');
+  const lines = [
+    `This server has all writes up to zxid ${zxidText(zxid)}${time}.`,
+    mayLoseWrites
+      ? `Later writes that only servers ${uncompared.join(', ')} had are lost, even if they were acknowledged.`
+      : 'No acknowledged write is lost: each is on one of the servers that were compared.',
+  ];
+  if (unreachable.length > 0) {
+    const ids = unreachable.map(({ serverId }) => serverId).join(', ');
+    lines.push(
+      `Unreachable: ${ids}. If their disks are intact, start them instead: that loses nothing.`,
+    );
+  }
+  return lines.map((line) => `${printable(line)}\n`).join('');
+}

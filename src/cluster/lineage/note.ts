@@ -1,0 +1,59 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Writer } from '../../base/writer.ts';
+import { takeId } from '../transport/hello.ts';
+import { type Ancestor, putAncestors, takeAncestors } from './ancestor.ts';
+import { type Position, putPosition, takePosition } from './position.ts';
+
+const FLAGS = ['hasLeader', 'hasHadClients', 'isDamaged', 'isRecovering'] as const;
+
+/** What a server tells about the history that it holds. */
+export interface LineageNote {
+  readonly serverId: number;
+  /** Null while the server belongs to no ensemble. */
+  readonly clusterId: Uint8Array | null;
+  /** The ids of its server lines. */
+  readonly listed: readonly number[];
+  readonly ancestors: readonly Ancestor[];
+  /** It has a leader, or had one so recently that it may only be electing the next. */
+  readonly hasLeader: boolean;
+  /** A client has asked this process for a session. */
+  readonly hasHadClients: boolean;
+  /** Its log may lack entries that it has acknowledged, so it does not vote. */
+  readonly isDamaged: boolean;
+  /** `quoll recover` is about to act on it. */
+  readonly isRecovering: boolean;
+  /** Null while it has a leader, and until it has loaded its data. */
+  readonly position: Position | null;
+}
+
+/** `serverId:i32 flags:u8 hasCluster:bool [clusterId:16] count:i32 id:i32* ancestors position` */
+export function putNote(writer: Writer, note: LineageNote): void {
+  writer.i32(note.serverId);
+  writer.u8(FLAGS.reduce((bits, flag, i) => (note[flag] ? bits | (1 << i) : bits), 0));
+  writer.bool(note.clusterId !== null);
+  if (note.clusterId !== null) writer.raw(note.clusterId);
+  writer.i32(note.listed.length);
+  for (const id of note.listed) writer.i32(id);
+  putAncestors(writer, note.ancestors);
+  putPosition(writer, note.position);
+}
+
+export function takeNote(reader: Reader): LineageNote {
+  const serverId = reader.i32();
+  const bits = reader.u8();
+  const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
+  const clusterId = reader.bool() ? takeId(reader) : null;
+  const count = reader.i32();
+  if (count < 0 || count * 4 > reader.remaining) throw new DecodeError(`${count} server ids`);
+  return {
+    serverId,
+    clusterId,
+    listed: Array.from({ length: count }, () => reader.i32()),
+    ancestors: takeAncestors(reader),
+    position: takePosition(reader),
+    hasLeader: has('hasLeader'),
+    hasHadClients: has('hasHadClients'),
+    isDamaged: has('isDamaged'),
+    isRecovering: has('isRecovering'),
+  };
+}

@@ -1,0 +1,119 @@
+import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+import { sameId } from '../transport/hello.ts';
+import { findAncestor } from './ancestor.ts';
+import type { LineageNote } from './note.ts';
+import { comparePositions, type Position } from './position.ts';
+
+export type SurvivorState =
+  | 'intact'
+  | 'corrupt'
+  | 'empty'
+  | 'unreachable'
+  /** It has a leader. */
+  | 'serving'
+  | 'starting'
+  /** It answers, but its version does not tell its position. */
+  | 'unknown'
+  | 'recovering'
+  | 'recovered'
+  /** It has the data of an unrelated ensemble. */
+  | 'foreign';
+
+export interface Survivor {
+  readonly serverId: number;
+  readonly isVoter: boolean;
+  readonly state: SurvivorState;
+  readonly position: Position | null;
+}
+
+/** What a server answered; `refused` if it runs but gave no note. */
+export interface PeerAnswer {
+  readonly serverId: number;
+  readonly answer: LineageNote | 'refused' | 'silent';
+}
+
+export interface RecoveryPlan {
+  /** The server that would be recovered comes first. */
+  readonly servers: readonly Survivor[];
+  /** Why it must not be recovered; null if it may be. */
+  readonly refusal: string | null;
+  /** Voters whose whole log could not be compared. */
+  readonly uncompared: readonly number[];
+  /** False if every write quorum includes a voter that was compared. */
+  readonly mayLoseWrites: boolean;
+}
+
+/** Decides whether `own` may become a new ensemble, given what its peers have answered. */
+export function planRecovery(
+  own: LineageNote,
+  peers: readonly PeerAnswer[],
+  spec: QuorumSpec,
+): RecoveryPlan {
+  const voters = spec.voters.map(({ id }) => id);
+  const self = { serverId: own.serverId, answer: { ...own, isRecovering: false } };
+  const absent = voters
+    .filter((id) => ![self, ...peers].some(({ serverId }) => serverId === id))
+    .map((serverId) => ({ serverId, answer: 'silent' as const }));
+  const servers = [self, ...peers, ...absent].map(({ serverId, answer }): Survivor => {
+    const state = stateOf(answer, own.clusterId);
+    const isCompared = typeof answer !== 'string' && (state === 'intact' || state === 'corrupt');
+    const position = isCompared ? answer.position : null;
+    return { serverId, isVoter: voters.includes(serverId), state, position };
+  });
+  const intact = new Set(idsOf(servers, 'intact'));
+  const uncompared = voters.filter((id) => !intact.has(id));
+  const quorums = new Quorums(spec);
+  const hasQuorum = quorums.isElectionQuorum(intact) && quorums.isWriteQuorum(intact);
+  return {
+    servers,
+    refusal: refusalOf(servers, hasQuorum),
+    uncompared,
+    mayLoseWrites: quorums.isWriteQuorum(new Set(uncompared)),
+  };
+}
+
+function stateOf(answer: PeerAnswer['answer'], clusterId: Uint8Array | null): SurvivorState {
+  if (answer === 'silent') return 'unreachable';
+  if (answer === 'refused') return 'unknown';
+  if (answer.clusterId === null) return 'empty';
+  if (findAncestor(answer.ancestors, clusterId) !== undefined) return 'recovered';
+  if (clusterId === null || !sameId(answer.clusterId, clusterId)) return 'foreign';
+  if (answer.hasLeader) return 'serving';
+  if (answer.isRecovering) return 'recovering';
+  if (answer.position === null) return 'starting';
+  return answer.isDamaged ? 'corrupt' : 'intact';
+}
+
+const REFUSALS: readonly (readonly [SurvivorState, string])[] = [
+  ['serving', 'has a leader, or had one a moment ago, so a quorum may be alive'],
+  ['recovered', 'has already been recovered; run "quoll status" against it'],
+  ['recovering', 'is being recovered by another command'],
+  ['starting', 'is still loading its data; retry when it has finished'],
+  ['unknown', 'runs, but does not report its position; upgrade it, or stop it and retry'],
+];
+
+function refusalOf(servers: readonly Survivor[], hasQuorum: boolean): string | null {
+  for (const [state, text] of REFUSALS) {
+    const [id] = idsOf(servers, state);
+    if (id !== undefined) return `server ${id} ${text}`;
+  }
+  if (hasQuorum) {
+    const ids = idsOf(servers, 'intact').join(', ');
+    return `a quorum is alive (servers ${ids}); if it elects no leader, run "quoll status"`;
+  }
+  const [best] = servers.toSorted((a, b) => compareSurvivors(b, a));
+  if (best === undefined || best.position === null) return 'no reachable server has data';
+  if (best === servers[0]) return null;
+  return `server ${best.serverId} has a more complete log; run this command there`;
+}
+
+function compareSurvivors(a: Survivor, b: Survivor): number {
+  if (a.position === null || b.position === null)
+    return Number(a.position !== null) - Number(b.position !== null);
+  const intact = Number(a.state === 'intact') - Number(b.state === 'intact');
+  return comparePositions(a.position, b.position) || intact;
+}
+
+function idsOf(servers: readonly Survivor[], state: SurvivorState): number[] {
+  return servers.filter((one) => one.state === state).map(({ serverId }) => serverId);
+}

@@ -1,0 +1,40 @@
+import { Succession } from './ancestor.ts';
+
+/** What a member knows after it has found its ensemble's successor at one of its own addresses. */
+export interface Encounter {
+  readonly succession: Succession;
+  /** The successor's server lines name this member. */
+  readonly isListed: boolean;
+  /** This member's log has, or may have, a client's write that the successor lacks. */
+  readonly hasLaterWrites: boolean;
+  /** These two hold if they hold for any reachable member of the old ensemble. */
+  readonly hasLeader: boolean;
+  readonly hasHadClients: boolean;
+}
+
+export type Verdict =
+  /** Set the data aside and join the successor. */
+  | { readonly kind: 'yield'; readonly why: string }
+  /** Keep the data, alert, and make the successor refuse clients. */
+  | { readonly kind: 'contest'; readonly why: string }
+  /** The successor is about to give way. */
+  | { readonly kind: 'stay' };
+
+/** Decides what a member of a replaced ensemble does. */
+export function judgeSuccessor(encounter: Encounter): Verdict {
+  const { succession, isListed, hasLaterWrites, hasLeader, hasHadClients } = encounter;
+  if (succession === Succession.keptOld) return { kind: 'stay' };
+  if (succession === Succession.keptNew)
+    return { kind: 'yield', why: 'the operator chose the new ensemble' };
+  if (hasLaterWrites) return contest('this server has writes that the new ensemble lacks');
+  if (!isListed) return contest('the server lines of the new ensemble do not list this server');
+  // Old members that start before the successor elect a leader, which alone serves no client.
+  if (hasLeader && (hasHadClients || succession === Succession.unserved))
+    return contest('this ensemble is serving');
+  if (succession === Succession.contested) return contest('another server has not given way');
+  return { kind: 'yield', why: 'the new ensemble has all writes of this server' };
+}
+
+function contest(why: string): Verdict {
+  return { kind: 'contest', why };
+}

@@ -1,0 +1,45 @@
+import { DecodeError, Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
+import { type Ancestor, putAncestors, takeAncestors } from '../cluster/lineage/ancestor.ts';
+import { isDiskError } from '../io/disk.ts';
+import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import type { OfflineIo } from './offline.ts';
+
+/** `crc32:i32 version:u8 ancestors`; the checksum covers the rest. */
+const NAME = 'ancestors';
+const VERSION = 1;
+const CHECKSUM_BYTES = 4;
+const FILE_BYTES_MAX = 8_192;
+
+type Io = Pick<OfflineIo, 'disk' | 'checksums'>;
+
+/** None if the file is missing or corrupt: a member then learns them from its peers again. */
+export async function readAncestors({ disk, checksums }: Io, dataDir: string): Promise<Ancestor[]> {
+  try {
+    const bytes = new Uint8Array(FILE_BYTES_MAX);
+    const path = `${pathsOf(dataDir).own}/${NAME}`;
+    const length = await withFile(disk, path, (file) => file.read(bytes, 0));
+    const reader = new Reader(bytes.subarray(0, length));
+    const isIntact = reader.i32() === (checksums.crc32(bytes, CHECKSUM_BYTES, length, 0) | 0);
+    return isIntact && reader.u8() === VERSION ? takeAncestors(reader) : [];
+  } catch (error) {
+    if (error instanceof DecodeError || isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO'))
+      return [];
+    throw error;
+  }
+}
+
+export async function writeAncestors(
+  { disk, checksums }: Io,
+  dataDir: string,
+  ancestors: readonly Ancestor[],
+): Promise<void> {
+  const { own } = pathsOf(dataDir);
+  if (ancestors.length === 0) return removeIfThere(disk, `${own}/${NAME}`);
+  const writer = new Writer();
+  writer.i32(0);
+  writer.u8(VERSION);
+  putAncestors(writer, ancestors);
+  writer.patchI32(0, checksums.crc32(writer.bytes, CHECKSUM_BYTES, writer.at, 0) | 0);
+  await createWhole(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+}

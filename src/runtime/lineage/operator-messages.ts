@@ -1,0 +1,43 @@
+import type { EnsembleConflict } from '../../admin/status.ts';
+import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
+
+/** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
+export type OperatorCommand =
+  | { readonly command: 'status' }
+  | { readonly command: 'plan-recovery' }
+  /** `confirmed` is the `fingerprint` of the plan that the operator has seen. */
+  | { readonly command: 'recover'; readonly confirmed: string }
+  | { readonly command: 'resolve'; readonly keep: 'old' | 'new' };
+
+/** As in an auth packet. */
+export interface OperatorCredential {
+  readonly scheme: string;
+  readonly auth: string;
+}
+
+export interface OperatorStatus {
+  readonly serverId: number;
+  /** In hexadecimal; null while the server is empty or restarting. */
+  readonly clusterId: string | null;
+  readonly isServing: boolean;
+  readonly conflict: EnsembleConflict | null;
+  readonly setAside: readonly string[];
+  /** Why the last `recover` has failed. */
+  readonly failure: string | null;
+}
+
+export interface RecoveryReport extends RecoveryPlan {
+  readonly fingerprint: string;
+  /** Of the last transaction that this server has applied; the time is 0 if it has none. */
+  readonly zxid: number;
+  readonly timeMs: number;
+}
+
+export interface OperatorResults {
+  readonly status: OperatorStatus;
+  readonly 'plan-recovery': RecoveryReport;
+  readonly recover: OperatorStatus;
+  readonly resolve: OperatorStatus;
+}
+
+export type OperatorReply<T> = { readonly result: T } | { readonly error: string };

@@ -1,0 +1,39 @@
+import type { Directories } from '../../datadir/offline.ts';
+import { listSetAside, type SetAside } from '../../datadir/set-aside.ts';
+import type { Io } from '../io.ts';
+
+export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
+const POLL_MS = 5_000;
+
+/** Lists the data that has been set aside, until the operator has removed all of it. */
+export class SetAsideWatch {
+  directories: readonly SetAside[] = [];
+  private readonly io: Pick<Io, 'disk' | 'clock' | 'logger'>;
+  private readonly place: Directories;
+  private cancelPoll = (): void => {};
+  private isStopped = false;
+
+  constructor(io: Pick<Io, 'disk' | 'clock' | 'logger'>, place: Directories) {
+    this.io = io;
+    this.place = place;
+  }
+
+  /** Call at each start: data is set aside only while the server is stopped. Never rejects. */
+  async refresh(): Promise<void> {
+    const { disk, clock, logger } = this.io;
+    const found = await listSetAside(disk, this.place).catch(() => this.directories);
+    for (const { number, dataDir, reason, detail } of found) {
+      if (this.directories.some((known) => known.number === number)) continue;
+      logger.warn({ directory: dataDir, reason, detail }, SET_ASIDE);
+    }
+    this.directories = found;
+    this.cancelPoll();
+    if (found.length > 0 && !this.isStopped)
+      this.cancelPoll = clock.after(POLL_MS, () => void this.refresh());
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelPoll();
+  }
+}

@@ -1,0 +1,186 @@
+import { describe, expect, it } from 'vitest';
+import { Purpose } from '../../cluster/transport/hello.ts';
+import { PeerListener } from '../../cluster/transport/listener.ts';
+import { restore } from '../../datadir/restore.ts';
+import { Generations } from './lineage.test-helper.ts';
+
+const ALL = [1, 2, 3];
+const SEEDS = [1, 2, 3];
+const times = (count: number, value: unknown) => Array(count).fill(value);
+
+/** Server 1 has been rescued, and has served `/rescued` alone. The old volumes 2 and 3 are kept. */
+async function shrunk(seed = 1) {
+  const all = await Generations.serving(seed);
+  all.kill(...ALL);
+  await all.succeed(1);
+  all.run([1], [1]);
+  await all.create(1, '/rescued');
+  await all.wait(2);
+  all.kill(1);
+  return all;
+}
+
+/** The old servers have acknowledged `/late` while the successor was down. */
+async function contested(seed = 1) {
+  const all = await shrunk(seed);
+  all.run([2, 3]);
+  await all.create(2, '/late');
+  all.run([1]);
+  await all.until(() => all.sides(...ALL).join() === 'new,old,old');
+  return all;
+}
+
+describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
+  it.each(SEEDS)('set their data aside and join the successor (seed %i)', async (seed) => {
+    const all = await shrunk(seed);
+    all.run(ALL);
+    expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
+    await all.untilVoters(1, 3);
+    expect(all.setAside(...ALL)).toEqual(['', 'replaced', 'replaced']);
+    expect(all.sides(...ALL)).toEqual(times(3, undefined));
+    all.kill(2);
+    const from = { dataDir: '/data/quoll/set-aside/1' };
+    const kept = await restore({ ...all.io(all.server(2)), from, into: null });
+    const has = (path: string) => kept.state.find(Buffer.from(path), 0, path.length) > 0;
+    expect([has('/data'), has('/rescued')]).toEqual([true, false]);
+  });
+
+  it('elect no leader while the successor is there', async () => {
+    const all = await shrunk();
+    all.run([1]);
+    await all.wait(1);
+    const elected = all.count('leader elected');
+    all.run([2, 3]);
+    await all.until(() => all.count('restarting the server in place') === 2);
+    expect(all.count('leader elected')).toBe(elected);
+  });
+
+  it('give way after an election of their own, if no client has used them', async () => {
+    const all = await shrunk();
+    all.run([2, 3]);
+    await all.until(() => all.serving().length === 2);
+    await all.wait(20);
+    all.run([1]);
+    await all.untilVoters(1, 3);
+    expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
+  });
+
+  it('keep later writes, and the successor refuses clients also after they have gone', async () => {
+    const all = await contested();
+    await all.wait(10);
+    expect(all.serving()).toEqual([2, 3]);
+    expect(all.setAside(...ALL)).toEqual(times(3, ''));
+    all.kill(2, 3);
+    all.run([1], [1]);
+    await all.wait(10);
+    expect(all.serving()).toEqual([]);
+    await all.ask(1, { command: 'resolve', keep: 'new' });
+    expect(await all.names(1)).toEqual(['data rescued']);
+  });
+
+  it.each([
+    ['new', 1, 'data rescued', ['', 'replaced', 'replaced']],
+    ['new', 2, 'data rescued', ['', 'replaced', 'replaced']],
+    ['old', 1, 'data late', ['abandoned', '', '']],
+    ['old', 3, 'data late', ['abandoned', '', '']],
+  ] as const)('keeping the %s ensemble through server %i', async (keep, id, names, setAside) => {
+    const all = await contested();
+    await all.ask(id, { command: 'resolve', keep });
+    await all.until(() => all.setAside(...ALL).join() === setAside.join());
+    expect(await all.names(...ALL)).toEqual(times(3, names));
+    expect(all.sides(...ALL)).toEqual(times(3, undefined));
+  });
+
+  it('do not join a successor whose file does not list them', async () => {
+    const all = await shrunk();
+    all.run([1], [1]);
+    all.run([2]);
+    await all.until(() => all.sides(1, 2).join() === 'new,old');
+    await all.wait(5);
+    expect(all.serving()).toEqual([]);
+    expect(all.setAside(2)).toEqual(['']);
+  });
+
+  it('find the successor in a member that joined it later', async () => {
+    const all = await shrunk();
+    const old = all.server(3).disk;
+    for (const id of [2, 3]) all.server(id).wipe();
+    all.run(ALL);
+    await all.untilVoters(1, 3);
+    await all.wait(2);
+    all.kill(...ALL);
+    all.server(3).disk = old.copy();
+    all.run([2, 3]);
+    await all.until(() => all.setAside(3)[0] === 'replaced');
+  });
+
+  it('give way to the successor of their successor', async () => {
+    const all = await shrunk();
+    await all.succeed(1);
+    all.run(ALL);
+    expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
+  });
+
+  it('give way to a restored ensemble that has all their writes', async () => {
+    const all = await Generations.serving();
+    all.kill(...ALL);
+    await all.succeed(1, 'restore');
+    all.run([1], [1]);
+    await all.create(1, '/restored');
+    all.run(ALL);
+    expect(await all.names(...ALL)).toEqual(times(3, 'data restored'));
+  });
+
+  it('stop the successor if their version does not know about lineage', async () => {
+    const all = await shrunk();
+    all.run([1], [1]);
+    await all.until(() => all.serving().length === 1);
+    // The successor then hears only their consensus connections, as from an earlier version.
+    const { serve } = PeerListener.prototype;
+    const purposes: number[] = [Purpose.lineage, Purpose.contest];
+    PeerListener.prototype.serve = function (purpose, acceptance) {
+      if (!purposes.includes(purpose)) serve.call(this, purpose, acceptance);
+    };
+    try {
+      all.run([1], [1]);
+      all.run([2, 3]);
+      await all.until(() => all.sides(1)[0] === 'new');
+    } finally {
+      PeerListener.prototype.serve = serve;
+    }
+    expect(all.serving()).toEqual([2, 3]);
+  });
+});
+
+describe('a mistaken rescue', { timeout: 120_000 }, () => {
+  it.each([[[1]], [ALL]])('with the lines of %j leaves the ensemble serving', async (listed) => {
+    const all = await Generations.serving();
+    all.kill(1);
+    await all.succeed(1);
+    await all.wait(3);
+    all.run([1], listed);
+    await all.until(() => all.sides(...ALL).join() === 'new,old,old');
+    all.run([2, 3]);
+    await all.wait(10);
+    expect(all.serving()).toEqual([2, 3]);
+    await all.ask(1, { command: 'resolve', keep: 'old' });
+    await all.create(2, '/after');
+    expect(await all.names(...ALL)).toEqual(times(3, 'after data'));
+  });
+
+  it('of a copy at another address changes nothing in its source', async () => {
+    const all = new Generations(1, 4);
+    all.run(ALL, ALL);
+    await all.create(1, '/data');
+    all.kill(...ALL);
+    all.server(4).disk = all.server(1).disk.copy();
+    await all.succeed(4);
+    all.run([4], [4]);
+    await all.create(4, '/staging');
+    all.run([4], [...ALL, 4]);
+    all.run(ALL, ALL);
+    await all.wait(10);
+    expect(await all.names(...ALL)).toEqual(times(3, 'data'));
+    expect(all.setAside(...ALL)).toEqual(times(3, ''));
+  });
+});
