@@ -46,6 +46,8 @@ export interface Outsider
 /** Lines that are valid only together with the ensemble's original server lines. */
 const QUORUM_LINE = /^(quoll\.\w+QuorumSize|group\.|weight\.)/;
 
+const ROLLED_BACK = /^data directory was rolled back/;
+
 /** The restart delay of a supervisor such as systemd. */
 const RESTART_US = 100_000;
 
@@ -63,6 +65,8 @@ export class Cluster {
   readonly histories: ServingHistories = new ServingHistories();
   /** Processes that ended with an error that no injected fault explains. */
   readonly failures: Failure[] = [];
+  /** The ids of the servers that have logged that they were rolled back. */
+  readonly reportedRollbacks: Set<number> = new Set();
   /** Returns true if an injected fault explains the failure. */
   mayEnd: (failure: Failure) => boolean = () => false;
   /** The last one that was elected. */
@@ -102,6 +106,9 @@ export class Cluster {
         setup: options.setup,
         hooks: this.hooksOf(id),
         onExit: (server, error) => this.exited(server, error),
+        onLog: (_, message) => {
+          if (ROLLED_BACK.test(message)) this.reportedRollbacks.add(id);
+        },
       });
     const all: SimServer[] = Array.from({ length: size + spares }, (_, i) => {
       const id = i + 1;

@@ -187,6 +187,7 @@ export class Nemesis {
     if (server.disk.paths().length === 0) return;
     const name = this.prng.pick(Object.keys(LIES));
     this.lying.add(server);
+    server.mayHaveLostData = true;
     this.note(name, { server: server.name });
     LIES[name]?.(server, this.prng);
   }

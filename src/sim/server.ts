@@ -88,6 +88,8 @@ export class SimServer {
   hasServed = false;
   /** How often the disk was wiped. Each empty disk gets a new replica identity. */
   wipes = 0;
+  /** True once the disk was corrupted or rolled back, so that it may lack synced data. */
+  mayHaveLostData = false;
   /** Set while the process serves. */
   running: RunningServer | null = null;
   private readonly surroundings: Surroundings;
@@ -201,6 +203,7 @@ export class SimServer {
   /** Kills the process. The next one starts on a copy of `volume`. */
   mount(volume: SimDisk): void {
     this.note('gets another volume');
+    this.mayHaveLostData = true;
     this.endProcess();
     this.replaceDisk(volume.copy());
   }

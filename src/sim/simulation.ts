@@ -321,7 +321,10 @@ export class Simulation {
       endUs: world.nowUs,
       quietUs: this.isSettled ? SETTLING_MS * 1_000 : 0,
     });
-    const reasons = [...this.findings(), ...wrong];
+    const falseAlarms = cluster.servers
+      .filter((server) => cluster.reportedRollbacks.has(server.id) && !server.mayHaveLostData)
+      .map(({ name }) => `rollbacks: ${name} reports a rollback, but its disk lost nothing`);
+    const reasons = [...this.findings(), ...wrong, ...falseAlarms];
     return this.result(reasons.length === 0 ? Verdict.ok : Verdict.correctness, reasons);
   }
 

@@ -1,19 +1,32 @@
-/** What one member of an ensemble has decided and logged, over all its processes. */
+/** What one member of an ensemble has done, over all its processes. */
 export interface MemberRecord {
-  readonly server: { readonly name: string };
-  readonly decided: { readonly slot: number; readonly hash: string }[];
-  readonly errors: string[];
+  readonly name: string;
+  readonly decided: readonly { readonly slot: number; readonly hash: string }[];
+  /** It has logged the error that it sets a conflicting history aside. */
+  readonly hasReported: boolean;
+  /** Its disk has a log that was set aside. */
+  readonly hasKeptLog: boolean;
 }
 
+/**
+ * Conflicting history is reported and kept. The members that reported nothing have decided one
+ * value per slot. Each member that did report had another value, and still has its old log.
+ */
 export function checkConflicts(members: readonly MemberRecord[]): string[] {
   const agreed = new Map<number, string>();
-  for (const { server, decided } of members.filter(({ errors }) => errors.length === 0)) {
+  for (const { name, decided } of members.filter(({ hasReported }) => !hasReported)) {
     for (const { slot, hash } of decided) {
       if ((agreed.get(slot) ?? hash) !== hash) {
-        return [`${server.name} has another value for slot ${slot}, and logged no error`];
+        return [`${name} has another value for slot ${slot}, and reported no conflict`];
       }
       agreed.set(slot, hash);
     }
   }
-  return [];
+  return members
+    .filter(({ hasReported }) => hasReported)
+    .flatMap(({ name, decided, hasKeptLog }) => {
+      if (!hasKeptLog) return [`${name} has lost its conflicting log`];
+      const agrees = decided.every(({ slot, hash }) => agreed.get(slot) === hash);
+      return agrees ? [`${name} set aside a history that does not conflict`] : [];
+    });
 }

@@ -13,9 +13,18 @@ import type { Volume, Volumes } from './volumes.ts';
 const THINK_MS = 200;
 const RESTART_MS = 100;
 
-interface Member extends MemberRecord {
+const SETS_ASIDE = /^conflicting history: setting the data aside/;
+
+interface Member {
   readonly server: SimServer;
+  readonly decided: MemberRecord['decided'][number][];
   slot: number;
+  hasReported: boolean;
+}
+
+function recordOf({ server, decided, hasReported }: Member): MemberRecord {
+  const hasKeptLog = server.disk.paths().some((path) => /\/set-aside\/.*\.qlog$/.test(path));
+  return { name: server.name, decided, hasReported, hasKeptLog };
 }
 
 /**
@@ -64,7 +73,8 @@ export class OtherEnsemble {
     }
     const slot = Math.max(...members.map((member) => member.slot));
     await site.until(() => members.every((member) => member.slot >= slot));
-    site.breaches.push(...checkConflicts(members).map((text) => `conflicts: ${name}: ${text}`));
+    const breaches = checkConflicts(members.map(recordOf));
+    site.breaches.push(...breaches.map((text) => `conflicts: ${name}: ${text}`));
     this.isChecked = true;
   }
 
@@ -81,7 +91,7 @@ export class OtherEnsemble {
       serverLines,
       onContact: site.forbidContact(name),
       onLog: (level, message) => {
-        if (level === 'error') member.errors.push(message);
+        if (level === 'error' && SETS_ASIDE.test(message)) member.hasReported = true;
       },
       onExit: (_, error) => {
         if (error !== null) site.breaches.push(`${name} ended: ${error}`);
@@ -98,7 +108,7 @@ export class OtherEnsemble {
         },
       },
     });
-    const member: Member = { server, slot: 0, decided: [], errors: [] };
+    const member: Member = { server, slot: 0, decided: [], hasReported: false };
     return member;
   }
 }

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { checkConflicts } from './conflicts.ts';
+
+function member(name: string, hashes: string, hasReported = false, hasKeptLog = hasReported) {
+  const decided = [...hashes].map((hash, i) => ({ slot: i + 1, hash }));
+  return { name, decided, hasReported, hasKeptLog };
+}
+
+it.each([
+  ['a lagging member', member('b', 'xy'), []],
+  ['a conflict that is reported and kept', member('b', 'xq', true), []],
+  ['a silent conflict', member('b', 'xq'), [/slot 2, and reported no conflict/]],
+  ['a conflict whose log is gone', member('b', 'xq', true, false), [/lost its conflicting log/]],
+  ['a false alarm', member('b', 'xy', true), [/does not conflict/]],
+])('judges %s', (_, other, expected) => {
+  expect(checkConflicts([member('a', 'xyz'), other])).toEqual(
+    expected.map((pattern) => expect.stringMatching(pattern)),
+  );
+});
