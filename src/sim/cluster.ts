@@ -67,6 +67,8 @@ export class Cluster {
   readonly failures: Failure[] = [];
   /** The ids of the servers that have logged that they were rolled back. */
   readonly reportedRollbacks: Set<number> = new Set();
+  /** The ids of the servers whose latest process knows a leader. */
+  readonly withLeader: Set<number> = new Set();
   /** Returns true if an injected fault explains the failure. */
   mayEnd: (failure: Failure) => boolean = () => false;
   /** The last one that was elected. */
@@ -294,7 +296,10 @@ export class Cluster {
         this.decided.decided(id, entry, world.nowUs);
       },
       onServing: (clusterId) => this.histories.serves(id, clusterId),
-      onRecovering: (slot) => this.decided.recovering(id, slot),
+      onRecovering: (slot) => {
+        this.withLeader.delete(id);
+        this.decided.recovering(id, slot);
+      },
       onApplied: (slot, high, low) => {
         world.trace.mix(high);
         world.trace.mix(low);
@@ -302,6 +307,8 @@ export class Cluster {
       },
       // Only a server's own report counts: what it knows of other leaders may be stale.
       onLeader: (leaderId) => {
+        if (leaderId === null) this.withLeader.delete(id);
+        else this.withLeader.add(id);
         if (leaderId === id) this.leads(id);
       },
     };

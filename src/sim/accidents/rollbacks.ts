@@ -134,14 +134,18 @@ function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void
   options.network.links.split(names(servers), names(others));
 }
 
-/** Frees the budget once the server has followed a leader for two writes. */
+/**
+ * Frees the budget once the server has followed a leader for two writes. Catching up is not enough:
+ * it can fetch entries from any peer, but only a leader repairs it.
+ */
 async function awaitRepair(site: Site, server: SimServer): Promise<void> {
-  const { decided } = site.cluster;
+  const { decided, withLeader } = site.cluster;
+  const follows = (): boolean => server.isServing && withLeader.has(server.id);
   for (let writes = 0; writes < 2; writes++) {
-    await site.until(() => server.isServing);
+    await site.until(follows);
     await site.write();
     const { lastSlot } = decided;
-    await site.until(() => server.isServing && decided.reachedBy(server.id) >= lastSlot);
+    await site.until(() => follows() && decided.reachedBy(server.id) >= lastSlot);
   }
   site.note('is repaired', { server: server.name });
   site.nemesis.rolledBack.delete(server);
