@@ -21,6 +21,7 @@ export interface PlantedBug {
     | 'server'
     | 'state'
     | 'membership'
+    | 'accidents'
     | 'take-over';
   /** The invariant that it violates, with a paper or an incident if there is one. */
   readonly breaks: string;

@@ -1,3 +1,4 @@
+import { ACCIDENT_BUGS } from './accidents.ts';
 import type { PlantedBug } from './bug.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
 import { MEMBERSHIP_BUGS } from './membership.ts';
@@ -15,5 +16,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SESSION_BUGS,
   ...STATE_BUGS,
   ...MEMBERSHIP_BUGS,
+  ...ACCIDENT_BUGS,
   ...TAKE_OVER_BUGS,
 ];

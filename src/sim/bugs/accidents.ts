@@ -1,0 +1,69 @@
+import type { Options } from '../options.ts';
+import { edit, type PlantedBug } from './bug.ts';
+
+const layer = 'accidents';
+
+function accidents(...faults: string[]): Partial<Options> {
+  return { faults, lies: false, faultEveryMs: 500, safetyMs: 6_000, thinkMs: 100 };
+}
+
+/** Bugs in the handling of copied and rolled-back volumes. */
+export const ACCIDENT_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a copy dials the addresses in its log',
+    layer,
+    breaks: 'a server contacts only the ensemble that its file names',
+    edits: [
+      edit(
+        'cluster/admission/directory.ts',
+        'if (memory.trustsLog) return members;',
+        'return members;',
+      ),
+    ],
+    focus: accidents('cloneEnsemble'),
+    isFast: true,
+  },
+  {
+    name: "any process with a voter's identity votes",
+    layer,
+    breaks: 'a copy never votes',
+    edits: [
+      edit(
+        'cluster/admission/processes.ts',
+        'sender !== null && this.verified.get(id) === processName(sender)',
+        'sender !== null',
+      ),
+    ],
+    focus: accidents('copyStandsIn'),
+    isFast: true,
+  },
+  {
+    name: 'a voter ignores what its peers remember of it',
+    layer,
+    breaks: 'a voter that was rolled back does not vote',
+    edits: [
+      edit('cluster/admission/rollbacks.ts', 'paxos.recall(remembered, configurationId)', 'false'),
+    ],
+    focus: accidents('rollBackWithoutLeader'),
+    isFast: true,
+  },
+  {
+    name: 'a former sole voter does not wait for the voters in its file',
+    layer,
+    breaks: 'a server serves only after a quorum of its file has answered',
+    edits: [edit('cluster/admission/election-hold.ts', ' || fileQuorum.isHolding', '')],
+    focus: {
+      ...accidents('editFiles', 'rollBack', 'rollBack'),
+      deploys: true,
+      servers: 1,
+      safetyMs: 10_000,
+    },
+  },
+  {
+    name: 'a member with a conflicting history never rejoins',
+    layer,
+    breaks: 'conflicting history is reported and kept',
+    edits: [edit('runtime/roles/member-admission.ts', 'this.gate.conflictingLeader', 'null')],
+    focus: accidents('cloneEnsemble'),
+  },
+];
