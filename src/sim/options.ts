@@ -53,7 +53,8 @@ export interface Options extends NemesisOptions {
 /** The server's default. */
 const ELECTION_TIMEOUT_MS = 800;
 const LIVENESS_ELECTION_TIMEOUTS = 4;
-const ACCIDENT_SHARE = 0;
+/** Runs with one server and no deployer have none, so this gives about a fifth of all runs. */
+const ACCIDENT_SHARE = 0.23;
 
 /**
  * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of the features, because

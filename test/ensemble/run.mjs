@@ -26,6 +26,12 @@ const scenarios = [
   'gossip',
   'locks',
   'old-volumes',
+  'staging-copy',
+  'copied-voter',
+  'rollback',
+  'rollback-before-growth',
+  'conflicting-history',
+  'port-mapping',
 ];
 
 const { values: options } = parseArgs({
