@@ -1,13 +1,11 @@
 // A rollback that no peer can notice loses a write: the other voter of the new quorum was stopped
 // before the snapshot was taken. The server that has the lost write reports it, keeps it and rejoins.
-import { execFile } from 'node:child_process';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { fourLetterWord, projectRoot } from '../../lib/servers.mjs';
+import { join } from 'node:path';
+import { quoll } from '../../lib/commands.mjs';
+import { fourLetterWord } from '../../lib/servers.mjs';
 import { create, expectVote, expectZnodes, snapshot } from '../lib/accidents.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
 
-const execute = promisify(execFile);
 const [victim, ahead, lagging] = [1, 2, 3];
 
 export async function run(context) {
@@ -40,8 +38,7 @@ export async function run(context) {
       /^zk_quoll_set_aside_directories\t1$/m.test(metrics) ? null : 'no metric in mntr',
     ]);
     const kept = join(member.dataDirectory, 'quoll/set-aside/1');
-    const program = resolve(projectRoot, ensemble.binary);
-    const { stdout } = await execute(process.execPath, [program, 'log', kept]);
+    const stdout = await quoll(['log', kept]);
     report.check('quoll log shows the lost write', [/\/lost\b(?!-)/.test(stdout) ? null : stdout]);
     report.check('it votes again', [await expectVote(ensemble, ahead)]);
   });
