@@ -191,7 +191,11 @@ export class Leader {
     if (message.configurationId !== this.configurationId) return;
     const { core } = this;
     const hash = core.slots.hashAt(message.slot);
-    if (hash === null || !equalBytes(hash, 0, message.hash, 0, hash.length)) return;
+    // A follower with entries that this leader never sent has fetched them, or accepted them when
+    // this ballot was used before a rollback. A fetch finds out, and reports conflicting history.
+    const differs = hash !== null && !equalBytes(hash, 0, message.hash, 0, hash.length);
+    if (differs || message.slot > core.slots.lastSlot) core.output.fetchFrom = from;
+    if (hash === null || differs) return;
     progress.silentTicks = 0;
     progress.match = Math.max(progress.match, message.slot);
     progress.next = Math.max(progress.next, progress.match + 1);

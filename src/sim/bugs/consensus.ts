@@ -118,11 +118,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
         'if (progress === undefined || !sameBallot(message.ballot, this.ballot)) return;\n    if (message.configurationId',
         'if (progress === undefined) return;\n    if (message.configurationId',
       ),
-      edit(
-        'paxos/leader.ts',
-        'if (hash === null || !equalBytes(hash, 0, message.hash, 0, hash.length)) return;',
-        '',
-      ),
+      edit('paxos/leader.ts', 'if (hash === null || differs) return;', ''),
       edit(
         'paxos/leader.ts',
         'if (!message.synced) {',

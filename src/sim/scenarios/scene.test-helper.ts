@@ -109,6 +109,12 @@ export class Scene {
     await this.follow(1, 2, 3);
   }
 
+  /** Saves the machine's disk. The result kills its server and restores that state. */
+  snapshot(machine: number): () => void {
+    const saved = (this.servers.get(machine) as SimServer).disk.copy();
+    return () => this.servers.get(machine)?.mount(saved);
+  }
+
   /** The disk of one machine goes to another. */
   move(from: number, to: number): void {
     this.kill(from);
