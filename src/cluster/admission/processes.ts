@@ -110,7 +110,10 @@ export class Processes {
     return true;
   }
 
-  /** Looks for the caller at the listed addresses, whose names are resolved again. */
+  /**
+   * Looks for the caller at the listed addresses, whose names are resolved again. If another
+   * process is there, that one is verified: it may never call, being connected to a copy too.
+   */
   private probe(hello: Greeting): void {
     const { clock, directory, probes, connections, onVerified } = this.options;
     const id = hello.serverId;
@@ -118,11 +121,9 @@ export class Processes {
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
     void probes.ask(id, directory.configured(id)).then((replies) => {
-      const isThere = replies.some(
-        (reply) =>
-          processName(reply) === processName(hello) && sameId(reply.identity, hello.identity),
-      );
-      if (!isThere || !this.verify(id, hello)) return;
+      const found = replies.filter((reply) => sameId(reply.identity, hello.identity));
+      const process = found.find((reply) => processName(reply) === processName(hello)) ?? found[0];
+      if (process === undefined || !this.verify(id, process)) return;
       const [caller, welcome] = [connections().callerOf(id), connections().welcomeOf(id)];
       if (caller !== null && !this.isVerified(id, caller)) connections().letGo(id);
       if (welcome !== null && !this.isVerified(id, welcome)) connections().redial(id);
