@@ -85,7 +85,8 @@ export class LocalConfiguration {
     const wasBound =
       before !== undefined && [own, this.logged ?? own].some((one) => binds(one, before));
     const moves = config.mayHaveGrown === true && wasBound;
-    await this.published.review({ own, logged, before, moves }, previous === null);
+    const mayDial = this.trustsLog();
+    await this.published.review({ own, logged, before, moves, mayDial }, previous === null);
   }
 
   private async adopt(membership: Membership): Promise<void> {

@@ -19,6 +19,8 @@ export interface LoggedChange {
   readonly before: ServerLine | undefined;
   /** It has been listening at `before`, and follows reconfig to new addresses. */
   readonly moves: boolean;
+  /** False for a copy with other server lines: the logged line is its source's. */
+  readonly mayDial: boolean;
 }
 
 /**
@@ -69,11 +71,11 @@ export class PublishedAddress {
     this.probes.stop();
   }
 
-  private async test({ own, logged, before, moves }: LoggedChange): Promise<boolean> {
+  private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
     if (binds(own, logged)) return !(await this.isLocal(logged));
     // The new mapping need not exist yet.
     if (this.line !== null && before !== undefined && !binds(own, before)) return true;
-    if (await this.leadsHere(logged)) return true;
+    if (mayDial && (await this.leadsHere(logged))) return true;
     // Not every NAT lets a host reach its own published address.
     return !moves && !(await this.isLocal(logged));
   }
