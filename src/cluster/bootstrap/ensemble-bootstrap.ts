@@ -97,6 +97,8 @@ export class EnsembleBootstrap {
   private readonly dead = new Set<string>();
   /** Addresses with a request in flight. */
   private readonly asking = new Set<string>();
+  /** Peers that have reached this server at the address that their files have for its id. */
+  private readonly askedBy = new Set<number>();
   private readonly asker: Asker;
   private settle: (result: BootstrapResult | ReplacedError) => void = () => {};
 
@@ -117,6 +119,7 @@ export class EnsembleBootstrap {
       // Once it has chosen an ensemble, it must not be counted for another.
       () => (this.isOver ? null : note),
       ({ serverId }) => {
+        this.askedBy.add(serverId);
         if (!this.notes.has(serverId)) this.ask();
       },
     );
@@ -287,6 +290,9 @@ export class EnsembleBootstrap {
       if (nowMs - heardMs > NOTE_MS_MAX) continue;
       unreachable.delete(id);
       if (note.ensemble !== null || !sameBootstrapText(note.text, text, [id, serverId])) continue;
+      // Another address for this id is a port mapping only if it leads here. Otherwise this server
+      // has a wrong myid, and would take the place of the one that is there.
+      if (!this.askedBy.has(id) && !sameBootstrapText(note.text, text, [id])) continue;
       texts.push({ serverId: id, text: note.text });
       if (voters.includes(id)) identities.set(id, note.identity);
     }

@@ -117,3 +117,14 @@ it('voters 0, 255 and 2^31-1 each lead, and are replaced after losing their data
   }
   expect(new Set(scene.leaders)).toEqual(new Set(ids));
 });
+
+it('a server with a wrong myid creates no ensemble with peers that list another address', async () => {
+  const scene = new Scene();
+  const linesOf = (first: string) =>
+    [first, 's2', 's3'].map((host, i) => `server.${i + 1}=${host}:2888:3888;2181`);
+  scene.start(1, linesOf('s4'), 4);
+  for (const id of [2, 3]) scene.start(id, linesOf('s1'));
+  expect(await scene.electedMeanwhile()).toEqual([]);
+  scene.start(1, linesOf('s1'));
+  await scene.follow(1, 2, 3);
+});
