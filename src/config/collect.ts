@@ -193,9 +193,7 @@ function understandIrregular(
 function judge(setting: Setting, entry: Entry, problems: Problem[]): void {
   const { key, text } = setting;
   if (asksForNothing(setting)) return;
-  if (key.status === 'refused') {
-    problems.push(problem(entry, 'error', `refused: ${key.reason ?? ''}`));
-  } else if (key.status === 'accepted') {
+  if (key.status === 'accepted') {
     problems.push(problem(entry, key.notice, `has no effect: ${key.reason ?? ''}`));
   } else if (key.jvmOnly && entry.source.kind === 'file') {
     const message = `takes effect in Quoll, but ZooKeeper ignores it in a file and requires -D${key.property ?? key.name}=${text}`;

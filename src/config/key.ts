@@ -21,10 +21,9 @@ export interface IntegerType {
 
 /**
  * honoured: Quoll does what the key says. accepted: it has no effect, because Quoll lacks the part
- * that it tunes. refused: what it asks for can't be had, and to go on without would be unsafe or
- * surprising; only its default, which asks for nothing, lets the server start.
+ * that it tunes.
  */
-export type KeyStatus = 'honoured' | 'accepted' | 'refused';
+export type KeyStatus = 'honoured' | 'accepted';
 
 export interface ConfigKey {
   /** As it stands in zoo.cfg; `<…>` at the end stands for whatever follows. */
@@ -42,7 +41,7 @@ export interface ConfigKey {
   readonly harmless: readonly string[];
   readonly status: KeyStatus;
   readonly help: string;
-  /** Why the key is accepted or refused, and what to do instead. */
+  /** Why the key has no effect, and what to do instead. */
   readonly reason: string | null;
   /** How loudly a key that is set without effect is reported. */
   readonly notice: 'info' | 'warning';
@@ -109,23 +108,16 @@ export function honoured(
   return row(name, type, defaultText, 'honoured', help, null, extra);
 }
 
-type WithReason = (
+export function accepted(
   name: string,
   type: ValueType,
   defaultText: string | null,
   help: string,
   reason: string,
-  extra?: Extra,
-) => ConfigKey;
-
-function withReason(status: KeyStatus): WithReason {
-  return (name, type, defaultText, help, reason, extra = {}) =>
-    row(name, type, defaultText, status, help, reason, extra);
+  extra: Extra = {},
+): ConfigKey {
+  return row(name, type, defaultText, 'accepted', help, reason, extra);
 }
-
-export const accepted: WithReason = withReason('accepted');
-
-export const refused: WithReason = withReason('refused');
 
 function row(
   name: string,

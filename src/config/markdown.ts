@@ -42,8 +42,6 @@ effective value and its source without starting a server. Every ZooKeeper key ha
 - **honoured**: the key takes effect.
 - **accepted**: the key has no effect, because Quoll does not have the component that it tunes. The
   server logs this at startup.
-- **refused**: the feature is unsupported, and ignoring the key would be unsafe or surprising. The
-  server starts only if the key has its default value.
 
 A key's system property is its name with the prefix \`zookeeper.\`, unless the table gives another.
 `;

@@ -6,7 +6,7 @@ import { ask, received, send, WORDS, wordServer } from './words.test-helper.ts';
 
 const VERSION = '3.9.5-quoll-0.1.0, built on 2026-11-23 05:36 UTC';
 
-/** Lines of the form in which the protocol document quotes them. */
+/** Joins lines as ZooKeeper prints them, each with a newline. */
 const text = (...lines: string[]): string => lines.map((line) => `${line}\n`).join('');
 
 describe('a four-letter word', () => {
