@@ -10,6 +10,7 @@ export interface EnsembleStatusOptions {
   readonly replica: Replica;
   readonly availability: { readonly mode: ServerMode };
   readonly hasMembershipMismatch: () => boolean;
+  readonly admission?: EnsembleStatus['admission'];
   readonly isConnected: (serverId: number) => boolean;
 }
 
@@ -39,6 +40,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     decidedSlot: () => paxos.decidedSlot,
     lastSlot: () => paxos.lastSlot,
     hasMembershipMismatch: options.hasMembershipMismatch,
+    admission: () => options.admission?.() ?? null,
     digestsCompared: () => digests.compared,
   };
 }
@@ -70,14 +72,15 @@ function confOf({
 function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerStatus[] {
   const { paxos } = replica;
   const { configuration } = paxos;
-  return [...paxos.progress].map(({ id, isSynced, match }) => ({
+  return [...paxos.progress].map(({ id, isSynced, match, isCounted }) => ({
     id,
     role: isVoter(configuration, id)
       ? 'voter'
       : configuration.observers.includes(id)
         ? 'observer'
         : 'learner',
-    isSynced: isSynced && match > 0,
+    // A voter whose votes are ignored is no reason to restart the next one.
+    isSynced: isSynced && match > 0 && (isCounted || !isVoter(configuration, id)),
     isConnected: isConnected(id),
     lagSlots: Math.max(0, paxos.lastSlot - match),
   }));

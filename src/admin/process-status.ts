@@ -69,6 +69,7 @@ export interface InstanceSource {
   /** Null if gossip is disabled. */
   readonly gossip: GossipSource | null;
   readonly hasMembershipMismatch: () => boolean;
+  readonly admission?: EnsembleStatus['admission'];
   readonly isConnected: (serverId: number) => boolean;
   /** The bound port; the configured one may be 0. */
   readonly clientPort: () => number;
@@ -167,6 +168,10 @@ export class ProcessStatus implements ServerStatus {
 
   serving(): boolean {
     return this.phase === 'running' && this.instance?.availability.isServing === true;
+  }
+
+  refusesSessions(): boolean {
+    return this.mode() !== 'read-only' && this.clients?.context.attachable() === false;
   }
 
   diagnosis(): Diagnosis | null {

@@ -1,4 +1,5 @@
 import type { Summary } from '../base/summary.ts';
+import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { Diagnosis } from './diagnosis.ts';
 
@@ -80,6 +81,8 @@ export interface EnsembleStatus {
   digestsCompared(): number;
   /** The server lines control the membership and differ from it. */
   hasMembershipMismatch(): boolean;
+  /** Absent or null: not a configured member. */
+  admission?(): AdmissionStatus | null;
 }
 
 /** What a member says of itself by gossip, and what is said of it. */
@@ -186,6 +189,8 @@ export interface ServerStatus {
   /** False while there is no leader, or for a leader that may not serve. */
   serving(): boolean;
   /** Why there is no leader, once that has lasted. */
+  /** True while existing sessions can read, but the disk has no space to log a new one. */
+  refusesSessions?(): boolean;
   diagnosis?(): Diagnosis | null;
   /** Sizes of the files in the data directory and the log directory. */
   dataDirBytes(): number;

@@ -128,6 +128,7 @@ it('requires no dependency that has an install script', () => {
   const required = Object.keys(packages).filter(
     (name) => !packages[name].dev && !packages[name].optional,
   );
-  expect(required).toContain('node_modules/pino');
+  // The package itself; its libraries are bundled.
+  expect(required).toEqual(['']);
   expect(required.filter((name) => packages[name].hasInstallScript)).toEqual([]);
 });

@@ -58,17 +58,18 @@ async function untilKnown(ensemble: TestEnsemble, id: number, all: string[]): Pr
 const ALL = ['alive 1/1', 'alive 2/1', 'alive 3/1'];
 
 describe('servers of an ensemble', () => {
-  it('find one that has moved, though no file and no configuration says where', async () => {
+  it('find a voter at an unlisted address, which serves clients but forms no quorum', async () => {
     const ensemble = await ensembleOf();
     await untilKnown(ensemble, 1, ALL);
     await ensemble.stopServer(3);
     await ensemble.startMoved(3);
     await ensemble.run(3).server.serving();
-    // The first alone with the third is a majority, if each reaches the other.
+    const client = await ensemble.run(3).client();
+    expect(await client.create('/moved')).toBe(Err.ok);
     await ensemble.stopServer(2);
-    await ensemble.leader();
-    const client = await ensemble.run(1).client();
-    expect(await client.create('/both')).toBe(Err.ok);
+    await expect
+      .poll(() => ensemble.run(1).word('srvr'), { timeout: 10_000 })
+      .toContain('not currently serving');
   });
 
   it('find each other when all have moved at once, as their files say', async () => {

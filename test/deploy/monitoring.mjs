@@ -20,6 +20,12 @@ const causes = {
   QuollFrequentElections: { looking_count: '0+1' },
   QuollZooKeeperStillRunning: { quoll_zookeeper_log_grown: 1 },
   QuollMembershipMismatch: { quoll_membership_mismatch: 1 },
+  QuollConflictingHistory: { quoll_conflicting_peers: 1 },
+  QuollVoterNotCounted: {
+    quoll_unlisted_voters: 1,
+    quoll_duplicate_servers: 0,
+    quoll_rolled_back: 0,
+  },
   QuollWritesRefused: { quoll_writes_refused: 1 },
   QuollDiskSpaceLow: { quoll_disk_free_bytes: 1e9, quoll_tree_bytes: 5e8 },
   QuollTreeNearLimit: { quoll_tree_bytes: 90, quoll_tree_limit_bytes: 100 },

@@ -76,7 +76,8 @@ export function endpoints(consoleDirectory: URL): Endpoint[] {
 }
 
 function readiness({ port: { status }, outgoing }: Call): Response {
-  if (!status.serving() || status.mode() === 'read-only') throw notServing();
+  const opensSessions = status.serving() && status.refusesSessions?.() !== true;
+  if (!opensSessions || status.mode() === 'read-only') throw notServing();
   return sendJson(outgoing, { mode: status.mode() });
 }
 

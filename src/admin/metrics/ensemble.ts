@@ -24,6 +24,13 @@ export function emitEnsemble(
   sink.gauge('quoll_state_digest_slot', digest.slot);
   sink.counter('quoll_digests_compared', ensemble.digestsCompared());
   sink.gauge('quoll_membership_mismatch', Number(ensemble.hasMembershipMismatch()));
+  const admission = ensemble.admission?.() ?? null;
+  if (admission !== null) {
+    sink.gauge('quoll_conflicting_peers', admission.conflicts.length);
+    sink.gauge('quoll_rolled_back', Number(admission.isRolledBack));
+    sink.gauge('quoll_unlisted_voters', admission.unlisted.length);
+    sink.gauge('quoll_duplicate_servers', admission.duplicates.length);
+  }
   const followers = ensemble.followers();
   if (followers === null) return;
   emitFollowers(followers, sink);

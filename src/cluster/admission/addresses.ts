@@ -21,21 +21,21 @@ export function addressLines(servers: readonly NamedServer[]): string {
 }
 
 /**
- * True if the files point at the ensemble that the log describes: they name another member, and
- * each member that they name at one of its logged addresses. The files of a copy that was given
- * addresses of its own do not, and neither does a file that lists only the server itself.
+ * True if the files point at the ensemble that the log describes: they name each other member
+ * at one of its logged addresses. The files of a copy that was given addresses of its own do not,
+ * and neither do those of a copy of only some of the members.
  */
 export function pointsAtLog(
   files: readonly NamedServer[],
   members: readonly NamedServer[],
   self: number,
 ): boolean {
-  const named = members.filter(({ id }) => id !== self && files.some((line) => line.id === id));
+  const others = members.filter(({ id }) => id !== self);
   const agrees = (member: NamedServer): boolean =>
     addressesOf(files, member.id).some((listed) =>
       quorumAddresses(member).some((logged) => sameAddress(listed, logged)),
     );
-  return named.length > 0 && named.every(agrees);
+  return others.length > 0 && others.every(agrees);
 }
 
 /** True if the log has no other member, and no other address for this one than its file. */

@@ -102,9 +102,15 @@ export class Admission implements Gate {
     return this.select(({ isConflicting }) => isConflicting);
   }
 
-  /** A peer with a conflicting history that a quorum follows. */
+  /**
+   * A peer with a conflicting history that a quorum follows. A quorum of an earlier configuration
+   * proves nothing: it may be one voter that was rolled back to before the ensemble grew.
+   */
   get conflictingLeader(): number | null {
-    return this.select((one) => one.isConflicting && one.report?.isLeading === true)[0] ?? null;
+    const own = this.running?.replica.paxos.configuration.id ?? Number.POSITIVE_INFINITY;
+    const leads = ({ isConflicting, report }: Visitor): boolean =>
+      isConflicting && report?.isLeading === true && (report.standing?.configurationId ?? 0) >= own;
+    return this.select(leads)[0] ?? null;
   }
 
   /** The verified process of this server has decided entries that differ from those here. */

@@ -1,9 +1,12 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { SILENCE_MS_MAX } from '../transport/out-link.ts';
 import type { FileQuorum } from './file-quorum.ts';
 
 /** How long a starting voter waits for peers that neither answer nor refuse the connection. */
 const GRACE_MS = 500;
+/** After a power failure, peers take this long to drop the connections of the previous process. */
+const DUPLICATE_GRACE_MS = SILENCE_MS_MAX + 1_500;
 
 export interface ElectionHoldOptions {
   readonly replica: Replica;
@@ -11,6 +14,8 @@ export interface ElectionHoldOptions {
   readonly fileQuorum: FileQuorum;
   /** The server has answered, or cannot be reached. */
   readonly hasTried: (id: number) => boolean;
+  /** The server takes this process for a duplicate, and so has not said what it remembers. */
+  readonly isRefusedBy: (id: number) => boolean;
   readonly counts: (id: number) => boolean;
   /** Reasons of other modules. */
   readonly isHeldElsewhere: () => boolean;
@@ -32,16 +37,22 @@ export class ElectionHold {
   }
 
   update(): void {
-    const { replica, clock, fileQuorum, hasTried, counts, isHeldElsewhere } = this.options;
+    const { replica, clock, fileQuorum, counts, isHeldElsewhere } = this.options;
     const { paxos } = replica;
     const isEarly = clock.monotonicMs() - this.startedMs < GRACE_MS;
-    this.hasHeardPeers ||=
-      !isEarly || paxos.configuration.quorums.voters.every(({ id }) => hasTried(id));
+    this.hasHeardPeers ||= !paxos.configuration.quorums.voters.some(({ id }) => this.awaits(id));
     fileQuorum.poll(counts, replica.hasLeader, isEarly);
     const isHeld = !this.hasHeardPeers || fileQuorum.isHolding || isHeldElsewhere();
     if (isHeld === this.isHeld) return;
     this.isHeld = isHeld;
     paxos.hold(isHeld);
     replica.turn.wake();
+  }
+
+  private awaits(id: number): boolean {
+    const { clock, hasTried, isRefusedBy } = this.options;
+    const waitedMs = clock.monotonicMs() - this.startedMs;
+    if (isRefusedBy(id)) return waitedMs < DUPLICATE_GRACE_MS;
+    return waitedMs < GRACE_MS && !hasTried(id);
   }
 }

@@ -15,7 +15,7 @@ const servers = (text: string) =>
 it.each([
   ['the same lines', 'a1 b2 c3', true],
   ['another own address', 'x1 b2 c3', true],
-  ['some of the members', 'a1 b2', true],
+  ['some of the members', 'a1 b2', false],
   ['an added server', 'a1 b2 c3 d4', true],
   ['only the own line', 'a1', false],
   ['other addresses', 'x1 y2 z3', false],

@@ -40,6 +40,8 @@ export interface Connections {
   welcomeOf(id: number): Welcome | null;
   /** The server has answered, or an attempt at each of its configured addresses has failed. */
   hasTried(id: number): boolean;
+  /** Why the server last refused this one's connection; null once it has accepted one. */
+  refusalOf(id: number): string | null;
   letGo(id: number): void;
   redial(id: number): void;
   sendKeepalive(id: number): void;

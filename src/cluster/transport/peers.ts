@@ -146,6 +146,10 @@ export class Peers implements PeerPort, Connections {
     return this.outgoing.get(id)?.welcome ?? null;
   }
 
+  refusalOf(id: number): string | null {
+    return this.outgoing.get(id)?.refusal ?? null;
+  }
+
   hasTried(id: number): boolean {
     return this.outgoing.get(id)?.hasTried ?? true;
   }

@@ -101,6 +101,7 @@ export class ReplicaInstance {
       hasMembershipMismatch: () => peering.hasMembershipMismatch === true,
       isConnected: (id) => peering.isConnected(id),
       clientPort: () => options.listener.port,
+      admission: () => peering.admissionStatus ?? null,
       diagnosis: () => peering.diagnosis ?? null,
     });
     this.context = createContext({

@@ -14,7 +14,13 @@ function roleOf(
   const clock = new SimClock();
   const asked: number[] = [];
   const dropped: string[] = [];
-  const paxos = { role: replica.isLeading ? 'leader' : 'follower', leaderId };
+  const ballot = { round: 2, replica: 1 };
+  const paxos = {
+    role: replica.isLeading ? 'leader' : 'follower',
+    leaderId,
+    ballot,
+    accepted: ballot,
+  };
   const handOver = () => asked.push(clock.monotonicMs()) > 0;
   const ensemble = { leaderServes: true, readOnlyMode: true };
   const role = new EnsembleAvailability({
@@ -39,7 +45,7 @@ function roleOf(
     }) as unknown as Replica,
   });
   role.start((which) => dropped.push(which));
-  return { role, clock, asked, dropped };
+  return { role, clock, asked, dropped, paxos };
 }
 
 it('a leader whose disk does not answer, while others have for a second, asks one of them to lead', () => {
@@ -131,4 +137,11 @@ it('a full disk can be read as long as nobody leads, by clients that ask for no 
   const { role, clock } = roleOf(full, null);
   clock.advance(60_000);
   expect([role.isReadOnly, role.refusesClients]).toEqual([true, false]);
+});
+
+it("a follower that hears a leader does not serve until it has accepted that leader's log", () => {
+  const { role, paxos } = roleOf({ isLeading: false, heldUpMs: 0 });
+  expect(role.isServing).toBe(true);
+  paxos.accepted = { round: 1, replica: 3 };
+  expect(role.isServing).toBe(false);
 });

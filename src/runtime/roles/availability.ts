@@ -2,6 +2,7 @@ import type { ServerMode } from '../../admin/status.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
+import { sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { LEADERLESS_MS_MAX } from '../../server/leaderless.ts';
@@ -20,6 +21,8 @@ type Drop = (which: 'read-only' | 'leaderless' | 'all') => void;
 
 export interface AvailabilityOptions {
   readonly ensemble: EnsembleConfig;
+  /** A dynamic observer only learns decided entries. */
+  readonly isDynamic?: boolean;
   readonly tickTimeMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -87,7 +90,13 @@ export class EnsembleAvailability implements Availability {
 
   get isServing(): boolean {
     if (this.readOnly) return true;
-    return this.options.replica.hasLeader && !this.refusesClients;
+    return this.options.replica.hasLeader && this.hasLeadersLog && !this.refusesClients;
+  }
+
+  /** A new session is an entry of the leader, which a member accepts only on top of its log. */
+  private get hasLeadersLog(): boolean {
+    const { paxos } = this.options.replica;
+    return this.options.isDynamic === true || sameBallot(paxos.accepted, paxos.ballot);
   }
 
   start(drop: Drop): void {

@@ -5,6 +5,7 @@ import { ElectionHold } from '../../cluster/admission/election-hold.ts';
 import { FileQuorum } from '../../cluster/admission/file-quorum.ts';
 import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { Probes } from '../../cluster/reconciler/probe.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
@@ -102,6 +103,7 @@ export class MemberAdmission {
       clock,
       fileQuorum,
       hasTried: (id) => connections().hasTried(id),
+      isRefusedBy: (id) => connections().refusalOf(id) === DUPLICATE_ID,
       counts: (id) => this.gate.counts(id),
       isHeldElsewhere: () => [...this.holds].some((isHeld) => isHeld()),
     });

@@ -21,6 +21,7 @@ export abstract class ReplicatedRole {
   /** See `Hello.process`. */
   readonly process: Uint8Array;
   abstract readonly trustsLog: boolean;
+  abstract readonly isDynamic: boolean;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   abstract readonly lineage: Lineage | null;
@@ -79,7 +80,15 @@ export abstract class ReplicatedRole {
     parts.replica.stats.onLeader = onLeader;
     const reachesLeader = (): boolean => peering.reachesLeader;
     const isSplit = (): boolean => this.lineage?.refusesClients === true;
-    return new EnsembleAvailability({ ...parts, ensemble, clock, logger, reachesLeader, isSplit });
+    return new EnsembleAvailability({
+      ...parts,
+      isDynamic: this.isDynamic,
+      ensemble,
+      clock,
+      logger,
+      reachesLeader,
+      isSplit,
+    });
   }
 
   /** Call before the listener opens. */

@@ -80,6 +80,10 @@ export class Scene {
     return this.statuses.get(id)?.ensemble ?? null;
   }
 
+  machine(id: number): SimServer {
+    return this.servers.get(id) as SimServer;
+  }
+
   featureLevel(id: number): number | undefined {
     return this.states.get(id)?.level;
   }

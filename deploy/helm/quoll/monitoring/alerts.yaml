@@ -52,6 +52,20 @@ groups:
         annotations:
           summary: "The server lines of {{ $labels.instance }} differ from the membership"
           description: Finish the rolling restart. The leader's log has the reason.
+      - alert: QuollConflictingHistory
+        expr: quoll_conflicting_peers > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and a peer have decided different writes"
+          description: A data directory was rolled back or copied. The log names the peer.
+      - alert: QuollVoterNotCounted
+        expr: quoll_unlisted_voters + quoll_duplicate_servers + quoll_rolled_back > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees a copied, moved or rolled-back voter"
+          description: The log names the server. Stop a copy, or list the new address of a moved voter.
       - alert: QuollZooKeeperStillRunning
         expr: quoll_zookeeper_log_grown == 1
         for: 1m

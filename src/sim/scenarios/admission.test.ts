@@ -1,0 +1,90 @@
+import { expect, it } from 'vitest';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { Scene } from './scene.test-helper.ts';
+
+const THREE = [1, 2, 3];
+const files = (ids: number[]) => [
+  'gossip.enabled=false',
+  'standaloneEnabled=false',
+  ...ids.map((id) => `server.${id}=s${id}:2888:3888;2181`),
+];
+const logged = (scene: Scene, text: string) => scene.said.some((line) => line.includes(text));
+
+async function ensemble(ids: number[], seed = 1): Promise<Scene> {
+  const scene = new Scene(seed);
+  scene.level = LEVEL_SUPPORTED;
+  for (const id of ids) scene.start(id, files(ids));
+  await scene.until(() => ids.every((id) => scene.isServing(id)));
+  await scene.world.run(2_000_000);
+  return scene;
+}
+
+/** A refused reconfig is a session and a logged write. */
+async function write(scene: Scene, id: number): Promise<void> {
+  for (let i = 0; i < 3; i++) await scene.reconfig(id, 'x', null);
+}
+
+it.each([
+  [1, 200_000],
+  [2, 200_000],
+  [3, 500_000],
+  [4, 1_200_000],
+])(
+  'a leader that returns on an old volume right after a power failure loses no write (seed %i, after %i µs)',
+  async (seed, gapUs) => {
+    const scene = await ensemble(THREE, seed);
+    const leader = scene.leaders.at(-1) ?? 0;
+    const [lagging = 0] = THREE.filter((id) => id !== leader);
+    scene.kill(lagging);
+    await scene.world.run(1_000_000);
+    const machine = scene.machine(leader);
+    const old = machine.disk.copy();
+    await write(scene, leader);
+    await scene.world.run(1_500_000);
+    machine.powerOff();
+    machine.mount(old);
+    await scene.world.run(gapUs);
+    machine.start();
+    scene.start(lagging, files(THREE));
+    await scene.world.run(8_000_000);
+    expect(logged(scene, 'conflicting history')).toBe(false);
+    expect(THREE.map((id) => scene.isServing(id))).toEqual([true, true, true]);
+  },
+);
+
+it('voters keep their data when a former sole voter is rolled back with its file', async () => {
+  const scene = await ensemble([1]);
+  const old = scene.machine(1).disk.copy();
+  for (const id of THREE) scene.start(id, files(THREE));
+  await scene.until(() => THREE.every((id) => scene.ensemble(id)?.voters() === 3));
+  await write(scene, 2);
+  scene.kill(1);
+  scene.machine(1).mount(old);
+  scene.start(1, files([1]));
+  await scene.until(() => scene.isServing(1));
+  await write(scene, 1);
+  scene.kill(2);
+  await scene.world.run(8_000_000);
+  expect(scene.ensemble(3)?.admission?.()?.conflicts).toEqual([1]);
+  scene.start(2, files(THREE));
+  await scene.until(() => scene.isServing(2) && scene.isServing(3));
+  expect([scene.ensemble(3)?.voters(), logged(scene, 'setting the data aside')]).toEqual([
+    3,
+    false,
+  ]);
+});
+
+it('a voter that is refused as a duplicate changes no leader, and the original keeps its vote', async () => {
+  const scene = await ensemble(THREE);
+  const [first = 0, second = 0] = THREE.filter((id) => id !== scene.leaders.at(-1));
+  const copy = scene.machine(first).disk.copy();
+  const lines = files(THREE).map((line) => line.replace(`=s${first}:`, '=0.0.0.0:'));
+  scene.start(first, lines, 9);
+  scene.kill(9);
+  scene.machine(9).mount(copy);
+  scene.start(first, lines, 9);
+  scene.kill(second);
+  expect(await scene.electedMeanwhile()).toEqual([]);
+  expect(logged(scene, 'duplicate server id: another process')).toBe(true);
+  expect([scene.isServing(first), scene.isServing(9)]).toEqual([true, false]);
+});
