@@ -22,6 +22,6 @@ it.each<[Partial<Facts>, string, number[]]>([
   expect(diagnose({ ...ALONE, ...facts })).toMatchObject({ cause, servers });
 });
 
-it('does not advise a rescue for a DNS failure', () => {
-  expect(diagnose({ ...ALONE, unresolved: [2, 3] }).advice).not.toContain('rescue');
+it('does not advise a recovery for a DNS failure', () => {
+  expect(diagnose({ ...ALONE, unresolved: [2, 3] }).advice).not.toMatch(/rescue|recover/);
 });

@@ -33,7 +33,7 @@ export interface Diagnosis {
   readonly servers: readonly number[];
 }
 
-const RESCUE = 'stop all servers and run "quoll rescue DIR --into NEW_DIR"';
+const RECOVER = 'run "quoll recover" on a survivor; it compares them and says what may be lost';
 const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   'conflicting-history': {
     message: 'no leader: voters have conflicting histories',
@@ -49,7 +49,7 @@ const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   },
   'rolled-back': {
     message: 'no leader to repair this server, whose data directory was rolled back',
-    advice: `Start all voters. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+    advice: `Start all voters. If the intact ones are no quorum, ${RECOVER}.`,
   },
   'unresolved-names': {
     message: 'no leader: the host names of voters do not resolve',
@@ -57,15 +57,15 @@ const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   },
   'no-quorum': {
     message: 'no quorum of the current voters',
-    advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. If their data is lost, ${RESCUE} on the newest survivor.`,
+    advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. If their data is lost, ${RECOVER}.`,
   },
   'corrupt-log': {
     message: 'no leader to repair the corrupt log of this server',
-    advice: `Start all voters. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+    advice: `Start all voters. If the intact ones are no quorum, ${RECOVER}.`,
   },
   'no-election': {
     message: 'no leader, although a quorum of the voters is reachable',
-    advice: `Run "quoll status" to see which voters have a corrupt log or a full disk, or cannot connect back. If the intact ones are no quorum, ${RESCUE} on the newest intact one.`,
+    advice: `Run "quoll status" to see which voters have a corrupt log or a full disk, or cannot connect back. If the intact ones are no quorum, ${RECOVER}.`,
   },
 };
 

@@ -26,6 +26,8 @@ const causes = {
     quoll_duplicate_servers: 0,
     quoll_rolled_back: 0,
   },
+  QuollReplacedEnsembleRunning: { quoll_ensemble_conflict: 1 },
+  QuollDataSetAside: { quoll_set_aside_directories: 1 },
   QuollWritesRefused: { quoll_writes_refused: 1 },
   QuollDiskSpaceLow: { quoll_disk_free_bytes: 1e9, quoll_tree_bytes: 5e8 },
   QuollTreeNearLimit: { quoll_tree_bytes: 90, quoll_tree_limit_bytes: 100 },

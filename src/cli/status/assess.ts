@@ -14,7 +14,7 @@ const FINDINGS = {
   'no-service': ['error', 'Check --server and the TLS options, and start the stopped servers.'],
   'no-quorum': [
     'error',
-    'Start or reconnect the missing voters. If their data is lost, see quoll rescue --help.',
+    'Start or reconnect the missing voters. If their data is lost, run quoll recover on a survivor.',
   ],
   'no-writes': ['error', 'Free disk space. Writes resume without a restart.'],
   'several-leaders': [

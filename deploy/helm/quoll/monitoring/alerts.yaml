@@ -59,6 +59,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} and a peer have decided different writes"
           description: A data directory was rolled back or copied. The log names the peer.
+      - alert: QuollReplacedEnsembleRunning
+        expr: quoll_ensemble_conflict == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found both an ensemble and its replacement"
+          description: Choose one with quoll resolve.
+      - alert: QuollDataSetAside
+        expr: quoll_set_aside_directories > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set its data aside"
+          description: Check quoll/set-aside for lost writes with quoll log, then remove it.
       - alert: QuollVoterNotCounted
         expr: quoll_unlisted_voters + quoll_duplicate_servers + quoll_rolled_back > 0
         for: 5m
