@@ -4,16 +4,39 @@
  * deletes the znode deletes the guard first. Whoever replaces the znode has to remove the guard.
  */
 import { randomUUID } from 'node:crypto';
+import { Perm } from '../protocol/constants.ts';
 import { OPEN_ACL } from './acl.ts';
-import { unless } from './errors.ts';
+import { hasCode, SubtreeError, unless } from './errors.ts';
 import { childPath, nameOf } from './paths.ts';
 import { findZnode, type LiveZnode } from './read.ts';
+import { type StepOptions, Steps } from './steps.ts';
 import type { Change, Tree } from './tree.ts';
 
 const PREFIX = '.quoll-move-';
+const GUARD_PERMS = Perm.create | Perm.delete;
 
 export function isGuard({ path, isEphemeral }: LiveZnode): boolean {
   return isEphemeral && nameOf(path).startsWith(PREFIX);
+}
+
+export function unguardedError(path: string, outcome: string): SubtreeError {
+  const message = `cannot move ${path}: its ACL or a quota allows no temporary child, which protects other clients' writes; ${outcome}. Allow that, or copy the subtree and then delete it`;
+  return new SubtreeError('noAuth', message);
+}
+
+/** Throws if an ACL, or a quota on the root, allows no guard. Changes nothing. */
+export async function checkGuardable(
+  tree: Tree,
+  znodes: readonly LiveZnode[],
+  { signal }: StepOptions,
+): Promise<void> {
+  const isOpen = ({ acl }: LiveZnode): boolean | undefined =>
+    acl?.some(({ scheme, perms }) => scheme === 'world' && (perms & GUARD_PERMS) === GUARD_PERMS);
+  const doubtful = znodes.filter((znode, index) => index === 0 || !isOpen(znode));
+  const guards = new Guards(tree);
+  await new Steps({ signal }, 'compare', null).each(doubtful, async ({ path }) => {
+    if (await guards.isDenied(path)) throw unguardedError(path, 'nothing was moved');
+  });
 }
 
 /** The guards of one move. */
@@ -28,8 +51,7 @@ export class Guards {
 
   /** Returns false if the znode is gone, or if its ACL or a quota allows no guard. */
   async add(parent: string): Promise<boolean> {
-    const path = childPath(parent, this.name);
-    const create: Change = { kind: 'create', path, data: null, acl: OPEN_ACL, isEphemeral: true };
+    const create = this.creation(parent);
     // The first two changes prove that the ACL also lets this client delete the guard.
     const added = this.tree.commit([create, this.deletion(parent), create]);
     const codes = ['noAuth', 'quotaExceeded', 'noNode', 'noChildrenForEphemerals'] as const;
@@ -38,20 +60,30 @@ export class Guards {
     return true;
   }
 
-  /** Guards a znode, and then compares it with what was read earlier. */
-  async check({ path, stat }: LiveZnode): Promise<'same' | 'changed' | 'gone'> {
-    await this.add(path);
+  /** Tries a guard in a multi that always fails, at the second deletion if not before. */
+  async isDenied(parent: string): Promise<boolean> {
+    const deletion = this.deletion(parent);
+    try {
+      await this.tree.commit([this.creation(parent), deletion, deletion]);
+    } catch (error) {
+      if (hasCode(error, 'noAuth', 'quotaExceeded')) return true;
+      if (!hasCode(error, 'noNode', 'noChildrenForEphemerals')) throw error;
+    }
+    return false;
+  }
+
+  /** Guards a znode, and then compares it with what was read earlier. Only `same` may be deleted. */
+  async check({ path, stat }: LiveZnode): Promise<'same' | 'changed' | 'gone' | 'unguarded'> {
+    const isGuarded = await this.add(path);
     const now = await findZnode(this.tree, path, false);
     if (now === null) return 'gone';
-    return now.stat.mzxid === stat.mzxid && now.stat.aversion === stat.aversion
-      ? 'same'
-      : 'changed';
+    if (now.stat.mzxid !== stat.mzxid || now.stat.aversion !== stat.aversion) return 'changed';
+    return isGuarded ? 'same' : 'unguarded';
   }
 
   /** The changes that delete a checked znode, unless it has changed since. */
   deletions({ path, stat }: LiveZnode): Change[] {
-    const deletion: Change = { kind: 'delete', path, version: stat.version };
-    return this.guarded.has(path) ? [this.deletion(path), deletion] : [deletion];
+    return [this.deletion(path), { kind: 'delete', path, version: stat.version }];
   }
 
   /** Commits changes that include the `deletions` of the znodes. */
@@ -64,6 +96,11 @@ export class Guards {
   async remove(parents: readonly string[] = [...this.guarded]): Promise<void> {
     const guarded = parents.filter((parent) => this.guarded.delete(parent));
     await Promise.allSettled(guarded.map((parent) => this.tree.commit([this.deletion(parent)])));
+  }
+
+  private creation(parent: string): Change {
+    const path = childPath(parent, this.name);
+    return { kind: 'create', path, data: null, acl: OPEN_ACL, isEphemeral: true };
   }
 
   private deletion(parent: string): Change {

@@ -4,7 +4,7 @@ import { startServer } from '../entry/testing.ts';
 import { moveSubtree } from './move.ts';
 import { build, contents, intercepted, treeOf } from './subtree.test-helper.ts';
 
-const server = await startServer();
+const server = await startServer({ config: { enforceQuota: true } });
 const zk = await connect(server.connectString);
 const writer = await connect(server.connectString);
 const DATA = { '': 'root', '/a': '1', '/a/x': '2', '/b': '3' };
@@ -76,6 +76,30 @@ describe.each([
       if (!isDone) await move(from, to, undefined, { existing: 'merge' });
       expect([await contents(zk, from), await contents(zk, to)]).toEqual([{}, DATA]);
     }
+  });
+
+  it.each([true, false])('refuses if an ACL allows no guard (acl: %s)', async (acl) => {
+    const { from, to } = await prepare();
+    await zk.setACL(`${from}/b`, [{ scheme: 'world', id: 'anyone', perms: 1 }]);
+    await expect(move(from, to, undefined, { acl })).rejects.toThrow('nothing was moved');
+    expect([await contents(zk, from), await contents(zk, to)]).toEqual([DATA, {}]);
+  });
+
+  it('deletes no znode that a quota leaves without a guard', async () => {
+    const { from, to } = await prepare();
+    await zk.setQuota(`${from}/b`, { hardCount: 1 });
+    await expect(move(from, to)).rejects.toThrow('stays in the source');
+    expect([(await contents(zk, from))['/b'], await contents(zk, to)]).toEqual(['3', DATA]);
+  });
+
+  it('needs room for only one guard in a quota', async () => {
+    const { from, to } = await prepare();
+    for (const name of 'cdef') await zk.create(`${from}/a/${name}`);
+    await zk.setQuota(from, { hardCount: 8 });
+    await expect(move(from, to)).rejects.toThrow('nothing was moved');
+    await zk.removeQuota(from);
+    await zk.setQuota(from, { hardCount: 9 });
+    expect(await move(from, to)).toMatchObject({ deleted: 8, kept: [] });
   });
 
   it('refuses ephemerals, or leaves them with their ancestors', async () => {

@@ -1,11 +1,11 @@
 import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
-import { Guards, isGuard } from './guards.ts';
+import { checkGuardable, Guards, isGuard, unguardedError } from './guards.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byLevel, checkWritable, parentOf, somePaths } from './paths.ts';
 import { dataChanges, needsSetAcl, type Plan, planWrite } from './plan.ts';
 import { type LiveZnode, type ReadOptions, readSubtree } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
-import type { Change, Tree } from './tree.ts';
+import type { Tree } from './tree.ts';
 import {
   applyPlan,
   asConflict,
@@ -56,6 +56,7 @@ export async function moveSubtree(
   await new Steps({}, 'delete', null).each(read.znodes.filter(isGuard), ({ path }) =>
     unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
   );
+  await checkGuardable(from.tree, doomed, options);
   if (from.tree === to.tree && (await moveAtomically(from.tree, plan, doomed, options))) {
     return { ...(await raiseCounters(to.tree, plan, options)), ...whole };
   }
@@ -79,7 +80,7 @@ function addWithAncestors(paths: Set<string>, path: string): void {
   for (let at = path; !paths.has(at); at = parentOf(at)) paths.add(at);
 }
 
-/** Returns false, with nothing changed, if the move needs more than one request. */
+/** Returns false, with nothing changed, if one request is too small or a guard is denied. */
 async function moveAtomically(
   tree: Tree,
   plan: Plan,
@@ -89,15 +90,17 @@ async function moveAtomically(
   const guards = new Guards(tree);
   const writes = plan.targets.flatMap(dataChanges);
   const childrenFirst = [...doomed].reverse();
-  const changes = (): Change[] => [...writes, ...childrenFirst.flatMap((z) => guards.deletions(z))];
-  if (plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes())) return false;
+  const changes = [...writes, ...childrenFirst.flatMap((znode) => guards.deletions(znode))];
+  if (plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes)) return false;
+  let isGuarded = true;
   try {
     await new Steps(options, 'compare', doomed.length).each(doomed, async (znode) => {
-      if ((await guards.check(znode)) === 'same') return;
-      throw new RaceError(`another client changed ${znode.path} meanwhile`);
+      const state = await guards.check(znode);
+      if (state === 'unguarded') isGuarded = false;
+      else if (state !== 'same')
+        throw new RaceError(`another client changed ${znode.path} meanwhile`);
     });
-    if (!fitsOneRequest(tree, changes())) return false;
-    return (await unless(guards.commit(changes(), doomed), 'noAuth')) !== null;
+    return isGuarded && (await unless(guards.commit(changes, doomed), 'noAuth')) !== null;
   } catch (error) {
     const failure = asConflict(error);
     if (!hasCode(failure, 'conflict')) throw failure;
@@ -116,9 +119,10 @@ async function deleteUnchanged(
   const kept: string[] = [];
   const staying = new Set<string>();
   let deleted = 0;
-  const remove = async (znode: LiveZnode): Promise<void> => {
+  const remove = async (znode: LiveZnode, onUnguarded: () => void): Promise<void> => {
     const state = await guards.check(znode);
     if (state === 'gone') return;
+    if (state === 'unguarded') return onUnguarded();
     if (state === 'same') {
       const deletion = guards.commit(guards.deletions(znode), [znode]);
       if ((await unless(deletion, 'badVersion', 'notEmpty', 'noNode')) !== null) {
@@ -129,11 +133,21 @@ async function deleteUnchanged(
     kept.push(znode.path);
     addWithAncestors(staying, znode.path);
   };
+  const attempt = (znode: LiveZnode, onUnguarded: () => void): Promise<void> =>
+    remove(znode, onUnguarded).finally(() => guards.remove([znode.path]));
   const steps = new Steps(options, 'delete', doomed.length);
   for (const level of byLevel(doomed).reverse()) {
+    const denied: LiveZnode[] = [];
     await steps.each(level, async (znode) => {
-      if (!staying.has(znode.path)) await remove(znode).finally(() => guards.remove([znode.path]));
+      if (!staying.has(znode.path)) await attempt(znode, () => denied.push(znode));
     });
+    // A quota may have room for only one guard at a time.
+    for (const znode of denied) {
+      options.signal?.throwIfAborted();
+      await attempt(znode, () => {
+        throw unguardedError(znode.path, 'it has been copied, and stays in the source');
+      });
+    }
   }
   return { deleted, kept };
 }
