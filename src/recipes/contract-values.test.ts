@@ -292,19 +292,34 @@ describe.each(Object.entries(MAPS))('%s', (_, make) => {
       expect.stringContaining('is closed'),
     ]);
   });
+
+  it('is empty after a failed start, and warns', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const map = make(newPath());
+    await expect(map.start({ signal: AbortSignal.abort() })).rejects.toThrow();
+    expect([map.state, map.get('k')]).toEqual(['unstarted', undefined]);
+    expect(warn.mock.lastCall?.[0]).toContain(`${map.path} is not loaded`);
+    warn.mockRestore();
+  });
 });
 
-it('rejects a write that a closed map could not show', async () => {
-  const path = newPath();
+it('applies a write to a closed map, and warns', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warn.mockClear();
   const [map, group, service] = [
-    new q.SharedMap(zk, path),
-    new q.Group(zk, path),
-    new q.Service(zk, path),
+    new q.SharedMap(zk, newPath()),
+    new q.Group(zk, newPath()),
+    new q.Service(zk, newPath()),
   ];
   await Promise.all([map.close(), group.close(), service.close()]);
-  await expect(map.set('k', 1)).rejects.toThrow(q.ClosedError);
-  await expect(group.join('k', '')).rejects.toThrow(q.ClosedError);
-  await expect(service.register(instance)).rejects.toThrow(q.ClosedError);
+  await map.set('k', 1);
+  await group.join('k', '');
+  await service.register(instance);
+  for (const { path } of [map, group, service]) expect(await zk.getChildren(path)).toHaveLength(1);
+  expect(await map.delete('k')).toBe(true);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual(
+    Array(3).fill(expect.stringContaining('is closed')),
+  );
 });
 
 describe('members are exact', () => {

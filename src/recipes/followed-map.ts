@@ -36,6 +36,7 @@ export class FollowedMap<V> extends LiveMap<V> {
   protected readonly subscription: Subscription;
   /** The errors of znodes that the initial load could not read, by path. */
   private readonly loadErrors = new Map<string, unknown>();
+  private wasStartCalled = false;
 
   constructor(zk: Client, path: string, view: View<V>, onError?: OnNodeError) {
     super();
@@ -80,7 +81,7 @@ export class FollowedMap<V> extends LiveMap<V> {
     });
   }
 
-  /** Reading an `unstarted` map throws. Reading a `starting` or `closed` one warns once. */
+  /** Reading throws before the first call of `start`, and later warns once unless `started`. */
   get state(): RecipeState {
     return this.subscription.state;
   }
@@ -91,13 +92,16 @@ export class FollowedMap<V> extends LiveMap<V> {
    * repeated.
    */
   async start(options?: CallOptions): Promise<this> {
+    this.wasStartCalled = true;
     await this.subscription.start(options);
     return this;
   }
 
   protected override checkReadable(): void {
     const { state, path } = this;
-    if (state === 'unstarted') throw new Error(`map ${path} is not started; await start() first`);
+    // A program that has seen its start fail may go on with defaults.
+    if (state === 'unstarted' && !this.wasStartCalled)
+      throw new Error(`map ${path} is not started; await start() first`);
     warnUnlessStarted(state, path);
   }
 
@@ -112,7 +116,7 @@ export class FollowedMap<V> extends LiveMap<V> {
   protected async showing(node: OwnEntry, options: CallOptions): Promise<void> {
     const late = (): Error => tooLate(this.zk, 'start', node.path);
     await withinLimits(this.zk, options, late, async (signal) => {
-      this.subscription.throwIfClosed('start');
+      this.subscription.warnIfClosed();
       await node.start({ signal });
       try {
         await this.subscription.caughtUp(node.path, 0, { signal });

@@ -142,7 +142,7 @@ export class SharedMap<V> extends FollowedMap<V> {
   }
 
   private pathOf(key: string): string {
-    this.subscription.throwIfClosed('write');
+    this.subscription.warnIfClosed();
     return childPath(this.path, nameOfKey(key));
   }
 

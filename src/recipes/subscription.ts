@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { awaitCleanup } from './deadline.ts';
-import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';
+import { closedError, Lifecycle, type RecipeState, warnUnlessStarted } from './lifecycle.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
 
 export interface Subscriber extends MirrorOwner {
@@ -34,9 +34,9 @@ export class Subscription {
     return this.lifecycle.state;
   }
 
-  /** For a write, whose result a closed copy would never show. */
-  throwIfClosed(operation: string): void {
-    if (this.state === 'closed') throw closedError(operation, this.path);
+  /** For a write. It only warns, because a program may close a map and then delete its keys. */
+  warnIfClosed(): void {
+    if (this.state === 'closed') warnUnlessStarted(this.state, this.path);
   }
 
   start(options?: CallOptions): Promise<void> {
