@@ -5,8 +5,8 @@ import { setTimeout } from 'node:timers/promises';
 
 const POLL_MS = 20;
 const SIGNAL_EXIT_BASE = 128;
-/** Its input ends without a line if this process is killed. */
-const WATCHDOG = 'read -r line || kill -s KILL -- "-$0"';
+/** Reads the group's id. Its input ends without a second line if this process is killed. */
+const WATCHDOG = 'read -r id && [ -n "$id" ] && { read -r line || kill -s KILL -- "-$id"; }';
 
 /** A command with the processes that it starts, which do not outlive this process. */
 export class ProcessGroup {
@@ -17,17 +17,25 @@ export class ProcessGroup {
   private readonly watchdog: ChildProcess | null = null;
 
   constructor(program: string, args: readonly string[], env: NodeJS.ProcessEnv) {
-    this.child = spawn(program, args, { stdio: 'inherit', env, detached: this.hasGroup });
+    // It starts first, because the command must not run unwatched while another process starts.
+    if (this.hasGroup) {
+      this.watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
+        stdio: ['pipe', 'ignore', 'ignore'],
+        detached: true,
+      });
+      // An image without a shell gets no watchdog.
+      this.watchdog.on('error', () => {}).stdin?.on('error', () => {});
+    }
+    try {
+      this.child = spawn(program, args, { stdio: 'inherit', env, detached: this.hasGroup });
+    } catch (error) {
+      this.release();
+      throw error;
+    }
+    this.watchdog?.stdin?.write(`${this.child.pid ?? ''}\n`);
     this.exitCode = once(this.child, 'exit').then(
       ([code, signal]) => code ?? SIGNAL_EXIT_BASE + constants.signals[signal as NodeJS.Signals],
     );
-    if (!this.hasGroup || this.child.pid === undefined) return;
-    this.watchdog = spawn('/bin/sh', ['-c', WATCHDOG, String(this.child.pid)], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-    });
-    // An image without a shell gets no watchdog.
-    this.watchdog.on('error', () => {}).stdin?.on('error', () => {});
   }
 
   /** Returns false if no process is left. */

@@ -36,7 +36,13 @@ export async function checkLock({ address }) {
   await quoll(address, `rm /lock/${(await quoll(address, 'ls /lock')).out.trim()}`);
   assert.equal(await stubborn.closed, 76);
 
+  // The shell dies of the signal, and its child ignores it.
+  const wrapper = await hold(address, 'trap "" TERM; sleep 100 & trap - TERM;');
+  wrapper.child.kill('SIGTERM');
+  assert.equal(await wrapper.closed, 143);
+
   const killed = await hold(address);
+  assert.equal((await quoll(address, 'lock /lock --timeout 0 -- true')).code, 75);
   killed.child.kill('SIGKILL');
   assert.equal(await killed.closed, 'SIGKILL');
 }

@@ -68,25 +68,35 @@ async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<
     return LockExit.lost;
   };
   if (!grant.isHeld) return lost();
-  const group = new ProcessGroup(program, words, {
+  const env = {
     ...process.env,
     QUOLL_LOCK_PATH: path,
     QUOLL_FENCING_TOKEN: String(grant.fencingToken),
-  });
+  };
+  let group: ProcessGroup | undefined;
   let stopped: Promise<void> | undefined;
   const stop = (): void => {
-    stopped = group.stop(graceMs);
+    stopped = group?.stop(graceMs);
   };
   grant.signal.addEventListener('abort', stop);
+  const stopSignals: NodeJS.Signals[] = [...STOP_SIGNALS, 'SIGQUIT'];
+  let isInterrupted = false;
   // Ctrl-Z would suspend only this process, and the command would outlive the lock.
   const forward = (signal: NodeJS.Signals): void => {
-    if (signal !== 'SIGTSTP') group.kill(signal);
+    isInterrupted ||= stopSignals.includes(signal);
+    if (signal !== 'SIGTSTP') group?.kill(signal);
   };
   try {
-    const signals = [...STOP_SIGNALS, 'SIGQUIT', 'SIGTSTP', 'SIGWINCH'] as const;
-    const code = await withSignals(signals, forward, () => group.exitCode);
-    await stopped;
-    return grant.isHeld ? code : lost();
+    return await withSignals([...stopSignals, 'SIGTSTP', 'SIGWINCH'], forward, async () => {
+      // Only now, or an early signal would end this process and leave the command running.
+      group = new ProcessGroup(program, words, env);
+      const code = await group.exitCode;
+      const { isHeld } = grant;
+      // A signal ends a wrapper script at once, while the program that it started may still work.
+      if (isInterrupted) stopped ??= group.stop(graceMs);
+      await stopped;
+      return isHeld ? code : lost();
+    });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const isMissing = code === 'ENOENT';
@@ -97,6 +107,6 @@ async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<
     return isMissing ? LockExit.notFound : LockExit.cannotRun;
   } finally {
     grant.signal.removeEventListener('abort', stop);
-    group.release();
+    group?.release();
   }
 }
