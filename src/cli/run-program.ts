@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander';
+import { withoutPasswords } from '../subtree/digest.ts';
 import { ExitCode, explain } from './exit-code.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
@@ -10,6 +11,7 @@ export function newProgram(terminal: Terminal): Command {
     .configureOutput({
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.err(text),
+      outputError: (text, write) => write(withoutPasswords(text)),
       getOutHasColors: () => terminal.outColours,
       getErrHasColors: () => terminal.errColours,
     });

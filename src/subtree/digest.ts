@@ -13,6 +13,11 @@ export function lacksHash({ scheme, id }: AclEntry): boolean {
   return !(HASH_BYTES.includes(bytes.length) && bytes.toString('base64') === text);
 }
 
+/** For a message that quotes what a user typed: hides the rest of a digest id after the user. */
+export function withoutPasswords(text: string): string {
+  return text.replace(/(\bdigest:[^:\s]*:)\S*[^\s'"]/g, '$1***');
+}
+
 /** Servers replace the hash with `x` for a reader without the admin permission. */
 export function isRedacted({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && /^[^:]*:x$/.test(id);

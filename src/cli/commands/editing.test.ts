@@ -198,6 +198,16 @@ describe('edit', () => {
   });
 });
 
+it.each([
+  'acl /app --add digest:bob:hunter2:rx',
+  'create /new --acl digest:bob:hunter2',
+  'acl /app --ad=digest:bob:hunter2:r',
+])('prints no password for: %s', async (line) => {
+  const result = await quoll(line);
+  expect(result).toMatchObject(failure(2, 'digest:bob:***'));
+  expect(JSON.stringify(result)).not.toContain('hunter2');
+});
+
 it('lock releases the lock whether or not the command runs', async () => {
   expect((await quoll('lock /lock -- false')).code).toBe(1);
   expect(await quoll(`lock /lock -- ${directory}/none`)).toMatchObject(failure(127, 'not found'));
@@ -235,6 +245,7 @@ describe('the shell', () => {
       'warning: set ignores "more words"; put an argument with spaces in quotes\n',
     ],
     ['addauth digest me:pass phrase', expect.not.stringContaining('phrase')],
+    ['set /app/b 3 digest:me:phrase:r', expect.not.stringContaining('phrase')],
     ['get /app/b watch', ''],
   ])('warns about the words that it drops from %s', async (line, err) => {
     expect(await quoll('shell', line)).toMatchObject({ code: 0, err });

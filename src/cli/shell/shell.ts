@@ -2,6 +2,7 @@ import { versionText } from '../../admin/status.ts';
 import { BUILT_AT, VERSION } from '../../base/build.ts';
 import type { Client } from '../../client/client.ts';
 import type { SessionState } from '../../client/core/deliveries.ts';
+import { withoutPasswords } from '../../subtree/digest.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
 import { escapeForTerminal, type Output } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
@@ -153,7 +154,9 @@ export class Shell {
     const dropped = operands.slice(command.operandsMax ?? command.operandsMin);
     if (dropped.length > 0) {
       const what =
-        name === 'addauth' ? 'the words after the credentials' : `"${dropped.join(' ')}"`;
+        name === 'addauth'
+          ? 'the words after the credentials'
+          : `"${withoutPasswords(dropped.join(' '))}"`;
       note(`warning: ${name} ignores ${what}; put an argument with spaces in quotes`);
     }
     await command.run({ zk, path: operands[0] ?? '', operands, options, watches, output, note });
