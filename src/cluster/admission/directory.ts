@@ -99,7 +99,8 @@ export class Directory {
     const membership = this.options.membership();
     if (membership === null) return 0;
     if (this.summed?.membership !== membership) {
-      const text = utf8Encode(membershipText(membership));
+      // The version can change while the members stay, and a server that cannot dial stays behind.
+      const text = utf8Encode(membershipText({ ...membership, version: 0 }));
       const checksum = this.options.checksums.crc32(text, 0, text.length, 0) | 1;
       this.summed = { membership, checksum };
     }

@@ -17,6 +17,7 @@ import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Membership } from '../../state/membership.ts';
 import { type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
@@ -26,7 +27,10 @@ const REJOINING =
   'conflicting history: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
 
 export interface MemberAdmissionOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & { readonly memory: PeerMemory };
+  readonly role: ReplicatedRole & {
+    readonly memory: PeerMemory;
+    readonly firstMembership: Membership | null;
+  };
   readonly connections: () => Connections;
   readonly refuse: (hello: Hello) => string | null;
   /** The addresses in the log may be dialled from now on. */
@@ -55,7 +59,17 @@ export class MemberAdmission {
     const { memory, serverId } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
-    this.directory = new Directory({ serverId, files, membership, memory, checksums, onTrust });
+    // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
+    const namesPeers = files.some(({ id }) => id !== serverId);
+    const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
+    this.directory = new Directory({
+      serverId,
+      files,
+      membership: known,
+      memory,
+      checksums,
+      onTrust,
+    });
     const { directory } = this;
     const probes = new Probes(role, clock);
     this.gate = new Admission({ clock, logger, connections, probes, directory, memory, refuse });

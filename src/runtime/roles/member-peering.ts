@@ -29,6 +29,7 @@ import { Quorums } from '../../paxos/quorum.ts';
 import { NO_SERVER } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Membership } from '../../state/membership.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import type { Lineage } from '../lineage/lineage.ts';
 import { fetchSource } from './fetch-source.ts';
@@ -47,6 +48,7 @@ const CHECKS_BEFORE_WARNING = 10;
 
 export interface MemberPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
+    readonly firstMembership: Membership | null;
     readonly line: string;
     readonly lineage: Lineage;
     readonly serverLines: ServerLines | null;

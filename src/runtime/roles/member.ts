@@ -64,6 +64,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly lineage: Lineage;
   readonly line: string;
   readonly nonMembers: NonMembers = new NonMembers();
+  /** The members in slot 1, decided or not; null if that slot was trimmed. */
+  firstMembership: Membership | null = null;
   /** Null if the files do not control the membership. */
   serverLines: ServerLines | null = null;
   /** Set if the ensemble starts, or has started, from existing data. */
@@ -247,7 +249,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   ): void {
     const { identity, text, listener } = this;
     const slotOne = { founder: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
-    const known = () => membership() ?? (genesis === null ? null : membershipIn(genesis));
+    this.firstMembership = genesis === null ? null : membershipIn(genesis);
+    const known = () => membership() ?? this.firstMembership;
     const note = () => {
       const present = known();
       // A standalone server's log has no members until its conversion is decided.
