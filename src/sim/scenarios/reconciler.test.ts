@@ -72,7 +72,7 @@ describe('a voter with an empty data directory', () => {
     scene.wipe(3);
     const elections = scene.leaders.length;
     scene.start(3, files(THREE));
-    await scene.until(() => count(scene, 'quoll rescue') > 0);
+    await scene.until(() => count(scene, 'quoll recover') > 0);
     expect(scene.leaders).toHaveLength(elections);
     scene.start(2, files(THREE));
     await scene.follow(...THREE);
