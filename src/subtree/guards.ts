@@ -19,6 +19,22 @@ export function isGuard({ path, isEphemeral }: LiveZnode): boolean {
   return isEphemeral && nameOf(path).startsWith(PREFIX);
 }
 
+/**
+ * False if a copy is gone, or if another move is about to delete it. Ask after guarding the source:
+ * of two moves in opposite directions, at least one then sees the other's guard.
+ */
+export async function isStaying(tree: Tree, copy: string): Promise<boolean> {
+  await tree.sync();
+  try {
+    const { children } = await tree.getChildren(copy);
+    return !children.some((name) => name.startsWith(PREFIX));
+  } catch (error) {
+    if (!hasCode(error, 'noNode', 'noAuth')) throw error;
+    // A client that may not read the copy cannot move it either.
+    return hasCode(error, 'noAuth');
+  }
+}
+
 export function unguardedError(path: string, outcome: string): SubtreeError {
   const message = `cannot move ${path}: its ACL or a quota allows no temporary child, which protects other clients' writes; ${outcome}. Allow that, or copy the subtree and then delete it`;
   return new SubtreeError('noAuth', message);

@@ -48,6 +48,14 @@ describe.each([
     expect(created[0]?.czxid).toBe(created[1]?.czxid);
   });
 
+  it('keeps a copy of each znode while another move runs in the opposite direction', async () => {
+    const { from, to } = await prepare();
+    await build(zk, to, DATA);
+    const merge = (a: string, b: string) => move(a, b, undefined, { existing: 'merge' });
+    await Promise.allSettled([merge(from, to), merge(to, from)]);
+    expect({ ...(await contents(zk, from)), ...(await contents(zk, to)) }).toEqual(DATA);
+  });
+
   it.each(Object.entries(RACES))('keeps the write of a client that %s', async (_name, race) => {
     for (const moment of ['first write', 'deletion']) {
       const { from, to } = await prepare();

@@ -1,7 +1,7 @@
 import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
-import { checkGuardable, Guards, isGuard, unguardedError } from './guards.ts';
+import { checkGuardable, Guards, isGuard, isStaying, unguardedError } from './guards.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
-import { byLevel, checkWritable, parentOf, somePaths } from './paths.ts';
+import { byLevel, checkWritable, parentOf, rebase, somePaths } from './paths.ts';
 import { dataChanges, needsSetAcl, type Plan, planWrite } from './plan.ts';
 import { type LiveZnode, type ReadOptions, readSubtree } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
@@ -26,7 +26,7 @@ export interface MoveOptions extends ReadOptions {
 
 export interface MoveReport extends WriteReport {
   readonly deleted: number;
-  /** Source znodes that stay because another client changed them or added a child meanwhile. */
+  /** Source znodes that stay because another client changed them, or removed their copy. */
   readonly kept: readonly string[];
 }
 
@@ -57,11 +57,13 @@ export async function moveSubtree(
     unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
   );
   await checkGuardable(from.tree, doomed, options);
-  if (from.tree === to.tree && (await moveAtomically(from.tree, plan, doomed, options))) {
+  const copyOf = (path: string): string => rebase(path, from.path, to.path);
+  if (from.tree === to.tree && (await moveAtomically(from.tree, plan, doomed, copyOf, options))) {
     return { ...(await raiseCounters(to.tree, plan, options)), ...whole };
   }
   const report = await applyPlan(to.tree, plan, options);
-  return { ...report, ...(await deleteUnchanged(from.tree, doomed, options)) };
+  const hasCopy = (path: string): Promise<boolean> => isStaying(to.tree, copyOf(path));
+  return { ...report, ...(await deleteUnchanged(from.tree, doomed, hasCopy, options)) };
 }
 
 /** All but the root of the tree, the ephemeral znodes and their ancestors. */
@@ -85,8 +87,10 @@ async function moveAtomically(
   tree: Tree,
   plan: Plan,
   doomed: readonly LiveZnode[],
+  copyOf: (path: string) => string,
   options: StepOptions,
 ): Promise<boolean> {
+  const existing = new Set(plan.targets.flatMap(({ current }) => current?.path ?? []));
   const guards = new Guards(tree);
   const writes = plan.targets.flatMap(dataChanges);
   const childrenFirst = [...doomed].reverse();
@@ -99,6 +103,9 @@ async function moveAtomically(
       if (state === 'unguarded') isGuarded = false;
       else if (state !== 'same')
         throw new RaceError(`another client changed ${znode.path} meanwhile`);
+      const copy = copyOf(znode.path);
+      if (existing.has(copy) && !(await isStaying(tree, copy)))
+        throw new RaceError(`another client is removing ${copy}`);
     });
     return isGuarded && (await unless(guards.commit(changes, doomed), 'noAuth')) !== null;
   } catch (error) {
@@ -113,6 +120,7 @@ async function moveAtomically(
 async function deleteUnchanged(
   tree: Tree,
   doomed: readonly LiveZnode[],
+  hasCopy: (path: string) => Promise<boolean>,
   options: StepOptions,
 ): Promise<Pick<MoveReport, 'deleted' | 'kept'>> {
   const guards = new Guards(tree);
@@ -123,7 +131,7 @@ async function deleteUnchanged(
     const state = await guards.check(znode);
     if (state === 'gone') return;
     if (state === 'unguarded') return onUnguarded();
-    if (state === 'same') {
+    if (state === 'same' && (await hasCopy(znode.path))) {
       const deletion = guards.commit(guards.deletions(znode), [znode]);
       if ((await unless(deletion, 'badVersion', 'notEmpty', 'noNode')) !== null) {
         deleted++;
