@@ -10,7 +10,7 @@ export interface ResolveArguments {
   readonly yes?: boolean;
 }
 
-/** Chooses between an ensemble and its successor, through a server of either. */
+/** Chooses between an ensemble and its successor, through a server that the latter lists. */
 export async function resolveConflict(
   { keep, yes }: ResolveArguments,
   client: OperatorClient,

@@ -30,7 +30,7 @@ ${AUTHORIZATION}`;
 const RESOLVE_HELP = `
 After a rescue, a recovery or a restore, servers of the old ensemble may come back with writes that
 the new one lacks, or may never have stopped. The new ensemble then refuses clients until you
-choose. Run this against a server of either ensemble. The servers of the ensemble that you do not
+choose. Run this against a server that the new one lists. The servers that you do not
 keep set their data aside, where "quoll log" and "quoll restore" can read it, and join the other.
 
 Examples:

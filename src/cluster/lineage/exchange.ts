@@ -1,19 +1,15 @@
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, sleep } from '../../io/clock.ts';
 import { Asker } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { Succession } from './ancestor.ts';
 import { type LineageNote, putNote, takeNote } from './note.ts';
 import type { PeerAnswer } from './recovery-plan.ts';
 
-/** The hello of these purposes names an ancestor as its cluster id, and reports its new state. */
-const REPORTS = new Map<Succession, number>([
-  [Succession.contested, Purpose.contest],
-  [Succession.keptNew, Purpose.keepNew],
-  [Succession.keptOld, Purpose.keepOld],
-]);
+const PURPOSES = [Purpose.lineage, Purpose.contest, Purpose.lineageNews];
+const TELL_EVERY_MS = 100;
+const TELL_MS_MAX = 3_000;
 
 export interface LineagePeer {
   readonly peerIo: PeerIo;
@@ -25,18 +21,20 @@ export interface LineagePeer {
 /** Asks and answers about lineage on the quorum port. The answer is always the server's note. */
 export class LineageExchange {
   private readonly self: LineagePeer;
+  private readonly clock: Clock;
   private readonly asker: Asker;
+  private isStopped = false;
 
   constructor(self: LineagePeer, clock: Clock) {
     this.self = self;
+    this.clock = clock;
     this.asker = new Asker(self.peerIo, clock);
   }
 
-  /** `reported` is null for a mere question. */
-  serve(answer: (hello: Hello, reported: Succession | null) => LineageNote): void {
-    for (const [reported, purpose] of [[null, Purpose.lineage] as const, ...REPORTS]) {
+  serve(answer: (hello: Hello) => LineageNote): void {
+    for (const purpose of PURPOSES) {
       this.self.listener.serve(purpose, (hello, frames) => {
-        const note = answer(hello, reported);
+        const note = answer(hello);
         putNote(frames.begin(FrameType.lineage), note);
         frames.end();
         return null;
@@ -48,10 +46,9 @@ export class LineageExchange {
   ask(
     { serverId: toServerId, addresses }: PeerAddress,
     clusterId: Uint8Array | null,
-    reported?: Succession,
+    purpose: number = Purpose.lineage,
   ): Promise<PeerAnswer> {
     const { serverId, identity } = this.self;
-    const purpose = (reported === undefined ? null : REPORTS.get(reported)) ?? Purpose.lineage;
     const hello = { purpose, clusterId, serverId, identity, toServerId, line: '' };
     const question = { hello, replyType: FrameType.lineage, decode: takeNote };
     return new Promise((resolve) => {
@@ -66,7 +63,29 @@ export class LineageExchange {
     });
   }
 
+  /** Has the peer fetch this server's note. False if its answer does not show that in time. */
+  async tell(
+    peer: PeerAddress,
+    clusterId: Uint8Array | null,
+    knows: (note: LineageNote) => boolean,
+  ): Promise<boolean> {
+    const giveUpMs = this.clock.monotonicMs() + TELL_MS_MAX;
+    for (
+      let isFirst = true;
+      !this.isStopped && this.clock.monotonicMs() < giveUpMs;
+      isFirst = false
+    ) {
+      const { answer } = await this.ask(peer, clusterId, Purpose.lineageNews);
+      if (typeof answer !== 'string' && knows(answer)) return true;
+      // Later it may be restarting because of the news.
+      if (typeof answer === 'string' && isFirst) return false;
+      await sleep(this.clock, TELL_EVERY_MS);
+    }
+    return false;
+  }
+
   stop(): void {
+    this.isStopped = true;
     this.asker.stop();
   }
 }

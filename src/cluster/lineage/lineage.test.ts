@@ -29,6 +29,8 @@ const NOTE: LineageNote = {
   hasHadClients: false,
   isDamaged: false,
   isRecovering: false,
+  keepsOld: false,
+  keepsNew: false,
   position: at(10),
 };
 

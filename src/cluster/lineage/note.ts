@@ -1,10 +1,17 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import { takeId } from '../transport/hello.ts';
+import { sameId, takeId } from '../transport/hello.ts';
 import { type Ancestor, putAncestors, takeAncestors } from './ancestor.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
 
-const FLAGS = ['hasLeader', 'hasHadClients', 'isDamaged', 'isRecovering'] as const;
+const FLAGS = [
+  'hasLeader',
+  'hasHadClients',
+  'isDamaged',
+  'isRecovering',
+  'keepsOld',
+  'keepsNew',
+] as const;
 
 /** What a server tells about the history that it holds. */
 export interface LineageNote {
@@ -22,8 +29,15 @@ export interface LineageNote {
   readonly isDamaged: boolean;
   /** `quoll recover` is about to act on it. */
   readonly isRecovering: boolean;
+  /** `quoll resolve` runs on it, and chooses its own ensemble or the successor. */
+  readonly keepsOld: boolean;
+  readonly keepsNew: boolean;
   /** Null while it has a leader, and until it has loaded its data. */
   readonly position: Position | null;
+}
+
+export function isOfEnsemble(note: LineageNote, clusterId: Uint8Array | null): boolean {
+  return note.clusterId !== null && clusterId !== null && sameId(note.clusterId, clusterId);
 }
 
 /** `serverId:i32 flags:u8 hasCluster:bool [clusterId:16] count:i32 id:i32* ancestors position` */
@@ -55,5 +69,7 @@ export function takeNote(reader: Reader): LineageNote {
     hasHadClients: has('hasHadClients'),
     isDamaged: has('isDamaged'),
     isRecovering: has('isRecovering'),
+    keepsOld: has('keepsOld'),
+    keepsNew: has('keepsNew'),
   };
 }

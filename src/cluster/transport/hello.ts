@@ -24,10 +24,10 @@ export const Purpose = {
   probe: 6,
   /** Asks which history a server holds, and from which ensembles that descends. */
   lineage: 10,
-  /** The same, with a report on the ensemble that the hello names: see `lineage/exchange.ts`. */
+  /** The same, from a voter of a replaced ensemble that does not give way. */
   contest: 11,
-  keepNew: 12,
-  keepOld: 13,
+  /** The same, from a server whose own answer has changed. The receiver asks its peers. */
+  lineageNews: 12,
   /** Subscribes to the temporary gossip keys of a secured ensemble. */
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */

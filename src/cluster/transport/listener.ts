@@ -170,7 +170,7 @@ export class PeerListener {
   private decide(hello: Greeting, frames: FrameStream): FrameHandler | string | null {
     const isAnybody = hello.purpose === Purpose.joining && hello.toServerId === ANYBODY;
     // A restored ensemble may have other ids at the same addresses.
-    const isLineage = hello.purpose >= Purpose.lineage && hello.purpose <= Purpose.keepOld;
+    const isLineage = hello.purpose >= Purpose.lineage && hello.purpose <= Purpose.lineageNews;
     if (hello.toServerId !== this.serverId && !isAnybody && !isLineage) {
       return `this is server ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
     }

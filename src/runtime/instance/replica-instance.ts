@@ -145,6 +145,7 @@ export class ReplicaInstance {
       replica: this.replica,
       storage: this.options.storage,
       others: () => this.peering.others?.() ?? [],
+      configuredOthers: () => this.peering.configuredOthers?.() ?? [],
       isConnected: (id) => this.peering.isConnected(id),
       hasHadClients: () => this.context.counters.connectRequests > 0,
       startOver: (request) => this.startOver(request),

@@ -5,6 +5,7 @@ import {
   mergeAncestors,
   Succession,
 } from '../../cluster/lineage/ancestor.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { writeAncestors } from '../../datadir/ancestors.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
@@ -58,14 +59,22 @@ export class Ancestry {
     this.io.logger.error({ servers: [...this.contesters] }, CONTESTED);
   }
 
-  /** A server has asked about lineage, or has reported on an ancestor. */
-  noteQuestion({ clusterId, identity, serverId }: Hello, reported: Succession | null): void {
+  /** A server has asked about lineage. It need not be listed to contest. */
+  noteQuestion({ clusterId, identity, serverId }: Hello, contests: boolean): void {
     const ancestor = findAncestor(this.ancestors, clusterId);
     if (ancestor === undefined) return;
     this.remember(identity, Number.POSITIVE_INFINITY);
-    if (reported === Succession.contested && this.contesters.size < SERVERS_MAX)
-      this.contesters.add(serverId);
-    if (reported !== null) this.advance([ancestor], reported);
+    if (!contests) return;
+    if (this.contesters.size < SERVERS_MAX) this.contesters.add(serverId);
+    this.advance([ancestor], Succession.contested);
+  }
+
+  /** Takes over what a member of `own` or of an ancestor says at a configured address. */
+  noteAnswer(note: LineageNote, own: Uint8Array | null): void {
+    const ancestor = findAncestor(this.ancestors, note.clusterId);
+    if (isOfEnsemble(note, own)) this.learn(note.ancestors);
+    else if (ancestor !== undefined && (note.keepsOld || note.keepsNew))
+      this.advance([ancestor], note.keepsOld ? Succession.keptOld : Succession.keptNew);
   }
 
   /** A voter that dials but never asks runs an earlier version, which will not give way. */
@@ -79,7 +88,7 @@ export class Ancestry {
     const nowMs = this.io.clock.monotonicMs();
     const sinceMs = this.dialledMs.get(hexOf(hello.identity));
     if (sinceMs === undefined) this.remember(hello.identity, nowMs);
-    else if (nowMs - sinceMs > ASKS_WITHIN_MS) this.noteQuestion(hello, Succession.contested);
+    else if (nowMs - sinceMs > ASKS_WITHIN_MS) this.noteQuestion(hello, true);
   }
 
   /** Writes what has changed. After a failure, such as a full disk, the next call tries again. */

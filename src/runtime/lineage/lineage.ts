@@ -1,7 +1,12 @@
 import type { EnsembleConflict } from '../../admin/status.ts';
-import { type Ancestor, findAncestor, Succession } from '../../cluster/lineage/ancestor.ts';
+import {
+  type Ancestor,
+  findAncestor,
+  mergeAncestors,
+  Succession,
+} from '../../cluster/lineage/ancestor.ts';
 import { LineageExchange, type LineagePeer } from '../../cluster/lineage/exchange.ts';
-import type { LineageNote } from '../../cluster/lineage/note.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import type { PeerAnswer } from '../../cluster/lineage/recovery-plan.ts';
 import { judgeSuccessor } from '../../cluster/lineage/verdict.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
@@ -39,8 +44,8 @@ interface Successor {
 }
 
 /**
- * Keeps an ensemble and its successor from both serving. A member gives way only because of what it
- * has read at an address that it dials anyway, so no caller can stop a serving ensemble.
+ * Keeps an ensemble and its successor from both serving. A server sets its data aside only because
+ * of what it has read at a configured address, never because of what a caller says.
  */
 export class Lineage {
   readonly hold: StartHold;
@@ -59,6 +64,10 @@ export class Lineage {
   private rivals: readonly Successor[] = [];
   /** Connected members that need not be asked again. */
   private readonly settled = new Set<number>();
+  /** Peers that are being asked because a caller had news. */
+  private readonly fetching = new Set<number>();
+  /** The operator's choice, while this server of the old ensemble passes it on. */
+  private keeps: 'old' | 'new' | null = null;
   private announced = '';
   private rounds = 0;
   private round: Promise<void> | null = null;
@@ -92,7 +101,7 @@ export class Lineage {
     this.clusterId = isUnchosen ? null : (newest?.clusterId ?? null);
     this.ancestry = new Ancestry(io, dataDir, ancestors);
     if (this.ancestry.refusesClients) this.ancestry.logContest();
-    this.exchange.serve((hello, reported) => this.answer(hello, reported));
+    this.exchange.serve((hello) => this.answer(hello));
   }
 
   start(): void {
@@ -152,7 +161,8 @@ export class Lineage {
     const { serverId, servers } = this.self.config;
     const ancestors = clusterId === null ? [] : this.ancestry.ancestors;
     const listed = servers.map(({ id }) => id);
-    return { serverId, clusterId, listed, ancestors, isRecovering, ...this.own.describe() };
+    const flags = { isRecovering, keepsOld: this.keeps === 'old', keepsNew: this.keeps === 'new' };
+    return { serverId, clusterId, listed, ancestors, ...flags, ...this.own.describe() };
   }
 
   /** A member of another ensemble has dialled this server by its id. */
@@ -165,7 +175,8 @@ export class Lineage {
 
   /** Asks the servers in this server's file, and the members that it may dial. */
   askAll(): Promise<PeerAnswer[]> {
-    return Promise.all(this.peers().map((peer) => this.exchange.ask(peer, this.clusterId)));
+    const peers = this.peers(this.own.instance?.others());
+    return Promise.all(peers.map((peer) => this.exchange.ask(peer, this.clusterId)));
   }
 
   /** Carries out the operator's choice. Returns the reason if it cannot. */
@@ -184,14 +195,18 @@ export class Lineage {
       if (keep === 'new') await this.ancestry.save();
       return null;
     }
-    const answers = await Promise.all(
-      this.rivals.map(({ peer }) => this.exchange.ask(peer, this.clusterId, choice)),
+    if (this.keeps !== null) return 'another "quoll resolve" is running on this server';
+    const { clusterId } = this;
+    // A server without this ancestor has given way already.
+    const knows = ({ ancestors }: LineageNote): boolean =>
+      (findAncestor(ancestors, clusterId)?.succession ?? Succession.keptOld) === choice;
+    this.keeps = keep;
+    const told = await Promise.all(
+      this.rivals.map(({ peer }) => this.exchange.tell(peer, clusterId, knows)),
     );
-    const isAccepted = notesIn(answers).some(
-      ({ ancestors }) => findAncestor(ancestors, this.clusterId)?.succession === choice,
-    );
-    if (isAccepted) return null;
-    return 'the other ensemble did not accept the choice; retry, or run this command on one of its servers';
+    this.keeps = null;
+    if (told.includes(true)) return null;
+    return 'the new ensemble did not confirm the choice, which it takes only from servers that it lists; run this command on one of its servers';
   }
 
   /** Leaves time for the reply to the operator, because starting over closes all connections. */
@@ -205,16 +220,29 @@ export class Lineage {
     });
   }
 
-  private answer(hello: Hello, reported: Succession | null): LineageNote {
+  private answer(hello: Hello): LineageNote {
     if (this.clusterId === null) return this.note;
     const before = this.ancestry.ancestors;
-    this.ancestry.noteQuestion(hello, reported);
+    this.ancestry.noteQuestion(hello, hello.purpose === Purpose.contest);
+    if (hello.purpose === Purpose.lineageNews)
+      for (const peer of this.peers()) void this.fetchNews(peer);
     const isForeign = hello.clusterId !== null && !sameId(hello.clusterId, this.clusterId);
     // The caller may be a successor that has just started.
     const mayBeSuccessor = isForeign && !this.isAncestor(hello.clusterId) && this.asksBack;
     if (mayBeSuccessor) this.asksBack = false;
     if (mayBeSuccessor || this.ancestry.ancestors !== before) this.requestRound(false);
     return this.note;
+  }
+
+  /** The next round acts on what this learns. */
+  private async fetchNews(peer: PeerAddress): Promise<void> {
+    if (this.isStopped || this.fetching.has(peer.serverId)) return;
+    this.fetching.add(peer.serverId);
+    const { answer } = await this.exchange.ask(peer, this.clusterId);
+    this.fetching.delete(peer.serverId);
+    if (typeof answer === 'string' || this.isStopped) return;
+    this.ancestry.noteAnswer(answer, this.clusterId);
+    await this.ancestry.save();
   }
 
   private requestRound(isTimed = true): void {
@@ -239,8 +267,9 @@ export class Lineage {
       ancestry.advance(ancestry.ancestors, Succession.served);
     const isDue = ancestry.ancestors.length > 0 && ++this.rounds % FULL_ROUND_EVERY === 0;
     if (isDue || this.conflict !== null) this.settled.clear();
-    await Promise.all([ancestry.save(), this.announce()]);
+    // Read first: a choice that arrives meanwhile has not been announced yet.
     const { abandonment } = this;
+    await Promise.all([ancestry.save(), this.announce()]);
     if (abandonment !== null) return instance?.startOver(abandonment);
     const skipsMembers = this.settled.size > 0;
     let { successors, members } = await this.survey();
@@ -265,9 +294,9 @@ export class Lineage {
     const ask = async (peer: PeerAddress): Promise<void> => {
       const { answer: note } = await this.exchange.ask(peer, clusterId);
       if (note !== 'silent' && isConnected(peer.serverId)) settled.add(peer.serverId);
-      if (typeof note === 'string' || note.clusterId === null || clusterId === null) return;
+      if (typeof note === 'string') return;
       const ancestor = findAncestor(note.ancestors, clusterId);
-      if (sameId(note.clusterId, clusterId)) {
+      if (isOfEnsemble(note, clusterId)) {
         members.push(note);
         this.ancestry.learn(note.ancestors);
         if (note.hasLeader) this.hold.releaseUnlessFound();
@@ -316,7 +345,7 @@ export class Lineage {
     // An observer can neither form a second ensemble nor have made a write durable.
     if (!isVoter(instance.replica.paxos.configuration, serverId)) return false;
     await Promise.all(
-      successors.map(({ peer }) => this.exchange.ask(peer, this.clusterId, Succession.contested)),
+      successors.map(({ peer }) => this.exchange.ask(peer, this.clusterId, Purpose.contest)),
     );
     return false;
   }
@@ -327,15 +356,18 @@ export class Lineage {
     const text = news.map(({ succession }) => succession).join();
     if (text === this.announced || this.isStopped) return;
     this.announced = text;
-    const tell = ({ clusterId, succession }: Ancestor): Promise<PeerAnswer>[] =>
-      this.peers().map((peer) => this.exchange.ask(peer, clusterId, succession));
-    await Promise.all(news.flatMap(tell));
+    const { clusterId } = this;
+    const knows = (note: LineageNote): boolean =>
+      !isOfEnsemble(note, clusterId) || mergeAncestors(note.ancestors, news) === note.ancestors;
+    await Promise.all(this.peers().map((peer) => this.exchange.tell(peer, clusterId, knows)));
   }
 
-  private peers(): PeerAddress[] {
+  private peers(
+    members: readonly PeerAddress[] = this.own.instance?.configuredOthers() ?? [],
+  ): PeerAddress[] {
     const { serverId: own, servers } = this.self.config;
     const all = new Map<number, PeerAddress>();
-    for (const peer of [...peerAddresses(servers, null), ...(this.own.instance?.others() ?? [])]) {
+    for (const peer of [...peerAddresses(servers, null), ...members]) {
       const known = all.get(peer.serverId)?.addresses ?? [];
       const added = peer.addresses.filter(
         ({ host, port }) => !known.some((one) => one.host === host && one.port === port),
@@ -352,8 +384,4 @@ export class Lineage {
     };
     return { reason: detail, change };
   }
-}
-
-function notesIn(answers: readonly PeerAnswer[]): LineageNote[] {
-  return answers.flatMap(({ answer }) => (typeof answer === 'string' ? [] : answer));
 }

@@ -17,6 +17,8 @@ export interface LineageInstance {
   readonly storage: Storage;
   /** The members that this server may dial. */
   readonly others: () => readonly PeerAddress[];
+  /** The same, only at addresses from the files and the log. Another address may be a copy's. */
+  readonly configuredOthers: () => readonly PeerAddress[];
   readonly isConnected: (serverId: number) => boolean;
   readonly hasHadClients: () => boolean;
   readonly startOver: StartOver;

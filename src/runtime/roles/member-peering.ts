@@ -329,7 +329,7 @@ export class MemberPeering implements Peering {
   }
 
   /** The other members, at the addresses in the log and the files. */
-  private configuredOthers(): PeerAddress[] {
+  configuredOthers(): PeerAddress[] {
     const { directory } = this.admission;
     return this.members()
       .filter(({ serverId }) => serverId !== this.options.role.serverId)

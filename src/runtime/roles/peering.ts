@@ -42,6 +42,8 @@ export interface Peering {
   isConnected(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others?(): readonly PeerAddress[];
+  /** The same, at the addresses in the log and the files. */
+  configuredOthers?(): readonly PeerAddress[];
   /** False: what the leader says comes here, and nothing from here gets there. */
   readonly reachesLeader: boolean;
   /** The server lines control the membership and differ from it. Absent: not a member. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
 import { restore } from '../../datadir/restore.ts';
+import { serverLine, simulatedConfig } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];
@@ -91,6 +92,25 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     expect(all.sides(...ALL)).toEqual(times(3, undefined));
   });
 
+  it('cannot choose for a successor that does not list them; any of its members can', async () => {
+    const all = new Generations(1, 6);
+    all.run(ALL, ALL);
+    await all.create(1, '/data');
+    await all.names(...ALL);
+    all.kill(...ALL);
+    await all.succeed(1);
+    all.run([1, 4, 5], [1, 4, 5]);
+    await all.untilVoters(1, 3);
+    await all.wait(2);
+    all.run([2, 3], ALL);
+    await all.until(() => all.sides(1, 2, 4, 5).join() === 'new,old,new,new');
+    await expect(all.ask(2, { command: 'resolve', keep: 'old' })).rejects.toThrow(
+      'one of its servers',
+    );
+    await all.ask(4, { command: 'resolve', keep: 'old' });
+    await all.until(() => all.setAside(1, 4, 5).join() === times(3, 'abandoned').join());
+  });
+
   it('do not join a successor whose file does not list them', async () => {
     const all = await shrunk();
     all.run([1], [1]);
@@ -166,6 +186,53 @@ describe('a mistaken rescue', { timeout: 120_000 }, () => {
     await all.ask(1, { command: 'resolve', keep: 'old' });
     await all.create(2, '/after');
     expect(await all.names(...ALL)).toEqual(times(3, 'after data'));
+  });
+
+  it('of an old volume does not pass its conflict or its end on to the real successor', async () => {
+    const all = new Generations(1, 6);
+    all.run(ALL, ALL);
+    await all.create(1, '/data');
+    await all.names(...ALL);
+    all.kill(...ALL);
+    for (const id of [1, 2]) await all.succeed(id);
+    all.run([1, 4, 5], [1, 4, 5]);
+    await all.untilVoters(1, 3);
+    all.run([2, 6], [2, 6]);
+    await all.untilVoters(2, 2);
+    // The second rescue has a wrong file, which names a server of the first.
+    all.run([2], [2, 4, 6]);
+    all.run([3], [2, 3]);
+    await all.until(() => all.sides(2)[0] === 'new');
+    await all.wait(5);
+    expect(all.sides(1, 4, 5)).toEqual(times(3, undefined));
+    await all.ask(2, { command: 'resolve', keep: 'old' });
+    await all.wait(5);
+    expect(all.setAside(1, 4, 5)).toEqual(times(3, ''));
+    expect(await all.names(1, 4, 5)).toEqual(times(3, 'data'));
+  });
+
+  it('of a copy that was seen in gossip is not looked for there', async () => {
+    const all = new Generations(1, 4, ['gossip.enabled=true']);
+    const copy = all.server(4);
+    const runCopy = (others: number[]) => {
+      const lines = [4, ...others].map(
+        (id) => `server.${id === 4 ? 1 : id}=${serverLine(id, 'participant')}`,
+      );
+      copy.config = simulatedConfig(['standaloneEnabled=false', ...lines], 1, new Map());
+      copy.start();
+    };
+    all.run(ALL, ALL);
+    await all.create(1, '/data');
+    await all.names(...ALL);
+    all.kill(1);
+    copy.disk = all.server(1).disk.copy();
+    runCopy([2, 3]);
+    await all.wait(1);
+    all.kill(4);
+    await all.succeed(4);
+    runCopy([]);
+    await all.wait(4);
+    expect(all.sides(2, 3)).toEqual(times(2, undefined));
   });
 
   it('of a copy at another address changes nothing in its source', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { type Role, simulatedConfig } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 import { crashPoints } from './migration.test-helper.ts';
 
@@ -48,6 +49,24 @@ describe('quoll recover', { timeout: 300_000 }, () => {
     await all.recover(2);
     expect(await all.names(1, 2, 3)).toEqual(Array(3).fill('data later'));
     expect(all.setAside(1, 2, 3)).toEqual(['replaced', 'recover', '']);
+  });
+
+  it('works on an observer that has the only data', async () => {
+    const all = new Generations(1, 4);
+    const roles = new Map<number, Role>([
+      ...ALL.map((id) => [id, 'participant'] as const),
+      [4, 'observer'],
+    ]);
+    for (const server of all.servers)
+      server.config = simulatedConfig(['gossip.enabled=false'], server.id, roles);
+    all.start();
+    await all.create(4, '/data');
+    for (const id of ALL) all.server(id).wipe();
+    all.start();
+    await all.wait(6);
+    await all.recover(4);
+    await all.untilVoters(1, 3);
+    expect(await all.names(...ALL, 4)).toEqual(Array(4).fill('data'));
   });
 
   it('compares survivors whose logs are corrupt, and lets them join', async () => {
