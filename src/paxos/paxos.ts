@@ -272,6 +272,9 @@ export class Paxos {
     if (!core.slots.agreesWith(after)) return false;
     const chained = chainEntries(core.options.chain, after, entries, hash);
     if (chained === null || after.slot + chained.length <= core.decided) return false;
+    // After a rollback, the peer's history may differ between `after` and the decided slot.
+    const atDecided = chained.find(({ slot }) => slot === core.decided);
+    if (atDecided !== undefined && !core.slots.agreesWith(atDecided)) return false;
     // Promises are relative to the log before this change, and a leader's log must not change.
     const isBeaten = this.leading !== null && !core.holds(after, chained);
     if (isBeaten || this.election.phase === 'preparing') this.stepDown();

@@ -168,3 +168,21 @@ it('a held voter promises nothing until it is released', () => {
   trio.run();
   expect(trio.leaders).toHaveLength(1);
 });
+
+it('refuses fetched entries that contradict a slot decided since the fetch began', () => {
+  const options = loneOptions(testChain);
+  const paxos = new Paxos(options);
+  const learn = (...values: number[]): boolean => {
+    const entries = values.map((value, i) => {
+      const body = Uint8Array.of(value);
+      return { slot: i + 1, round: 1, replica: 1, kind: EntryKind.opening, body };
+    });
+    const hash = entries.reduce(
+      (before, { slot, kind, body }) => testChain(before, slot, 1, kind, 1, body),
+      options.applied.hash,
+    );
+    return paxos.learn(options.applied, entries, hash);
+  };
+  expect([learn(1, 2), learn(1, 9, 3), paxos.decidedSlot]).toEqual([true, false, 2]);
+  expect([learn(1, 2, 3), paxos.decidedSlot]).toEqual([true, 3]);
+});
