@@ -22,7 +22,7 @@ let surface;
 beforeAll(async () => {
   build = buildWorkingTree();
   surface = await surfaceOf(build);
-});
+}, 300_000);
 afterAll(() => rmSync(build.root, { recursive: true, force: true }));
 
 /** Checks the state that no stat shows: session password, ACL, quota and sequence counter. */

@@ -53,7 +53,7 @@ function observer(
     },
   };
   const core = { size: 2, anchor: { slot: 0 } };
-  const gossip = { driver: { gossip: core } } as unknown as GossipAgent;
+  const gossip = { driver: { gossip: core }, membersChanged: () => {} } as unknown as GossipAgent;
   peering.start(replica as unknown as Replica, {} as never, gossip);
   const deliver = (): void => {
     const after = { slot: core.anchor.slot++, hash: id };
