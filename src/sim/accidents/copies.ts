@@ -96,11 +96,15 @@ export async function wrongVolume(
   foreign: readonly Volume[],
 ): Promise<void> {
   const { cluster, prng } = site;
+  // An empty server joins whichever ensemble answers at a listed address, unless its id is taken.
+  const mayJoinForeign =
+    cluster.joined.some(({ hasServed }) => !hasServed) ||
+    [...cluster.servers, ...cluster.spares].some(({ id }) => id > foreign.length);
   const pairs = volumes.sources.flatMap((server) => {
     const replaced = volumes
       .keptOf(server)
       .filter((volume) => volume.wipes < server.wipes && volumes.hasNoStalePeer(volume));
-    const others = foreign.filter((volume) => volume.server.id === server.id);
+    const others = mayJoinForeign ? [] : foreign.filter((one) => one.server.id === server.id);
     return [...replaced, ...others].map((volume) => ({ server, volume }));
   });
   if (pairs.length === 0) return;
