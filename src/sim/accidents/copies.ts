@@ -8,6 +8,7 @@ import { CLIENT_PORT } from '../config.ts';
 import { History } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';
+import { awaitRepair, candidates } from './rollbacks.ts';
 import type { Site } from './site.ts';
 import type { Volume, Volumes } from './volumes.ts';
 
@@ -88,7 +89,8 @@ export async function copyStandsIn(site: Site, volumes: Volumes): Promise<void> 
 
 /**
  * Starts a server's machine with a volume that is not its own: one of `foreign`, or one whose
- * identity was replaced after a wipe. The right volume returns later, and must still be the member.
+ * identity was replaced after a wipe. The right volume returns later, and must be a member again.
+ * The leader may admit a replaced identity like an empty disk, so that counts against the budget.
  */
 export async function wrongVolume(
   site: Site,
@@ -100,15 +102,17 @@ export async function wrongVolume(
   const mayJoinForeign =
     cluster.joined.some(({ hasServed }) => !hasServed) ||
     [...cluster.servers, ...cluster.spares].some(({ id }) => id > foreign.length);
+  const withinBudget = candidates(site);
   const pairs = volumes.sources.flatMap((server) => {
-    const replaced = volumes
-      .keptOf(server)
-      .filter((volume) => volume.wipes < server.wipes && volumes.hasNoStalePeer(volume));
+    const kept = withinBudget.includes(server) ? volumes.keptOf(server) : [];
+    const replaced = kept.filter((one) => one.wipes < server.wipes && volumes.hasNoStalePeer(one));
     const others = mayJoinForeign ? [] : foreign.filter((one) => one.server.id === server.id);
     return [...replaced, ...others].map((volume) => ({ server, volume }));
   });
   if (pairs.length === 0) return;
   const { server, volume } = prng.pick(pairs);
+  const isReplaced = volume.server === server;
+  if (isReplaced) site.nemesis.rolledBack.add(server);
   const start = cluster.keepDown(server);
   server.kill();
   const standIn = startCopy(site, volume, {
@@ -119,6 +123,7 @@ export async function wrongVolume(
   await site.sleep(prng.magnitude(...LIFETIME_MS));
   standIn.kill();
   start();
+  if (isReplaced) site.options.run(awaitRepair(site, server));
 }
 
 /** A voter that is no quorum by itself. A copy of such a voter could not be told from it. */

@@ -70,7 +70,7 @@ export async function rollBackWithoutLeader(site: Site, volumes: Volumes): Promi
 }
 
 /** A rollback counts against the same budget as a lost disk. */
-function candidates({ nemesis }: Site): SimServer[] {
+export function candidates({ nemesis }: Site): SimServer[] {
   return nemesis.maySuffer.filter((server) => !nemesis.isUnsound(server));
 }
 
@@ -138,7 +138,7 @@ function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void
  * Frees the budget once the server has followed a leader for two writes. Catching up is not enough:
  * it can fetch entries from any peer, but only a leader repairs it.
  */
-async function awaitRepair(site: Site, server: SimServer): Promise<void> {
+export async function awaitRepair(site: Site, server: SimServer): Promise<void> {
   const { decided, withLeader } = site.cluster;
   const follows = (): boolean => server.isServing && withLeader.has(server.id);
   for (let writes = 0; writes < 2; writes++) {
