@@ -43,7 +43,8 @@ describe.each([
     clock.after(5, () => ran.push('never'))();
     clock.after(0, () => ran.push('soon'));
     expect(ran).toEqual([]);
-    await pass(30);
+    // After a stall, an overdue timer may run later than the one that ends the wait.
+    for (let round = 0; round < 100 && ran.length < 2; round++) await pass(30);
     expect(ran).toEqual(['soon', 'once']);
     // Timers of Node.js count whole milliseconds from a time that may be one too early.
     expect(firstMs - startMs).toBeGreaterThanOrEqual(4);

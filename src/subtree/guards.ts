@@ -1,7 +1,7 @@
 /**
  * A version check does not notice that a znode was deleted and created again, because its version
  * restarts at 0. A guard does: it is an ephemeral child with a unique name, and the multi that
- * deletes the znode deletes the guard first. Whoever replaces the znode has to remove the guard.
+ * deletes the znode deletes the guard first. Replacing the znode removes the guard.
  */
 import { randomUUID } from 'node:crypto';
 import { Perm } from '../protocol/constants.ts';

@@ -13,7 +13,7 @@ export interface RollbacksOptions {
   readonly paxos: Paxos;
   readonly memory: PeerMemory;
   readonly logger: Logger;
-  /** Without fsync a power failure shortens every log, and nobody could be elected. */
+  /** Without fsync a power failure shortens every log, which would disqualify all voters. */
   readonly forceSync: boolean;
 }
 
