@@ -33,7 +33,7 @@ export interface Diagnosis {
   readonly servers: readonly number[];
 }
 
-const RECOVER = 'run "quoll recover" on a survivor; it compares them and says what may be lost';
+const RECOVER = 'run "quoll recover" on a running survivor, or "quoll rescue" on a stopped one';
 const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   'conflicting-history': {
     message: 'no leader: voters have conflicting histories',

@@ -131,3 +131,33 @@ it('deletes a subtree beyond the size limit in parts, and refuses other operatio
   expect(JSON.parse(lines.at(-1)!)).toEqual({ result });
   expect(await zk.getChildren('/')).toEqual(['zookeeper']);
 });
+
+it('refuses a long destination, and a dump with too many values', async () => {
+  const { post } = await start();
+  const to = `/${'x'.repeat(1_024)}`;
+  expect(await post('copy?path=/app', { to, dryRun: true })).toMatchObject({ status: 400 });
+  const dump = { format: 'quoll-subtree', version: 1, root: to, znodes: [] };
+  const many = { ...dump, root: '/many', znodes: Array(30 * ZNODES_MAX).fill(0) };
+  expect(await post('import', many)).toMatchObject({ status: 413 });
+});
+
+it('counts large shared ACLs against the limit of a subtree', async () => {
+  const { zk, post } = await start();
+  const ids = Array.from({ length: 900 }, (_, i) => digestOf(`${'u'.repeat(900)}${i}`, 'pw'));
+  const acl = [
+    { perms: 31, scheme: 'world', id: 'anyone' },
+    ...ids.map((id) => ({ perms: 1, scheme: 'digest', id })),
+  ];
+  await zk.create('/wide');
+  for (let i = 0; i < 80; i++) await zk.create(`/wide/${i}`, '', { acl });
+  expect(await post('copy?path=/wide', { to: '/copy', dryRun: true })).toMatchObject({
+    status: 413,
+  });
+});
+
+it('keeps a digest id that is a hash of another algorithm', async () => {
+  const { zk, post } = await start();
+  const id = `ann:${Buffer.alloc(32, 7).toString('base64')}`;
+  await post('acl?path=/app/a/b', { mode: 'add', acl: [{ scheme: 'digest', id, perms: 'r' }] });
+  expect((await zk.getACL('/app/a/b')).acl).toContainEqual({ perms: 1, scheme: 'digest', id });
+});

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type AclEntry, parseEntry } from '../../../subtree/acl.ts';
-import { hashPasswords } from '../../../subtree/digest.ts';
+import { hashPasswords, lacksHash } from '../../../subtree/digest.ts';
 import type { AclItem } from '../api-types.ts';
 import type { Call } from '../call.ts';
 import { badRequest } from '../errors.ts';
@@ -27,5 +27,8 @@ export function aclOf({ port }: Call, items: readonly AclItem[]): AclEntry[] {
     const [parsed] = parseEntry(`::${perms}`, () => {});
     return { scheme, id, perms: parsed?.perms ?? 0 };
   });
-  return hashPasswords(entries, port.config.digestAlg);
+  // A hash of another algorithm is kept: it may prepare a change of digestAlg.
+  return entries.flatMap((entry) =>
+    lacksHash(entry) ? hashPasswords([entry], port.config.digestAlg) : [entry],
+  );
 }

@@ -16,6 +16,8 @@ export const ZNODES_MAX = 20_000;
 export const BYTES_MAX: number = 16 * 2 ** 20;
 /** A move reads its source twice and its destination once. */
 const READ_BYTES_MAX = 4 * BYTES_MAX;
+/** What a decoded ACL entry takes besides its text. */
+const ACL_ENTRY_BYTES = 64;
 const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
 const EVENTS_TYPE = 'application/x-ndjson';
@@ -114,6 +116,12 @@ function limited(tree: Tree, session: LocalSession): Tree {
     async getData(path) {
       const reply = await tree.getData(path);
       count(path, reply.stat.dataLength);
+      return reply;
+    },
+    async getAcl(path) {
+      const reply = await tree.getAcl(path);
+      for (const { scheme, id } of reply.acl)
+        count(path, ACL_ENTRY_BYTES + scheme.length + id.length);
       return reply;
     },
     async getChildren(path) {

@@ -21,11 +21,20 @@ const LISTED_PATHS_MAX = 100;
 /** Room for base64, paths and ACLs. */
 const DUMP_BYTES_MAX = 2 * BYTES_MAX;
 const CHUNK_CHARS = 65_536;
+/** The destination becomes part of every path in the plan. */
+const DESTINATION_CHARS_MAX = 1_024;
+/** Parsing blocks the event loop for a time that grows with the number of values. */
+const DUMP_VALUES_MAX = 20 * ZNODES_MAX;
+const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = [0x22, 0x5c, 0x2c, 0x5b, 0x7b];
 
 const query = z.strictObject({ path: pathSchema });
 const dryRun = z.boolean().default(false);
 const existing = z.enum(['refuse', 'merge', 'skip', 'overwrite']);
-const destination = z.strictObject({ to: pathSchema, acl: z.boolean().default(true), dryRun });
+const destination = z.strictObject({
+  to: pathSchema.check(z.maxLength(DESTINATION_CHARS_MAX)),
+  acl: z.boolean().default(true),
+  dryRun,
+});
 const dump = z.looseObject({ format: z.string(), root: z.string(), znodes: z.array(z.object()) });
 const paths = z.object({ count: z.int(), paths: z.array(z.string()).describe('The first 100.') });
 const transfer = z.object({
@@ -135,9 +144,13 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     (call, { path, ...choices }) =>
       runWithProgress(call, async ({ tree, options }) => {
-        const source = parseDump(await readBody(call, DUMP_BYTES_MAX));
+        const bytes = await readBody(call, DUMP_BYTES_MAX);
+        if (hasTooManyValues(bytes)) throw tooLarge('the file');
+        const source = parseDump(bytes);
         if (source.znodes.length > ZNODES_MAX) throw tooLarge('the file');
         const to = { tree, path: path ?? source.root };
+        if (to.path.length > DESTINATION_CHARS_MAX)
+          throw badRequest(`the destination is longer than ${DESTINATION_CHARS_MAX} characters`);
         return transferOf(to.path, await writeSubtree(source, to, { ...options, ...choices }));
       }),
   ),
@@ -200,4 +213,17 @@ async function sendLines(call: Call, lines: Iterable<string>): Promise<Response>
   }
   outgoing.end(chunk);
   return RESPONSE_ALREADY_SENT;
+}
+
+/** Counts the separators and brackets of a JSON text that are not inside a string. */
+function hasTooManyValues(json: Uint8Array): boolean {
+  let values = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length && values <= DUMP_VALUES_MAX; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString && byte === BACKSLASH) at++;
+    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) values++;
+  }
+  return values > DUMP_VALUES_MAX;
 }
