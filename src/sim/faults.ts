@@ -1,5 +1,6 @@
 import type { Prng } from '../base/prng.ts';
 import { SECTOR_BYTES } from '../io/memory/inode.ts';
+import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import type { SimServer } from './server.ts';
 import { takingTurns } from './taking-turns.ts';
 import type { Victims } from './victims.ts';
@@ -11,8 +12,6 @@ type Fault = (victims: Victims) => () => void;
 export const WIPE = 'wipe';
 const ROLLING_LOOK_US = 50_000;
 const CROWD_MAX = 40;
-/** The feature level of the version that `upgrade` installs. */
-const LEVEL_NEXT = 2;
 
 const servers = ({ cluster }: Victims): string[] => cluster.everyone.map(({ name }) => name);
 const everybody = ({ network }: Victims): string[] => network.hostNames;
@@ -120,9 +119,9 @@ function stampede(victims: Victims): () => void {
  */
 function upgrade(victims: Victims): () => void {
   const { servers: all, spares } = victims.cluster;
-  const left = all.filter(({ level }) => level < LEVEL_NEXT);
+  const left = all.filter(({ level }) => level < LEVEL_SUPPORTED);
   const server = left.length > 0 ? victims.prng.pick(left) : oneOf(victims);
-  for (const each of [server, ...spares]) each.level = LEVEL_NEXT;
+  for (const each of [server, ...spares]) each.level = LEVEL_SUPPORTED;
   server.shutDown();
   return () => victims.cluster.startLater(server, victims.prng.between(1, 50_000));
 }
