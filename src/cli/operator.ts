@@ -7,7 +7,7 @@ import type {
   OperatorReply,
   OperatorResults,
   OperatorStatus,
-} from '../runtime/lineage/operator-messages.ts';
+} from '../runtime/operator/messages.ts';
 import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
 import { askWord } from './connection/ask-word.ts';

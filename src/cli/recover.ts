@@ -2,7 +2,7 @@ import { printable } from '../base/printable.ts';
 import { positionText } from '../cluster/lineage/position.ts';
 import type { SurvivorState } from '../cluster/lineage/recovery-plan.ts';
 import { zxidText } from '../datadir/zookeeper/format.ts';
-import type { RecoveryReport } from '../runtime/lineage/operator-messages.ts';
+import type { RecoveryReport } from '../runtime/operator/messages.ts';
 import { CommandError } from './exit-code.ts';
 import { confirm, type OperatorClient } from './operator.ts';
 import type { Stdio } from './stdio.ts';

@@ -6,7 +6,8 @@ import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
-import { OperatorDesk } from './lineage/operator-desk.ts';
+import { LineageCommands } from './lineage/lineage-commands.ts';
+import { OperatorDesk } from './operator/desk.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
@@ -39,7 +40,7 @@ export class ServerProcess implements RunningServer {
   private io: Io;
   private readonly status: ProcessStatus;
   private readonly listener: ClientListener;
-  private readonly desk: OperatorDesk;
+  private readonly lineage: LineageCommands;
   private readonly ending = new AbortController();
   private runner: RoleRunner | null = null;
   /** The start in progress. Never rejects. */
@@ -52,9 +53,10 @@ export class ServerProcess implements RunningServer {
     this.io = io;
     this.status = new ProcessStatus(config, io.clock, io.process);
     this.listener = new ClientListener(config, io, this.status);
-    this.desk = new OperatorDesk(config, io, () => this.status.serving());
-    this.status.lineage = this.desk;
-    this.listener.answerOperator = (text, caller) => this.desk.answer(text, caller);
+    this.lineage = new LineageCommands(config, io, () => this.status.serving());
+    this.status.lineage = this.lineage;
+    const desk = new OperatorDesk(config, io, { ...this.lineage.table });
+    this.listener.answerOperator = (text, caller) => desk.answer(text, caller);
     this.status.tls = (service) => io.security?.status(service) ?? null;
     this.status.securePort = () => this.listener.securePort;
     this.done = new Promise((resolve) => {
@@ -141,7 +143,7 @@ export class ServerProcess implements RunningServer {
     this.runner = await startRole(config, io, {
       status,
       listener,
-      desk: this.desk,
+      lineage: this.lineage,
       ending: this.ending.signal,
       openHttp: async () => {
         this.httpOpened ??= io.http?.open(status);
@@ -197,7 +199,7 @@ export class ServerProcess implements RunningServer {
   }
 
   private async closePorts(): Promise<void> {
-    this.desk.setAsideWatch.stop();
+    this.lineage.setAsideWatch.stop();
     await Promise.all([this.listener.close(), this.io.http?.close()]);
   }
 

@@ -8,7 +8,7 @@ import { pathsOf } from '../../storage/files.ts';
 import { claimDirectory } from '../../storage/identity.ts';
 import { usesGossip } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
-import type { OperatorDesk } from '../lineage/operator-desk.ts';
+import type { LineageCommands } from '../lineage/lineage-commands.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
 import { type RoleHost, RoleRunner } from '../role-runner.ts';
 import { MemberRole } from '../roles/member.ts';
@@ -31,7 +31,7 @@ const UNENCRYPTED =
 const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; starting with an empty directory';
 
 export interface ProcessParts extends RoleHost {
-  readonly desk: OperatorDesk;
+  readonly lineage: LineageCommands;
   /** Opens the HTTP ports, unless they are open. */
   readonly openHttp: () => Promise<void>;
 }
@@ -57,7 +57,7 @@ export async function startRole(
       await finishSeedStep(io.disk, config.dataDir, plan.step);
       return startRole(config, io, process);
     case 'start': {
-      void process.desk.setAsideWatch.refresh();
+      void process.lineage.setAsideWatch.refresh();
       const start = new RoleStart(config, io, process, found);
       const result = await start.run(plan.role, plan.source);
       if ('runner' in result) return result.runner;
@@ -146,7 +146,7 @@ class RoleStart {
       case 'member': {
         const member = await MemberRole.open(io, plan.ensemble, config);
         this.role = member;
-        this.process.desk.lineage = member.lineage;
+        this.process.lineage.current = member.lineage;
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();
         if (offer !== null) await seedMember(config, io, member, offer);

@@ -1,35 +1,22 @@
 import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
-import { utf8Encode } from '../../base/utf8.ts';
 import { planRecovery } from '../../cluster/lineage/recovery-plan.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
-import { Authenticator } from '../../server/auth.ts';
-import type { OperatorCaller } from '../../server/operator-request.ts';
-import { Identities } from '../../state/identities.ts';
-import { authOptionsOf } from '../context.ts';
 import type { Io } from '../io.ts';
+import { type OperatorTable, Refusal } from '../operator/desk.ts';
+import type { OperatorStatus, RecoveryReport } from '../operator/messages.ts';
 import type { Lineage } from './lineage.ts';
-import type {
-  OperatorCredential,
-  OperatorReply,
-  OperatorStatus,
-  RecoveryReport,
-} from './operator-messages.ts';
 import { SetAsideWatch } from './set-aside-watch.ts';
 
-const UNAUTHORIZED =
-  "only the super user or the server's local user may do this; pass --data-dir DIR on its machine, --auth digest:super:<password>, or the super user's certificate";
-
-/** A request that was understood and declined. */
-class Refusal extends Error {}
+type Commands = Pick<OperatorTable, 'status' | 'plan-recovery' | 'recover' | 'resolve'>;
 
 /** Serves `quoll recover` and `quoll resolve`, which must work when no session can be opened. */
-export class OperatorDesk implements LineageStatus {
+export class LineageCommands implements LineageStatus {
   /** Of the current role; null unless that is a member. */
-  lineage: Lineage | null = null;
+  current: Lineage | null = null;
   readonly setAsideWatch: SetAsideWatch;
   private readonly config: ServerConfig;
   private readonly io: Io;
@@ -44,57 +31,41 @@ export class OperatorDesk implements LineageStatus {
   }
 
   get conflict(): EnsembleConflict | null {
-    return this.lineage?.conflict ?? null;
+    return this.current?.conflict ?? null;
   }
 
   get setAside(): readonly SetAside[] {
     return this.setAsideWatch.directories;
   }
 
-  /** Never rejects. */
-  async answer(text: string, caller: OperatorCaller): Promise<string> {
-    let reply: OperatorReply<unknown>;
-    try {
-      const request = parseRequest(text);
-      if (!this.isAuthorized(request.credentials, caller)) throw new Refusal(UNAUTHORIZED);
-      reply = { result: await this.run(request, caller.remoteAddress) };
-    } catch (error) {
-      if (!(error instanceof Refusal)) this.io.logger.warn({ error }, 'operator request failed');
-      reply = { error: errorOf(error).message };
-    }
-    return JSON.stringify(reply);
-  }
-
-  private isAuthorized(credentials: unknown, caller: OperatorCaller): boolean {
-    const { config, io } = this;
-    const { remoteAddress, certificateSubject } = caller;
-    const auth = new Authenticator(authOptionsOf(config, io.localToken ?? null), io.secrets);
-    let identities: Identities | null = auth.withCertificate(Identities.none, certificateSubject);
-    for (const one of Array.isArray(credentials) ? credentials : []) {
-      if (identities === null || !isCredential(one)) return false;
-      identities = auth.authenticate(one.scheme, utf8Encode(one.auth), identities, remoteAddress);
-    }
-    return identities !== null && (identities.isSuper || identities.isLocal);
-  }
-
-  private async run({ command, confirmed, keep }: Request, from: string): Promise<unknown> {
-    if (command === 'status') return this.status();
-    if (command === 'plan-recovery') return planOf(this.member());
-    const before = this.status();
-    if (command === 'recover') await this.recover(this.member(), confirmed, from);
-    else if (command === 'resolve' && (keep === 'old' || keep === 'new'))
-      await this.resolve(this.member(), keep, from);
-    else throw new Refusal('unknown request; use the quoll command of the same version');
-    return before;
+  /** `recover` and `resolve` answer with the status before the change. */
+  get table(): Commands {
+    const changing = async (change: () => Promise<void>): Promise<OperatorStatus> => {
+      const before = this.status();
+      await change();
+      return before;
+    };
+    return {
+      status: { audit: null, run: () => Promise.resolve(this.status()) },
+      'plan-recovery': { audit: null, run: () => planOf(this.member()) },
+      recover: {
+        audit: 'recover',
+        run: ({ confirmed }, from) => changing(() => this.recover(this.member(), confirmed, from)),
+      },
+      resolve: {
+        audit: 'resolve',
+        run: ({ keep }, from) => changing(() => this.resolve(this.member(), keep, from)),
+      },
+    };
   }
 
   private member(): Lineage {
-    if (this.lineage !== null) return this.lineage;
+    if (this.current !== null) return this.current;
     throw new Refusal('this server is standalone, a dynamic observer, or restarting');
   }
 
   private status(): OperatorStatus {
-    const note = this.lineage?.note;
+    const note = this.current?.note;
     return {
       serverId: note?.serverId ?? this.config.ensemble?.serverId ?? 0,
       clusterId: note?.clusterId == null ? null : hexOf(note.clusterId),
@@ -128,7 +99,8 @@ export class OperatorDesk implements LineageStatus {
     });
   }
 
-  private async resolve(lineage: Lineage, keep: 'old' | 'new', from: string): Promise<void> {
+  private async resolve(lineage: Lineage, keep: unknown, from: string): Promise<void> {
+    if (keep !== 'old' && keep !== 'new') throw new Refusal('keep must be "old" or "new"');
     if (lineage.conflict === null) throw new Refusal('this server knows of no second ensemble');
     const problem = await lineage.resolve(keep);
     if (problem !== null) throw new Refusal(problem);
@@ -153,19 +125,4 @@ async function planOf(lineage: Lineage): Promise<RecoveryReport> {
   const compared = plan.servers.filter(({ position }) => position !== null);
   const fingerprint = JSON.stringify([hexOf(note.clusterId ?? new Uint8Array()), compared]);
   return { ...plan, fingerprint, zxid, timeMs };
-}
-
-type Request = Partial<Record<'command' | 'confirmed' | 'keep' | 'credentials', unknown>>;
-
-function parseRequest(text: string): Request {
-  try {
-    return Object(JSON.parse(text));
-  } catch {
-    throw new Refusal('the request is not JSON');
-  }
-}
-
-function isCredential(value: unknown): value is OperatorCredential {
-  const { scheme, auth } = Object(value);
-  return typeof scheme === 'string' && typeof auth === 'string';
 }

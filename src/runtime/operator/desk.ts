@@ -1,0 +1,94 @@
+import { errorOf } from '../../base/error-of.ts';
+import { utf8Encode } from '../../base/utf8.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { Authenticator } from '../../server/auth.ts';
+import type { OperatorCaller } from '../../server/operator-request.ts';
+import { Identities } from '../../state/identities.ts';
+import { authOptionsOf } from '../context.ts';
+import type { Io } from '../io.ts';
+import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
+
+const UNAUTHORIZED =
+  "only the super user or the server's local user may do this; pass --data-dir DIR on its machine, --auth digest:super:<password>, or the super user's certificate";
+
+/** A request that was understood and declined. The caller sees the message. */
+export class Refusal extends Error {}
+
+/** The fields of a request, which its command must validate. */
+export type OperatorFields = Readonly<Record<string, unknown>>;
+
+export type OperatorTable = {
+  readonly [Name in keyof OperatorResults]: {
+    /** The name in the audit log. Null if the command changes nothing. */
+    readonly audit: string | null;
+    /** `from` is the caller's address. */
+    run(fields: OperatorFields, from: string): Promise<OperatorResults[Name]>;
+  };
+};
+
+/** Authorizes, runs and audits the operator's commands, which need no session. */
+export class OperatorDesk {
+  private readonly config: ServerConfig;
+  private readonly io: Io;
+  private readonly table: OperatorTable;
+
+  constructor(config: ServerConfig, io: Io, table: OperatorTable) {
+    this.config = config;
+    this.io = io;
+    this.table = table;
+  }
+
+  /** Never rejects. */
+  async answer(text: string, caller: OperatorCaller): Promise<string> {
+    let reply: OperatorReply<unknown>;
+    try {
+      reply = { result: await this.run(parseRequest(text), caller) };
+    } catch (error) {
+      if (!(error instanceof Refusal)) this.io.logger.warn({ error }, 'operator request failed');
+      reply = { error: errorOf(error).message };
+    }
+    return JSON.stringify(reply);
+  }
+
+  private async run(fields: OperatorFields, caller: OperatorCaller): Promise<unknown> {
+    const { command, credentials } = fields;
+    const { remoteAddress } = caller;
+    const { audit, logger } = this.io;
+    const identities = this.authenticate(credentials, caller);
+    if (identities === null || !(identities.isSuper || identities.isLocal)) {
+      const reason = 'not the super user or the local user';
+      logger.warn({ from: remoteAddress, reason }, 'operator request rejected');
+      audit?.authenticationFailed({ ip: remoteAddress, scheme: 'operator', reason });
+      throw new Refusal(UNAUTHORIZED);
+    }
+    if (typeof command !== 'string' || !Object.hasOwn(this.table, command))
+      throw new Refusal('unknown request; use the quoll command of the same version');
+    const row = this.table[command as keyof OperatorTable];
+    return row.run(fields, remoteAddress);
+  }
+
+  private authenticate(credentials: unknown, caller: OperatorCaller): Identities | null {
+    const { config, io } = this;
+    const { remoteAddress, certificateSubject } = caller;
+    const auth = new Authenticator(authOptionsOf(config, io.localToken ?? null), io.secrets);
+    let identities: Identities | null = auth.withCertificate(Identities.none, certificateSubject);
+    for (const one of Array.isArray(credentials) ? credentials : []) {
+      if (identities === null || !isCredential(one)) return null;
+      identities = auth.authenticate(one.scheme, utf8Encode(one.auth), identities, remoteAddress);
+    }
+    return identities;
+  }
+}
+
+function parseRequest(text: string): OperatorFields {
+  try {
+    return Object(JSON.parse(text));
+  } catch {
+    throw new Refusal('the request is not JSON');
+  }
+}
+
+function isCredential(value: unknown): value is OperatorCredential {
+  const { scheme, auth } = Object(value);
+  return typeof scheme === 'string' && typeof auth === 'string';
+}
