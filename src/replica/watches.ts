@@ -111,11 +111,11 @@ export class Watches {
   }
 
   private matchOne(changes: Changes, i: number, zxid: number): void {
-    const bytes = changes.bytesOf(i);
-    const from = changes.pathFrom[i] as number;
-    const to = changes.pathTo[i] as number;
-    const acl = changes.acl[i] as Acl;
-    const kind = changes.kind[i];
+    const bytes = changes.pathBuffer(i);
+    const from = changes.pathFrom(i);
+    const to = changes.pathTo(i);
+    const acl = changes.acl(i);
+    const kind = changes.kind(i);
     const path = utf8Decode(bytes, from, to);
     this.trigger++;
     if (kind === ChangeKind.dataChanged) {
@@ -131,7 +131,7 @@ export class Watches {
     const slash = path.lastIndexOf('/');
     const parent = slash === 0 ? '/' : path.slice(0, slash);
     const parentTo = slash === 0 ? from + 1 : bytes.lastIndexOf(0x2f, to - 1);
-    const parentAcl = changes.parentAcl[i] as Acl;
+    const parentAcl = changes.parentAcl(i);
     this.fire(
       parent,
       CHILD_TABLE,

@@ -1,3 +1,4 @@
+import { utf8Decode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { Acl } from './acl.ts';
 
@@ -15,51 +16,84 @@ export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
  * allocates nothing.
  */
 export class Changes {
-  count = 0;
-  readonly kind: number[] = [];
-  /** The path of change i is `bytesOf(i)[pathFrom[i], pathTo[i])`, UTF-8; the root is "/". */
-  readonly bytes: Uint8Array[] = [];
-  readonly pathFrom: number[] = [];
-  readonly pathTo: number[] = [];
-  /** The node's own ACL (for deleted: the one it had) and its parent's, for filtering delivery. */
-  readonly acl: Acl[] = [];
-  readonly parentAcl: Acl[] = [];
+  private length = 0;
+  private readonly kinds: number[] = [];
+  /** The buffer that holds each path, or `NO_BYTES` if the path is deferred. */
+  private readonly buffers: Uint8Array[] = [];
+  private readonly starts: number[] = [];
+  private readonly ends: number[] = [];
+  private readonly acls: Acl[] = [];
+  private readonly parentAcls: Acl[] = [];
   private paths: Writer = new Writer(1024);
   private readonly deferred = new Map<number, () => Uint8Array>();
 
-  bytesOf(i: number): Uint8Array {
-    const bytes = this.bytes[i] as Uint8Array;
+  get count(): number {
+    return this.length;
+  }
+
+  /** A `ChangeKind`. */
+  kind(i: number): number {
+    return this.kinds[i] as number;
+  }
+
+  path(i: number): string {
+    return utf8Decode(this.pathBuffer(i), this.pathFrom(i), this.pathTo(i));
+  }
+
+  /**
+   * The buffer that has the path in UTF-8 from `pathFrom` to `pathTo`, valid until the next
+   * command. A deferred path is built on every call.
+   */
+  pathBuffer(i: number): Uint8Array {
+    const bytes = this.buffers[i] as Uint8Array;
     return bytes === NO_BYTES ? (this.deferred.get(i)?.() ?? bytes) : bytes;
+  }
+
+  pathFrom(i: number): number {
+    return this.starts[i] as number;
+  }
+
+  pathTo(i: number): number {
+    return this.ends[i] as number;
+  }
+
+  /** The znode's ACL. For a deleted znode, the one that it had. */
+  acl(i: number): Acl {
+    return this.acls[i] as Acl;
+  }
+
+  parentAcl(i: number): Acl {
+    return this.parentAcls[i] as Acl;
   }
 
   clear(): void {
     if (this.deferred.size > 0) this.deferred.clear();
     // Drop the references, which would otherwise keep log entries and ACLs alive.
-    for (let i = 0; i < this.count; i++) {
-      this.bytes[i] = NO_BYTES;
-      this.acl[i] = NO_ACL;
-      this.parentAcl[i] = NO_ACL;
+    for (let i = 0; i < this.length; i++) {
+      this.buffers[i] = NO_BYTES;
+      this.acls[i] = NO_ACL;
+      this.parentAcls[i] = NO_ACL;
     }
-    if (this.count > CHANGES_KEPT) this.shrink();
-    this.count = 0;
+    if (this.length > CHANGES_KEPT) this.shrink();
+    this.length = 0;
     if (this.paths.bytes.length > PATHS_KEPT_BYTES) this.paths = new Writer(1024);
     else this.paths.clear();
   }
 
   private shrink(): void {
-    const { kind, bytes, pathFrom, pathTo, acl, parentAcl } = this;
-    for (const column of [kind, bytes, pathFrom, pathTo, acl, parentAcl]) column.length = 0;
+    const { kinds, buffers, starts, ends, acls, parentAcls } = this;
+    for (const column of [kinds, buffers, starts, ends, acls, parentAcls]) column.length = 0;
   }
 
   /** For a path inside the command, which stays valid until the next command. */
   add(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
-    const i = this.count++;
-    this.kind[i] = kind;
-    this.bytes[i] = path;
-    this.pathFrom[i] = from;
-    this.pathTo[i] = to;
-    this.acl[i] = acl;
-    this.parentAcl[i] = parent;
+    const i = this.length++;
+    this.kinds[i] = kind;
+    this.buffers[i] = path;
+    this.starts[i] = from;
+    this.ends[i] = to;
+    this.acls[i] = acl;
+    this.parentAcls[i] = parent;
   }
 
   /** For a path in a scratch buffer. */
@@ -72,11 +106,11 @@ export class Changes {
 
   /** Drops the copy that `addCopy` has just made; `build` returns the same path on demand. */
   deferLast(build: () => Uint8Array): void {
-    const i = this.count - 1;
-    const from = this.pathFrom[i] as number;
-    this.bytes[i] = NO_BYTES;
-    this.pathFrom[i] = 0;
-    this.pathTo[i] = this.paths.at - from;
+    const i = this.length - 1;
+    const from = this.starts[i] as number;
+    this.buffers[i] = NO_BYTES;
+    this.starts[i] = 0;
+    this.ends[i] = this.paths.at - from;
     this.paths.at = from;
     this.deferred.set(i, build);
   }

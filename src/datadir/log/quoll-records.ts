@@ -4,7 +4,7 @@ import { Op } from '../../protocol/constants.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import { ChangeKind, type Changes, type Outcome } from '../../state/outcome.ts';
+import { ChangeKind, type Outcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { StoredLog } from '../stored-log.ts';
@@ -89,17 +89,13 @@ function partsOf(outcome: Outcome, body: Reader): Part[] {
   if (changes.count === 0) return requests.length > 0 ? requests : [{ operation: name }];
   const parts: Part[] = closedSession ? [{ operation: name }] : [];
   for (let i = 0; i < changes.count; i++) {
-    const isEphemeral = closedSession && changes.kind[i] === ChangeKind.deleted;
+    const isEphemeral = closedSession && changes.kind(i) === ChangeKind.deleted;
     const part = isEphemeral
       ? { operation: 'delete', cause: name }
       : (requests[i] ?? { operation: name });
-    parts.push({ ...part, path: pathOf(changes, i) });
+    parts.push({ ...part, path: changes.path(i) });
   }
   return parts;
-}
-
-function pathOf({ bytes, pathFrom, pathTo }: Changes, i: number): string {
-  return utf8Decode(bytes[i] as Uint8Array, pathFrom[i] as number, pathTo[i] as number);
 }
 
 function decodeRequests(opcode: number, body: Reader): Part[] {

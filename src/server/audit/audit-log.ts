@@ -1,4 +1,3 @@
-import { utf8Decode } from '../../base/utf8.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities } from '../../state/identities.ts';
@@ -114,13 +113,12 @@ export class AuditLog {
   }
 
   private ephemeralsDeleted({ changes, sessionHigh: high, sessionLow: low }: Outcome): void {
-    const { count, bytes, pathFrom, pathTo } = changes;
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < changes.count; i++) {
       this.write({
         session: sessionText({ high, low }),
         user: this.serverUser,
         operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire',
-        znode: utf8Decode(bytes[i] as Uint8Array, pathFrom[i] as number, pathTo[i] as number),
+        znode: changes.path(i),
         result: 'success',
       });
     }

@@ -1,6 +1,6 @@
 import { viewOf } from '../../base/bytes.ts';
 import { Reader } from '../../base/reader.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
@@ -47,12 +47,7 @@ export function resultOf(outcome: Outcome): Result {
   const { changes } = outcome;
   const texts: string[] = [];
   for (let i = 0; i < changes.count; i++) {
-    const path = utf8Decode(
-      changes.bytesOf(i),
-      changes.pathFrom[i] as number,
-      changes.pathTo[i] as number,
-    );
-    texts.push(`${CHANGE_NAMES[changes.kind[i] as number]} ${path}`);
+    texts.push(`${CHANGE_NAMES[changes.kind(i)]} ${changes.path(i)}`);
   }
   return {
     verdict: outcome.verdict,
