@@ -13,6 +13,7 @@ import type { Storage } from '../storage/storage.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
+import type { StopVerdict } from './safe-to-stop.ts';
 import {
   type EnsembleStatus,
   type GossipStatus,
@@ -82,6 +83,8 @@ export interface ClientAccess {
   readonly storage: Storage;
   /** Null for a standalone server. */
   readonly lookup: SessionLookup | null;
+  /** Null for a standalone server. */
+  readonly stopCheck: { verdict(): Promise<StopVerdict> } | null;
   accept(stream: Stream): Connection | null;
 }
 

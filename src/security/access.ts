@@ -67,6 +67,7 @@ export const ACCESS: AccessTable = {
   route: {
     'GET /livez': 'open',
     'GET /readyz': 'open',
+    'GET /safe-to-stop': 'open',
     'GET /metrics': 'open',
     'GET /commands': 'open',
     'GET /commands/:name': 'open',

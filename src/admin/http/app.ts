@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { accessOf } from '../../security/access.ts';
+import { STANDALONE, unknownVerdict } from '../safe-to-stop.ts';
 import { openApiDocument } from './api/openapi.ts';
 import { API_PREFIX, ROUTES } from './api/routes.ts';
 import { type AdminPort, Call } from './call.ts';
@@ -56,6 +57,7 @@ export function endpoints(consoleDirectory: URL): Endpoint[] {
       handle: ({ port, outgoing }) => sendJson(outgoing, { phase: port.status.phase }),
     },
     { name: 'GET /readyz', handle: readiness },
+    { name: 'GET /safe-to-stop', handle: safeToStop },
     { name: 'GET /metrics', handle: ({ port, outgoing }) => metricsResponse(port, outgoing) },
     { name: 'GET /commands', handle: (call) => listCommands(commands, call) },
     { name: 'GET /commands/:name', handle: command },
@@ -79,6 +81,15 @@ function readiness({ port: { status }, outgoing }: Call): Response {
   const opensSessions = status.serving() && status.refusesSessions?.() !== true;
   if (!opensSessions || status.mode() === 'read-only') throw notServing();
   return sendJson(outgoing, { mode: status.mode() });
+}
+
+async function safeToStop({ port: { status }, outgoing }: Call): Promise<Response> {
+  const { clients, phase } = status;
+  const verdict =
+    clients !== null && phase === 'running'
+      ? ((await clients.stopCheck?.verdict()) ?? STANDALONE)
+      : unknownVerdict(`the server is ${phase}`);
+  return sendJson(outgoing, verdict, verdict.safe ? 200 : 503);
 }
 
 /** Other sites may link to the console, so only the API checks the origin. */

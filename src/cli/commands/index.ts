@@ -20,6 +20,7 @@ import { registerRecover, registerResolve } from './recover.ts';
 import { registerReplace } from './replace.ts';
 import { registerRescue } from './rescue.ts';
 import { registerRestore } from './restore.ts';
+import { registerSafeToStop, registerWait } from './rolling-restart.ts';
 import { registerServe } from './serve.ts';
 import { registerShell } from './shell.ts';
 import { registerStatus } from './status.ts';
@@ -32,6 +33,8 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerEnsemble,
   registerReplace,
   registerStatus,
+  registerWait,
+  registerSafeToStop,
   registerMembers,
   registerCheck,
   registerBackup,

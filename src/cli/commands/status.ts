@@ -1,18 +1,15 @@
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
-import { formatAddress, parseConnectString } from '../../client/connect-string.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
-import { connectOnce } from '../connect-once.ts';
-import { askWord } from '../connection/ask-word.ts';
-import { type Connection, loadConnection } from '../connection/load.ts';
+import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
-import type { StatusHost } from '../status/probe.ts';
+import { statusHost } from '../status/host.ts';
 import { reportOf, reportText } from '../status/report.ts';
 import { survey } from '../status/survey.ts';
 
 const EXIT_CODES = { healthy: 0, unavailable: 1, degraded: 4 } as const;
-const TIMEOUTS = { connectTimeoutMs: 5_000, requestTimeoutMs: 5_000 };
 
 const HELP = `
 One reachable server is enough to find the others. Also works with Apache ZooKeeper.
@@ -41,18 +38,4 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
       );
       setExitCode(EXIT_CODES[report.status]);
     });
-}
-
-function statusHost(connection: Connection): StatusHost {
-  return {
-    ask: (server, word) => askWord(connection.network, server, word),
-    readConfig: async (server) => {
-      const zk = await connectOnce(formatAddress(server), connection, TIMEOUTS);
-      try {
-        return { text: (await zk.getConfig()).data, sessionId: zk.sessionId };
-      } finally {
-        await zk.close();
-      }
-    },
-  };
 }

@@ -5,7 +5,7 @@ import { bytesText } from '../terminal.ts';
 import type { Member, Survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
-const LAG_MAX = 10_000;
+export const LAG_MAX = 10_000;
 const FREE_SHARE_MIN = 0.1;
 const FREE_BYTES_MIN = 2 ** 30;
 
@@ -73,7 +73,7 @@ export function shortVersion({ version }: Member): string | null {
   return quoll ? `Quoll ${quoll[1]}` : `ZooKeeper ${version.replace(/[-,].*/, '')}`;
 }
 
-function isServing({ mode }: Member): boolean {
+export function isServing({ mode }: Member): boolean {
   return mode !== undefined && mode !== 'read-only';
 }
 

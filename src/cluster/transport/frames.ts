@@ -55,6 +55,7 @@ export const FrameType = {
   gossip: 49,
   findSessions: 50,
   foundSessions: 51,
+  voterReport: 70,
 } as const;
 
 /** `length:u32 crc32:u32 type:u8 payload`; length and checksum cover type and payload. */

@@ -32,6 +32,8 @@ export const Purpose = {
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */
   sessions: 17,
+  /** Asks whether a voter is serving, before another one stops. */
+  voterReport: 24,
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */

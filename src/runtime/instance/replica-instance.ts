@@ -21,6 +21,7 @@ import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
+import { startStopCheck } from './stop-check.ts';
 
 const SERVING_POLL_MS = 1;
 
@@ -48,7 +49,7 @@ export class ReplicaInstance {
   private readonly availability: Availability;
   private readonly drain: Drain;
   private stopSweep: () => void = () => {};
-  private stopLookup: () => void = () => {};
+  private stopAnswering: () => void = () => {};
   private lastSlot: number;
   private lastHash: Uint8Array;
   private ended = false;
@@ -137,9 +138,13 @@ export class ReplicaInstance {
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
-    this.stopLookup = () => lookup?.stop();
+    const stopCheck = startStopCheck(this.options, this.replica, this.peering);
+    this.stopAnswering = () => {
+      lookup?.stop();
+      stopCheck?.stop();
+    };
     const { storage, status } = this.options;
-    status.clients = { context: this.context, storage, lookup, accept };
+    status.clients = { context: this.context, storage, lookup, stopCheck, accept };
     this.peering.start(this.replica, config, this.gossip);
     role.lineage?.attach({
       replica: this.replica,
@@ -380,6 +385,6 @@ export class ReplicaInstance {
     this.reaper.stop();
     this.availability.stop();
     this.stopSweep();
-    this.stopLookup();
+    this.stopAnswering();
   }
 }

@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+import { judgeStop } from './safe-to-stop.ts';
+
+/** Server 1 leads. `faults` is by server. */
+function judge(faults: string[], serverId: number, quorum = {}) {
+  const ids = faults.map((_, i) => i + 1);
+  const followers = ids.slice(1).map((id) => ({
+    id,
+    role: 'voter' as const,
+    isConnected: faults[id - 1] !== 'partitioned',
+    isSynced: faults[id - 1] !== 'uncounted',
+    lagSlots: faults[id - 1] === 'slow' ? 5_000 : 3,
+  }));
+  const reports = ids
+    .filter((id) => faults[id - 1] !== 'hung')
+    .map((id) => ({
+      id,
+      isServing: faults[id - 1] !== 'stopping',
+      refusesWrites: faults[id - 1] === 'full',
+      followers: id === 1 ? followers : null,
+    }));
+  const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));
+  const spec = { voters, electionSize: 0, writeSize: 0, hierarchical: false, ...quorum };
+  return judgeStop(spec, serverId, reports);
+}
+
+it.each([
+  ['hung', 'does not answer'],
+  ['stopping', 'is not serving'],
+  ['full', 'has a full disk'],
+  ['slow', 'is not caught up'],
+  ['partitioned', 'is not caught up'],
+  ['uncounted', 'is not caught up'],
+])('with a %s voter of three, only that one may stop', (fault, reason) => {
+  for (const id of [1, 2]) {
+    const notReady = [{ id: 3, reason }];
+    expect(judge(['', '', fault], id)).toMatchObject({ safe: false, notReady });
+  }
+  expect(judge(['', '', fault], 3)).toMatchObject({ safe: true, ready: [1, 2] });
+});
+
+it.each([
+  [['', '', ''], 1, {}, 'quorum-remains'],
+  [['', '', ''], 9, {}, 'not-a-voter'],
+  [['', ''], 2, {}, 'no-spare-voter'],
+  [['hung', '', '', '', ''], 2, {}, 'quorum-at-risk'],
+  [['', '', '', '', 'hung'], 2, {}, 'quorum-remains'],
+  [['', '', '', '', 'hung'], 2, { electionSize: 4, writeSize: 2 }, 'quorum-at-risk'],
+  [['', '', '', '', 'hung'], 2, { electionSize: 2, writeSize: 4 }, 'quorum-at-risk'],
+])('voters %j without server %d and with quorums %j: %s', (faults, id, quorum, code) => {
+  expect(judge(faults, id, quorum).code).toBe(code);
+});
+
+it('applies weights', () => {
+  const voters = [3, 1, 1].map((weight, i) => ({ id: i + 1, weight, group: 1 }));
+  const safe = [1, 2].map((id) => judge(['', '', 'hung'], id, { voters, hierarchical: true }).safe);
+  expect(safe).toEqual([false, true]);
+});

@@ -1,0 +1,85 @@
+import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
+import type { FollowerStatus } from './status.ts';
+
+/** Far more than a leader has in flight to a healthy follower. */
+const LAG_SLOTS_MAX = 1_000;
+
+/** What a voter says about itself. Other versions read it, so only add fields. */
+export interface VoterReport {
+  readonly id: number;
+  readonly isServing: boolean;
+  readonly refusesWrites: boolean;
+  /** Null unless it leads. */
+  readonly followers: readonly FollowerStatus[] | null;
+  /** Set by a caller that measures the lag itself, because the leader does not report it. */
+  readonly isCaughtUp?: boolean;
+}
+
+/** The output of `quoll safe-to-stop --json` and of `GET /safe-to-stop`. */
+export interface StopVerdict {
+  readonly safe: boolean;
+  readonly code: 'quorum-remains' | 'not-a-voter' | 'quorum-at-risk' | 'no-spare-voter' | 'unknown';
+  readonly message: string;
+  /** The other voters that are serving and caught up. */
+  readonly ready: readonly number[];
+  readonly notReady: readonly { readonly id: number; readonly reason: string }[];
+}
+
+const NO_VOTERS = { ready: [], notReady: [] };
+
+export const NOT_A_VOTER: StopVerdict = {
+  safe: true,
+  code: 'not-a-voter',
+  message: 'the server does not vote',
+  ...NO_VOTERS,
+};
+
+export const STANDALONE: StopVerdict = {
+  safe: false,
+  code: 'no-spare-voter',
+  message: 'a standalone server has no failover',
+  ...NO_VOTERS,
+};
+
+export function unknownVerdict(message: string): StopVerdict {
+  return { safe: false, code: 'unknown', message, ...NO_VOTERS };
+}
+
+/** Whether the other voters can elect a leader and accept writes without `serverId`. */
+export function judgeStop(
+  spec: QuorumSpec,
+  serverId: number,
+  reports: readonly VoterReport[],
+): StopVerdict {
+  const others = spec.voters.map(({ id }) => id).filter((id) => id !== serverId);
+  if (others.length === spec.voters.length) return NOT_A_VOTER;
+  const notReady = others.flatMap((id) => {
+    const reason = whyNotReady(id, reports);
+    return reason === null ? [] : [{ id, reason }];
+  });
+  const ready = others.filter((id) => !notReady.some((one) => one.id === id));
+  const quorums = new Quorums(spec);
+  const isQuorum = (ids: number[]): boolean =>
+    quorums.isElectionQuorum(new Set(ids)) && quorums.isWriteQuorum(new Set(ids));
+  if (!isQuorum(others)) {
+    const message = `no quorum is possible without server ${serverId}`;
+    return { safe: false, code: 'no-spare-voter', message, ready, notReady };
+  }
+  const safe = isQuorum(ready);
+  const count = `${ready.length} of ${spec.voters.length} voters would remain`;
+  const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
+  const message = `${count}, which is ${safe ? 'a' : 'no'} quorum${reasons}`;
+  return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };
+}
+
+/** The leader's view alone is not enough: a hung follower stays connected for a while. */
+function whyNotReady(id: number, reports: readonly VoterReport[]): string | null {
+  const report = reports.find((one) => one.id === id);
+  if (report === undefined) return 'does not answer';
+  if (!report.isServing) return 'is not serving';
+  if (report.refusesWrites) return 'has a full disk';
+  if (report.followers !== null) return null;
+  const link = reports.flatMap(({ followers }) => followers ?? []).find((one) => one.id === id);
+  const isInSync = link?.isConnected && link.isSynced && link.lagSlots <= LAG_SLOTS_MAX;
+  return (isInSync ?? report.isCaughtUp) ? null : 'is not caught up';
+}

@@ -1,0 +1,174 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import type { StopVerdict } from '../../admin/safe-to-stop.ts';
+import { errorOf } from '../../base/error-of.ts';
+import { printable } from '../../base/printable.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import type { Peer } from '../../io/network.ts';
+import { isWildcardHost } from '../../protocol/server-line.ts';
+import type { CommandContext } from '../command.ts';
+import { askWord } from '../connection/ask-word.ts';
+import { type Connection, loadConnection } from '../connection/load.ts';
+import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { DEFAULT_SERVER, integerParser } from '../connection/servers.ts';
+import { loadTls } from '../connection/tls.ts';
+import { InvocationError } from '../exit-code.ts';
+import { loadProcessConfig } from '../load-config.ts';
+import { environmentServer, parseServer } from '../server-address.ts';
+import { statusHost } from '../status/host.ts';
+import { field } from '../status/probe.ts';
+import { stopVerdict } from '../status/stop-verdict.ts';
+
+const WAIT_POLL_MS = 200;
+const STOP_POLL_MS = 1_000;
+const UNSAFE = 4;
+
+const WAIT_HELP = `
+A server in read-only mode does not count as serving. Also works with Apache ZooKeeper.
+
+Examples:
+  quoll wait --server zk1:2181 --timeout 120
+  quoll wait --config /etc/quoll/zoo.cfg
+
+Exit codes: 0 serving, 1 not serving in time, 2 invalid arguments.`;
+
+const STOP_HELP = `
+It is safe if the other voters that are serving and caught up form a quorum. The command takes
+no lock, so stop one server at a time. Also works with Apache ZooKeeper.
+
+Examples:
+  quoll safe-to-stop --server zk1:2181 --timeout 300 && ssh zk1 systemctl restart quoll
+  quoll safe-to-stop --server zk2:2181 --id 1 --json
+
+Exit codes: 0 safe, 1 cannot tell, 2 invalid arguments, 4 not safe.`;
+
+interface TargetArguments extends ConnectionArguments {
+  readonly server?: string;
+  readonly config?: string;
+  readonly timeout: number;
+}
+
+export function registerWait(program: Command, { terminal, setExitCode }: CommandContext): void {
+  const command = program.command('wait').description('wait until a server serves clients');
+  addTargetOptions(command, 60).option(
+    '--pid <pid>',
+    'give up when this process has exited',
+    integerParser(1),
+  );
+  addConnectionOptions(command)
+    .addHelpText('after', WAIT_HELP)
+    .action(async (args: TargetArguments & { pid?: number }) => {
+      const peer = await targetOf(args);
+      const { network } = await loadConnection(args);
+      const hasExited = (): boolean => args.pid !== undefined && !isRunning(args.pid);
+      const { isServing, text } = await poll(
+        () => servingState(network, peer),
+        (state) => state.isServing || hasExited(),
+        args.timeout,
+        WAIT_POLL_MS,
+      );
+      const address = formatAddress(peer);
+      if (isServing) return terminal.out(`${printable(`${address} is serving as ${text}`)}\n`);
+      const reason = hasExited() ? `process ${args.pid} has exited` : text;
+      terminal.err(`error: ${printable(`${address} is not serving: ${reason}`)}\n`);
+      setExitCode(1);
+    });
+}
+
+export function registerSafeToStop(program: Command, context: CommandContext): void {
+  const command = program
+    .command('safe-to-stop')
+    .description('check that the ensemble keeps its quorum without a server');
+  addTargetOptions(command, 0)
+    .option('--id <id>', 'ask about this member instead of the server itself', integerParser(0))
+    .option('--json', 'print JSON');
+  addConnectionOptions(command)
+    .addHelpText('after', STOP_HELP)
+    .action(async (args: TargetArguments & { id?: number; json?: boolean }) => {
+      const peer = await targetOf(args);
+      const host = statusHost(await loadConnection(args));
+      const verdict = await poll(
+        () => stopVerdict(host, peer, args.id),
+        ({ code }) => code !== 'quorum-at-risk',
+        args.timeout,
+        STOP_POLL_MS,
+      );
+      const [exitCode, label] = outcomeOf(verdict);
+      const text = args.json ? JSON.stringify(verdict) : `${label}: ${verdict.message}`;
+      context.terminal.out(`${printable(text)}\n`);
+      context.setExitCode(exitCode);
+    });
+}
+
+function outcomeOf({ safe, code }: StopVerdict): [exitCode: number, label: string] {
+  if (safe) return [0, 'safe to stop'];
+  return code === 'unknown' ? [1, 'cannot tell'] : [UNSAFE, 'not safe to stop'];
+}
+
+function addTargetOptions(command: Command, timeoutSeconds: number): Command {
+  const config = new Option('--config <zoo.cfg>', 'take the address from the file of the server');
+  return command
+    .option(
+      '--server <host:port>',
+      `client address of the server (default: the first in QUOLL_SERVER, or ${DEFAULT_SERVER})`,
+    )
+    .addOption(config.conflicts('server'))
+    .option('--timeout <seconds>', 'how long to keep trying', integerParser(0), timeoutSeconds);
+}
+
+async function targetOf(args: TargetArguments): Promise<Peer> {
+  const { server, config: file } = args;
+  if (file === undefined) return parseServer(server ?? environmentServer() ?? DEFAULT_SERVER);
+  const { config } = loadProcessConfig(file, { definitions: [], flags: [] });
+  if (config === null) throw new InvocationError(`${file} is invalid; run quoll config ${file}`);
+  const usesTls = (await loadTls(args, process.env)) !== null;
+  if (!usesTls && config.clientTls?.clientPortMode === 'closed') {
+    throw new InvocationError(`${file} has only a TLS port; pass the TLS options`);
+  }
+  const plain = { host: config.clientPortAddress, port: config.clientPort };
+  const { host, port } = (usesTls ? config.clientTls?.securePort : null) ?? plain;
+  if (port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
+  return { host: host === undefined || isWildcardHost(host) ? 'localhost' : host, port };
+}
+
+async function poll<T>(
+  attempt: () => Promise<T>,
+  isFinal: (result: T) => boolean,
+  timeoutSeconds: number,
+  everyMs: number,
+): Promise<T> {
+  const deadlineMs = performance.now() + 1_000 * timeoutSeconds;
+  for (;;) {
+    const result = await attempt();
+    const leftMs = deadlineMs - performance.now();
+    if (isFinal(result) || leftMs <= 0) return result;
+    await sleep(Math.min(everyMs, leftMs));
+  }
+}
+
+/** `text` is the server's mode, or why it is not serving. */
+async function servingState(
+  network: Connection['network'],
+  peer: Peer,
+): Promise<{ isServing: boolean; text: string }> {
+  try {
+    const srvr = await askWord(network, peer, 'srvr');
+    const mode = field(srvr, 'Mode');
+    if (mode === 'read-only') return { isServing: false, text: 'it is in read-only mode' };
+    if (mode !== undefined) return { isServing: true, text: mode };
+    const text = /zookeeper/i.test(srvr)
+      ? 'it is starting or has no leader; run quoll status'
+      : 'no valid answer to srvr; a TLS port needs --tls';
+    return { isServing: false, text };
+  } catch (error) {
+    return { isServing: false, text: errorOf(error).message };
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}

@@ -1,0 +1,21 @@
+import { formatAddress } from '../../client/connect-string.ts';
+import { connectOnce } from '../connect-once.ts';
+import { askWord } from '../connection/ask-word.ts';
+import type { Connection } from '../connection/load.ts';
+import type { StatusHost } from './probe.ts';
+
+const TIMEOUTS = { connectTimeoutMs: 5_000, requestTimeoutMs: 5_000 };
+
+export function statusHost(connection: Connection): StatusHost {
+  return {
+    ask: (server, word) => askWord(connection.network, server, word),
+    readConfig: async (server) => {
+      const zk = await connectOnce(formatAddress(server), connection, TIMEOUTS);
+      try {
+        return { text: (await zk.getConfig()).data, sessionId: zk.sessionId };
+      } finally {
+        await zk.close();
+      }
+    },
+  };
+}

@@ -1,0 +1,43 @@
+import {
+  judgeStop,
+  NOT_A_VOTER,
+  STANDALONE,
+  type StopVerdict,
+  unknownVerdict,
+  type VoterReport,
+} from '../../admin/safe-to-stop.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import type { Peer } from '../../io/network.ts';
+import { isServing, LAG_MAX } from './assess.ts';
+import type { StatusHost } from './probe.ts';
+import { type Member, survey } from './survey.ts';
+
+/** Whether it is safe to stop the server at `peer`, or its fellow member `id`. */
+export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Promise<StopVerdict> {
+  const { members, quorum } = await survey(host, [peer]);
+  const asked = members.find((member) => member.peer === peer);
+  const address = formatAddress(peer);
+  if (asked?.error !== undefined) return unknownVerdict(`${address}: ${asked.error}`);
+  if (asked?.mode === 'standalone' && quorum === null) return STANDALONE;
+  if (id === undefined && asked?.mode === 'observer') return NOT_A_VOTER;
+  if (quorum === null) {
+    return unknownVerdict(
+      `${address} does not report the membership: it is starting, or hlth (ZooKeeper: conf) is not in 4lw.commands.whitelist`,
+    );
+  }
+  const serverId = id ?? asked?.id;
+  if (serverId === undefined) return unknownVerdict(`${address} does not report its id; pass --id`);
+  // A mistyped id must not pass as a server that does not vote.
+  if (!members.some((member) => member.id === serverId)) {
+    return unknownVerdict(`the ensemble has no server ${serverId}`);
+  }
+  return judgeStop(quorum, serverId, members.flatMap(reportOf));
+}
+
+function reportOf(member: Member): VoterReport[] {
+  const { id, error, lag, health, refusesWrites = false } = member;
+  if (id === undefined || error !== undefined) return [];
+  const followers = health?.ensemble?.followers ?? null;
+  const isCaughtUp = lag !== undefined && lag <= LAG_MAX;
+  return [{ id, isServing: isServing(member), refusesWrites, followers, isCaughtUp }];
+}

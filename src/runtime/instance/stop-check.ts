@@ -1,0 +1,129 @@
+import {
+  judgeStop,
+  NOT_A_VOTER,
+  type StopVerdict,
+  type VoterReport,
+} from '../../admin/safe-to-stop.ts';
+import type { ServerStatus } from '../../admin/status.ts';
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import { Asker } from '../../cluster/transport/ask.ts';
+import { FrameType } from '../../cluster/transport/frames.ts';
+import { Purpose, sameId } from '../../cluster/transport/hello.ts';
+import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { QuorumSpec } from '../../paxos/quorum.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Peering } from '../roles/peering.ts';
+import { ReplicatedRole } from '../roles/replicated.ts';
+import type { ReplicaInputs } from './create-replica.ts';
+
+interface StopCheckOptions {
+  readonly role: Pick<ReplicatedRole, 'peerIo' | 'listener' | 'serverId' | 'identity'>;
+  readonly clock: Clock;
+  readonly clusterId: Uint8Array;
+  readonly status: ServerStatus;
+  readonly quorum: () => QuorumSpec;
+  readonly others: () => readonly PeerAddress[];
+}
+
+interface Reply extends VoterReport {
+  readonly quorum: QuorumSpec;
+}
+
+/** Null for a standalone server. */
+export function startStopCheck(
+  { role, io, storage, status }: ReplicaInputs & { readonly status: ServerStatus },
+  replica: Replica,
+  peering: Peering,
+): StopCheck | null {
+  if (!(role instanceof ReplicatedRole)) return null;
+  const check = new StopCheck({
+    role,
+    status,
+    clock: io.clock,
+    clusterId: storage.identity.clusterId,
+    quorum: () => replica.paxos.configuration.quorums,
+    others: () => peering.others?.() ?? [],
+  });
+  check.start();
+  return check;
+}
+
+/** Answers `GET /safe-to-stop` by asking the other voters on their quorum ports. */
+export class StopCheck {
+  private readonly options: StopCheckOptions;
+  private readonly asker: Asker;
+  private inFlight: Promise<StopVerdict> | null = null;
+
+  constructor(options: StopCheckOptions) {
+    this.options = options;
+    this.asker = new Asker(options.role.peerIo, options.clock);
+  }
+
+  start(): void {
+    const { role, clusterId } = this.options;
+    role.listener.serve(Purpose.voterReport, (hello, frames) => {
+      if (hello.clusterId === null || !sameId(hello.clusterId, clusterId)) {
+        return 'cluster id mismatch: the peer belongs to another ensemble';
+      }
+      frames.begin(FrameType.voterReport).ustring(JSON.stringify(this.ownReport()));
+      frames.end();
+      frames.finish();
+      return { onFrame: () => {}, onClose: () => {} };
+    });
+  }
+
+  stop(): void {
+    this.options.role.listener.serve(Purpose.voterReport, null);
+    this.asker.stop();
+  }
+
+  /** The route is open to anyone, so concurrent callers share one round of questions. */
+  verdict(): Promise<StopVerdict> {
+    this.inFlight ??= this.judge().finally(() => {
+      this.inFlight = null;
+    });
+    return this.inFlight;
+  }
+
+  private async judge(): Promise<StopVerdict> {
+    const { role, quorum, others } = this.options;
+    const isVoter = (id: number): boolean => quorum().voters.some((voter) => voter.id === id);
+    if (!isVoter(role.serverId)) return NOT_A_VOTER;
+    const voters = others().filter(({ serverId }) => isVoter(serverId));
+    const replies = (await Promise.all(voters.map((voter) => this.ask(voter)))).flat();
+    replies.push(this.ownReport());
+    // This server's membership is outdated if it lags.
+    const leader = replies.find(({ isServing, followers }) => isServing && followers !== null);
+    return judgeStop(leader?.quorum ?? quorum(), role.serverId, replies);
+  }
+
+  private async ask({ serverId: toServerId, addresses }: PeerAddress): Promise<Reply[]> {
+    const { role, clusterId } = this.options;
+    const { serverId, identity } = role;
+    const purpose = Purpose.voterReport;
+    const hello = { purpose, clusterId, serverId, identity, toServerId, line: '' };
+    const question = { hello, replyType: FrameType.voterReport, decode: decodeReply };
+    const answers = await Promise.all(addresses.map((one) => this.asker.ask(one, question)));
+    return answers.flatMap((answer) => (answer.kind === 'reply' ? [answer.reply] : []));
+  }
+
+  private ownReport(): Reply {
+    const { role, status, quorum } = this.options;
+    return {
+      id: role.serverId,
+      isServing: status.serving() && status.mode() !== 'read-only',
+      refusesWrites: status.storage.refusesWrites(),
+      followers: status.ensemble?.followers() ?? null,
+      quorum: quorum(),
+    };
+  }
+}
+
+function decodeReply(payload: Reader): Reply {
+  try {
+    return JSON.parse(payload.ustring() ?? '');
+  } catch {
+    throw new DecodeError('voter report is not JSON');
+  }
+}
