@@ -10,6 +10,7 @@ export function replay(state: State, entries: readonly Entry[]): number {
   let commands = 0;
   for (const entry of entries) {
     openEntry(reader, entry);
+    state.beginEntry(entry.hash);
     while (reader.remaining > 0) {
       const length = reader.i32();
       const from = reader.at;

@@ -4,6 +4,7 @@ import { type Acl, AclTable } from './acl.ts';
 import { AclRequests } from './acl-requests.ts';
 import { grantedPerms, permitsAnyone } from './acl-rules.ts';
 import { CommandHeader } from './command.ts';
+import type { Effects } from './effects.ts';
 import { Ensemble } from './ensemble.ts';
 import type { Identities } from './identities.ts';
 import { IdentitiesCache } from './identities-cache.ts';
@@ -41,6 +42,7 @@ export class Context {
   readonly request: WriteRequest = new WriteRequest();
   /** Scratch space for paths that are not literally in the command, such as sequential ones. */
   readonly path: Writer = new Writer(256);
+  effects: Effects | null = null;
   /** The last zxid applied. */
   zxid = 0;
   timeMs = 0;

@@ -26,6 +26,7 @@ export function multi(c: Context, body: Reader): number {
   } else {
     c.tree.rollback();
     c.acls.rollback();
+    c.effects?.rollback();
     c.outcome.changes.clear();
     writeFailure(c, count, failure);
   }

@@ -41,6 +41,7 @@ export function insertNode(
   if (list !== 0) tree.listAdd(list, row);
   countCreation(c, parent);
   noteChange(c, ChangeKind.created, path, from, to, acl, parentAcl);
+  c.effects?.created(row, path, from, to, acl);
   return row;
 }
 
@@ -78,6 +79,7 @@ export function removeNode(c: Context, row: Row, path: Uint8Array, from: number,
   const dataLength = Math.max(tree.dataLength(row), 0);
   const list = listOf(c, tree.ownerHigh(row), tree.ownerLow(row));
   noteChange(c, ChangeKind.deleted, path, from, to, acls.get(aclId), c.aclOf(parent));
+  c.effects?.deleting(row, path, from, to, acls.get(aclId));
   if (list !== 0) tree.listRemove(list, row);
   tree.remove(row);
   acls.release(aclId);

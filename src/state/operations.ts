@@ -76,6 +76,7 @@ function setData(c: Context): number {
   const parent = tree.parent(row);
   const parentAcl = parent === 0 ? acl : c.aclOf(parent);
   c.outcome.changes.add(ChangeKind.dataChanged, bytes, from, to, acl, parentAcl);
+  c.effects?.dataChanged(row, bytes, from, to, acl);
   tree.writeStat(row, c.outcome.body);
   quota.add(bytes, from, to, 0, growth);
   return Err.ok;
@@ -96,8 +97,9 @@ function setACL(c: Context): number {
 
   const before = tree.acl(row);
   tree.setAcl(row, c.acls.use(acl));
-  c.acls.release(before);
   tree.setAversion(row, (current + 1) | 0);
+  c.effects?.aclChanged(row, bytes, from, to, acl, c.acls.get(before));
+  c.acls.release(before);
   tree.writeStat(row, c.outcome.body);
   return Err.ok;
 }

@@ -3,6 +3,7 @@ import { type Acl, AclTable } from './acl.ts';
 import { permits } from './acl-rules.ts';
 import { applyCommand } from './apply.ts';
 import { Context } from './context.ts';
+import type { Effects } from './effects.ts';
 import { Ensemble } from './ensemble.ts';
 import { disband, planReconfig } from './ensemble-commands.ts';
 import { finish, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
@@ -103,13 +104,25 @@ export class State {
     return this.bytesUsed >= this.tree.maxBytes;
   }
 
+  /** Reports the effects of all later commands to `effects`, in place of an earlier observer. */
+  observe(effects: Effects | null): void {
+    this.context.effects = effects;
+  }
+
+  /** Call before the first command of a log entry. */
+  beginEntry(hash: Uint8Array): void {
+    this.context.effects?.beginEntry(hash);
+  }
+
   applied(slot: number): void {
     this.slot = slot;
   }
 
   /** Applies one command, which `command` spans exactly. Read the outcome before the next one. */
   apply(command: Reader): Outcome {
-    return applyCommand(this.context, command);
+    const outcome = applyCommand(this.context, command);
+    this.context.effects?.commit();
+    return outcome;
   }
 
   /**

@@ -106,6 +106,7 @@ export class Applier {
   private apply(entry: Entry): boolean {
     const { reader, command } = this;
     if (reader.bytes !== entry.body) openEntry(reader, entry);
+    this.state.beginEntry(entry.hash);
     while (reader.remaining > 0) {
       const length = reader.i32();
       const from = reader.at;
