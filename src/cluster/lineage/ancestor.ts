@@ -8,8 +8,10 @@ import { type Position, putPosition, takePosition } from './position.ts';
 /** Older ones are forgotten. */
 const ANCESTORS_MAX = 32;
 const HASH_BYTES = 32;
+/** Set in the succession byte if a choice follows. */
+const HAS_CHOICE = 0x80;
 
-/** The state between a successor and one ancestor. It only advances, and a choice is final. */
+/** The state between a successor and one ancestor. It only advances, except by an appeal. */
 export const Succession = {
   /** The successor has not had a leader yet. */
   unserved: 0,
@@ -33,6 +35,14 @@ export interface Ancestor {
   /** Of the member whose whole log was used; null for a backup, or a part of a log. */
   readonly position: Position | null;
   readonly succession: Succession;
+  /** The operator's latest choice; absent before the first. */
+  readonly choice?: Choice;
+}
+
+export interface Choice {
+  readonly timeMs: number;
+  /** How many choices have been appealed. A state with more appeals is the later one. */
+  readonly appeals: number;
 }
 
 export function findAncestor(
@@ -60,25 +70,59 @@ export function mergeAncestors(
   other: readonly Ancestor[],
 ): readonly Ancestor[] {
   const advanced = own.map((one) => {
-    const succession = findAncestor(other, one.clusterId)?.succession ?? one.succession;
-    const advances = succession > one.succession && one.succession <= Succession.contested;
-    return advances ? { ...one, succession } : one;
+    const news = findAncestor(other, one.clusterId);
+    if (news === undefined || !isLater(news, one)) return one;
+    return { ...one, succession: news.succession, ...(news.choice && { choice: news.choice }) };
   });
   const added = other.filter(({ clusterId }) => findAncestor(own, clusterId) === undefined);
   const merged = [...advanced, ...added].slice(0, ANCESTORS_MAX);
   return merged.every((one, i) => one === own[i]) ? own : merged;
 }
 
-/** `count:u8 (clusterId:16 slot:f64 hash:32 decidedSlot:f64 position succession:u8)*` */
+function isLater(news: Ancestor, known: Ancestor): boolean {
+  // Data that has been given up may be set aside already.
+  if (known.succession === Succession.keptOld) return false;
+  if (known.succession === Succession.keptNew) return appealsOf(news) > appealsOf(known);
+  return compareStates(news, known) > 0;
+}
+
+/** Orders what two members of a successor know about one ancestor. */
+export function compareStates(a: Ancestor, b: Ancestor): number {
+  return appealsOf(a) - appealsOf(b) || a.succession - b.succession;
+}
+
+function appealsOf({ choice }: Ancestor): number {
+  return choice?.appeals ?? 0;
+}
+
+/** The state after the operator has chosen at `timeMs`. */
+export function chosen(ancestor: Ancestor, succession: Succession, timeMs: number): Ancestor {
+  return { ...ancestor, succession, choice: { timeMs, appeals: appealsOf(ancestor) } };
+}
+
+/** Contests the successor again, although the operator has chosen it. */
+export function appealed(ancestor: Ancestor): Ancestor {
+  if (ancestor.succession !== Succession.keptNew) return ancestor;
+  const choice = { timeMs: ancestor.choice?.timeMs ?? 0, appeals: appealsOf(ancestor) + 1 };
+  return { ...ancestor, succession: Succession.contested, choice };
+}
+
+/**
+ * `count:u8 (clusterId:16 slot:f64 hash:32 decidedSlot:f64 position succession:u8
+ * [timeMs:f64 appeals:i32])*`
+ */
 export function putAncestors(writer: Writer, ancestors: readonly Ancestor[]): void {
   writer.u8(ancestors.length);
-  for (const { clusterId, end, decidedSlot, position, succession } of ancestors) {
+  for (const { clusterId, end, decidedSlot, position, succession, choice } of ancestors) {
     writer.raw(clusterId);
     writer.f64(end.slot);
     writer.raw(end.hash);
     writer.f64(decidedSlot);
     putPosition(writer, position);
-    writer.u8(succession);
+    writer.u8(choice === undefined ? succession : succession | HAS_CHOICE);
+    if (choice === undefined) continue;
+    writer.f64(choice.timeMs);
+    writer.i32(choice.appeals);
   }
 }
 
@@ -88,12 +132,15 @@ export function takeAncestors(reader: Reader): Ancestor[] {
     end: { slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES).slice() },
     decidedSlot: reader.f64(),
     position: takePosition(reader),
-    succession: takeSuccession(reader),
+    ...takeSuccession(reader),
   }));
 }
 
-function takeSuccession(reader: Reader): Succession {
-  const value = reader.u8();
+function takeSuccession(reader: Reader): Pick<Ancestor, 'succession' | 'choice'> {
+  const byte = reader.u8();
+  const value = byte & ~HAS_CHOICE;
   if (value > Succession.keptOld) throw new DecodeError(`unknown succession ${value}`);
-  return value as Succession;
+  const succession = value as Succession;
+  if ((byte & HAS_CHOICE) === 0) return { succession };
+  return { succession, choice: { timeMs: reader.f64(), appeals: reader.i32() } };
 }

@@ -7,7 +7,7 @@ import type { PeerAddress } from '../transport/peers.ts';
 import { type LineageNote, putNote, takeNote } from './note.ts';
 import type { PeerAnswer } from './recovery-plan.ts';
 
-const PURPOSES = [Purpose.lineage, Purpose.contest, Purpose.lineageNews];
+const PURPOSES = [Purpose.lineage, Purpose.contest, Purpose.lineageNews, Purpose.appeal];
 const TELL_EVERY_MS = 100;
 const TELL_MS_MAX = 3_000;
 

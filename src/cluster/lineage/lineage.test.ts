@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import { type Ancestor, descend, mergeAncestors, Succession } from './ancestor.ts';
+import {
+  type Ancestor,
+  appealed,
+  chosen,
+  descend,
+  mergeAncestors,
+  Succession,
+} from './ancestor.ts';
 import { type LineageNote, putNote, takeNote } from './note.ts';
 import { type PeerAnswer, planRecovery } from './recovery-plan.ts';
 import { type Encounter, judgeSuccessor } from './verdict.ts';
@@ -45,10 +52,15 @@ it.each<[Partial<Encounter>, string]>([
   [{ hasLeader: true, succession: unserved }, 'contest'],
   [{ succession: contested }, 'contest'],
   [{ succession: keptNew, hasLaterWrites: true, isListed: false }, 'yield'],
+  [{ succession: keptNew, ranAfterChoice: true, hasLeader: true }, 'yield'],
+  [{ succession: keptNew, ranAfterChoice: true, hasLaterWrites: true }, 'appeal'],
+  [{ succession: keptNew, hasLeader: true, hasHadClients: true }, 'appeal'],
+  [{ succession: keptNew, hasLeader: true, hasHadClients: true, sawContest: true }, 'yield'],
   [{ succession: keptOld }, 'stay'],
 ])('an old member that meets its successor with %j: %s', (change, kind) => {
   const idle = { isListed: true, hasLaterWrites: false, hasLeader: false, hasHadClients: false };
-  expect(judgeSuccessor({ succession: served, ...idle, ...change }).kind).toBe(kind);
+  const fresh = { sawContest: false, ranAfterChoice: false };
+  expect(judgeSuccessor({ succession: served, ...idle, ...fresh, ...change }).kind).toBe(kind);
 });
 
 describe('ancestors', () => {
@@ -63,6 +75,20 @@ describe('ancestors', () => {
       ancestor(1, merged),
       ancestor(2),
     ]);
+  });
+
+  it('are contested again by an appeal, which outranks the choice until the next one', () => {
+    const first = chosen(ancestor(1), keptNew, 1_000);
+    const open = appealed(first);
+    const second = chosen(open, keptNew, 2_000);
+    const merge = (own: Ancestor, other: Ancestor) => mergeAncestors([own], [other])[0];
+    expect(open.succession).toBe(contested);
+    expect([merge(first, open), merge(open, first)]).toEqual([open, open]);
+    expect([merge(open, second), merge(first, second)]).toEqual([second, second]);
+    expect(merge(second, open)).toEqual(second);
+    const writer = new Writer();
+    putNote(writer, { ...NOTE, ancestors: [second, ancestor(2)] });
+    expect(takeNote(new Reader(writer.written())).ancestors).toEqual([second, ancestor(2)]);
   });
 
   it('are inherited, except for the choice to give the data up', () => {

@@ -88,6 +88,7 @@ const REFUSALS: readonly (readonly [SurvivorState, string])[] = [
   ['serving', 'has a leader, or had one a moment ago, so a quorum may be alive'],
   ['recovered', 'has already been recovered; run "quoll status" against it'],
   ['recovering', 'is being recovered by another command'],
+  ['foreign', 'belongs to another ensemble; stop it, or correct the server lines, and retry'],
   ['starting', 'is still loading its data; retry when it has finished'],
   ['unknown', 'runs, but does not report its position; upgrade it, or stop it and retry'],
 ];

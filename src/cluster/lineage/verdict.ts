@@ -7,6 +7,10 @@ export interface Encounter {
   readonly isListed: boolean;
   /** This member's log has, or may have, a client's write that the successor lacks. */
   readonly hasLaterWrites: boolean;
+  /** This process saw the successor before the choice, which was thus about its ensemble. */
+  readonly sawContest: boolean;
+  /** This member's log continues after the time of the operator's choice. */
+  readonly ranAfterChoice: boolean;
   /** These two hold if they hold for any reachable member of the old ensemble. */
   readonly hasLeader: boolean;
   readonly hasHadClients: boolean;
@@ -17,6 +21,8 @@ export type Verdict =
   | { readonly kind: 'yield'; readonly why: string }
   /** Keep the data, alert, and make the successor refuse clients. */
   | { readonly kind: 'contest'; readonly why: string }
+  /** As `contest`, although an operator has chosen the successor. */
+  | { readonly kind: 'appeal'; readonly why: string }
   /** The successor is about to give way. */
   | { readonly kind: 'stay' };
 
@@ -24,8 +30,7 @@ export type Verdict =
 export function judgeSuccessor(encounter: Encounter): Verdict {
   const { succession, isListed, hasLaterWrites, hasLeader, hasHadClients } = encounter;
   if (succession === Succession.keptOld) return { kind: 'stay' };
-  if (succession === Succession.keptNew)
-    return { kind: 'yield', why: 'the operator chose the new ensemble' };
+  if (succession === Succession.keptNew) return judgeChoice(encounter);
   if (hasLaterWrites) return contest('this server has writes that the new ensemble lacks');
   if (!isListed) return contest('the server lines of the new ensemble do not list this server');
   // Old members that start before the successor elect a leader, which alone serves no client.
@@ -33,6 +38,18 @@ export function judgeSuccessor(encounter: Encounter): Verdict {
     return contest('this ensemble is serving');
   if (succession === Succession.contested) return contest('another server has not given way');
   return { kind: 'yield', why: 'the new ensemble has all writes of this server' };
+}
+
+/**
+ * A choice gives up what the old ensemble held when it was made. It may have been made between two
+ * copies of an ensemble that has served all along.
+ */
+function judgeChoice(encounter: Encounter): Verdict {
+  const { sawContest, ranAfterChoice, hasLaterWrites, hasLeader, hasHadClients } = encounter;
+  const isInUse = (hasLeader && hasHadClients) || (hasLaterWrites && ranAfterChoice);
+  return isInUse && !sawContest
+    ? { kind: 'appeal', why: 'this ensemble has run since the operator chose the new one' }
+    : { kind: 'yield', why: 'the operator chose the new ensemble' };
 }
 
 function contest(why: string): Verdict {

@@ -1,12 +1,14 @@
 import { hexOf } from '../../base/bytes.ts';
 import {
   type Ancestor,
+  appealed,
+  chosen,
   findAncestor,
   mergeAncestors,
   Succession,
 } from '../../cluster/lineage/ancestor.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
-import type { Hello } from '../../cluster/transport/hello.ts';
+import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import { writeAncestors } from '../../datadir/ancestors.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
@@ -55,17 +57,23 @@ export class Ancestry {
     this.learn(ancestors.map((one) => ({ ...one, succession })));
   }
 
+  choose(ancestors: readonly Ancestor[], succession: Succession): void {
+    const nowMs = this.io.clock.wallMs();
+    this.learn(ancestors.map((one) => chosen(one, succession, nowMs)));
+  }
+
   logContest(): void {
     this.io.logger.error({ servers: [...this.contesters] }, CONTESTED);
   }
 
   /** A server has asked about lineage. It need not be listed to contest. */
-  noteQuestion({ clusterId, identity, serverId }: Hello, contests: boolean): void {
+  noteQuestion({ clusterId, identity, serverId }: Hello, purpose: number): void {
     const ancestor = findAncestor(this.ancestors, clusterId);
     if (ancestor === undefined) return;
     this.remember(identity, Number.POSITIVE_INFINITY);
-    if (!contests) return;
+    if (purpose !== Purpose.contest && purpose !== Purpose.appeal) return;
     if (this.contesters.size < SERVERS_MAX) this.contesters.add(serverId);
+    if (purpose === Purpose.appeal) this.learn([appealed(ancestor)]);
     this.advance([ancestor], Succession.contested);
   }
 
@@ -74,7 +82,7 @@ export class Ancestry {
     const ancestor = findAncestor(this.ancestors, note.clusterId);
     if (isOfEnsemble(note, own)) this.learn(note.ancestors);
     else if (ancestor !== undefined && (note.keepsOld || note.keepsNew))
-      this.advance([ancestor], note.keepsOld ? Succession.keptOld : Succession.keptNew);
+      this.choose([ancestor], note.keepsOld ? Succession.keptOld : Succession.keptNew);
   }
 
   /** A voter that dials but never asks runs an earlier version, which will not give way. */
@@ -88,7 +96,7 @@ export class Ancestry {
     const nowMs = this.io.clock.monotonicMs();
     const sinceMs = this.dialledMs.get(hexOf(hello.identity));
     if (sinceMs === undefined) this.remember(hello.identity, nowMs);
-    else if (nowMs - sinceMs > ASKS_WITHIN_MS) this.noteQuestion(hello, true);
+    else if (nowMs - sinceMs > ASKS_WITHIN_MS) this.noteQuestion(hello, Purpose.contest);
   }
 
   /** Writes what has changed. After a failure, such as a full disk, the next call tries again. */

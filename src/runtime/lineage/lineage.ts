@@ -1,6 +1,8 @@
 import type { EnsembleConflict } from '../../admin/status.ts';
+import { hexOf } from '../../base/bytes.ts';
 import {
   type Ancestor,
+  compareStates,
   findAncestor,
   mergeAncestors,
   Succession,
@@ -62,6 +64,8 @@ export class Lineage {
   private clusterId: Uint8Array | null = null;
   /** Those to which this server does not give way. */
   private rivals: readonly Successor[] = [];
+  /** Cluster ids of the successors that this process has seen without a choice for them. */
+  private readonly undecided = new Set<string>();
   /** Connected members that need not be asked again. */
   private readonly settled = new Set<number>();
   /** Peers that are being asked because a caller had news. */
@@ -191,7 +195,7 @@ export class Lineage {
     const contested = this.ancestry.in(Succession.contested);
     if (contested.length > 0) {
       // The next round tells the other members, and sets the data aside if it is given up.
-      this.ancestry.advance(contested, choice);
+      this.ancestry.choose(contested, choice);
       if (keep === 'new') await this.ancestry.save();
       return null;
     }
@@ -223,7 +227,7 @@ export class Lineage {
   private answer(hello: Hello): LineageNote {
     if (this.clusterId === null) return this.note;
     const before = this.ancestry.ancestors;
-    this.ancestry.noteQuestion(hello, hello.purpose === Purpose.contest);
+    this.ancestry.noteQuestion(hello, hello.purpose);
     if (hello.purpose === Purpose.lineageNews)
       for (const peer of this.peers()) void this.fetchNews(peer);
     const isForeign = hello.clusterId !== null && !sameId(hello.clusterId, this.clusterId);
@@ -319,16 +323,20 @@ export class Lineage {
     members: readonly LineageNote[],
   ): Promise<boolean> {
     const { serverId } = this.self;
-    // The member of the successor that knows most; a choice outranks everything else.
-    const [{ ancestor }] = successors.toSorted(
-      (a, b) => b.ancestor.succession - a.ancestor.succession,
+    // The member of the successor that knows most.
+    const [{ ancestor, note }] = successors.toSorted((a, b) =>
+      compareStates(b.ancestor, a.ancestor),
     ) as [Successor];
+    const successorId = hexOf(note.clusterId ?? new Uint8Array());
+    if (ancestor.succession < Succession.keptNew) this.undecided.add(successorId);
     const hasLaterWrites = await this.own.hasLaterWrites(instance, ancestor);
     const ensemble = [this.note, ...members];
     const verdict = judgeSuccessor({
       succession: ancestor.succession,
       isListed: successors.some(({ note }) => note.listed.includes(serverId)),
       hasLaterWrites,
+      sawContest: this.undecided.has(successorId),
+      ranAfterChoice: instance.replica.state.timeMs > (ancestor.choice?.timeMs ?? 0),
       hasLeader: ensemble.some(({ hasLeader }) => hasLeader),
       hasHadClients: ensemble.some(({ hasHadClients }) => hasHadClients),
     });
@@ -338,14 +346,15 @@ export class Lineage {
       return true;
     }
     const wasAlerting = this.rivals.length > 0;
-    this.rivals = verdict.kind === 'contest' ? successors : [];
+    this.rivals = verdict.kind === 'stay' ? [] : successors;
     if (verdict.kind === 'stay') return false;
     const servers = successors.map(({ peer }) => peer.serverId);
     if (!wasAlerting) this.io.logger.error({ servers, reason: verdict.why }, REPLACED);
     // An observer can neither form a second ensemble nor have made a write durable.
     if (!isVoter(instance.replica.paxos.configuration, serverId)) return false;
+    const purpose = Purpose[verdict.kind];
     await Promise.all(
-      successors.map(({ peer }) => this.exchange.ask(peer, this.clusterId, Purpose.contest)),
+      successors.map(({ peer }) => this.exchange.ask(peer, this.clusterId, purpose)),
     );
     return false;
   }
@@ -353,7 +362,7 @@ export class Lineage {
   /** Tells the other members of a contest or a choice, once. */
   private async announce(): Promise<void> {
     const news = this.ancestry.ancestors.filter((one) => one.succession >= Succession.contested);
-    const text = news.map(({ succession }) => succession).join();
+    const text = news.map(({ succession, choice }) => [succession, choice?.appeals]).join();
     if (text === this.announced || this.isStopped) return;
     this.announced = text;
     const { clusterId } = this;

@@ -3,6 +3,7 @@ import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
 import { restore } from '../../datadir/restore.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
+import type { SimServer } from '../server.ts';
 import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];
@@ -77,6 +78,13 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     expect(all.serving()).toEqual([]);
     await all.ask(1, { command: 'resolve', keep: 'new' });
     expect(await all.names(1)).toEqual(['data rescued']);
+    // The choice covers what they held when it was made.
+    await all.wait(5);
+    all.run([1]);
+    await all.wait(1);
+    all.run([2, 3]);
+    await all.until(() => all.setAside(2, 3).join() === 'replaced,replaced');
+    expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
   });
 
   it.each([
@@ -233,6 +241,37 @@ describe('a mistaken rescue', { timeout: 120_000 }, () => {
     runCopy([]);
     await all.wait(4);
     expect(all.sides(2, 3)).toEqual(times(2, undefined));
+  });
+
+  it.each(['serving', 'restarted'])('of a copy, once chosen, spares its %s source', async (how) => {
+    // At a staging site, a rescued copy is chosen over two other copies.
+    const all = new Generations(1, 3);
+    all.run(ALL, ALL);
+    await all.create(1, '/data');
+    all.kill(...ALL);
+    const production = ALL.map((id) => all.server(id).disk.copy());
+    await all.succeed(1);
+    all.run([2, 3], ALL);
+    await all.create(2, '/staging');
+    all.run([1], ALL);
+    await all.until(() => all.sides(1)[0] === 'new');
+    await all.ask(1, { command: 'resolve', keep: 'new' });
+    await all.until(() => all.setAside(2, 3).join() === 'replaced,replaced');
+    all.kill(...ALL);
+    for (const id of [2, 3]) all.server(id).disk = production[id - 1] as SimServer['disk'];
+    all.run([2, 3], ALL);
+    await all.create(2, '/production');
+    await all.wait(2);
+    if (how === 'restarted') all.kill(2, 3);
+    all.run([1], ALL);
+    await all.wait(2);
+    if (how === 'restarted') all.run([2, 3], ALL);
+    await all.until(() => all.sides(...ALL).join() === 'new,old,old');
+    await all.wait(10);
+    expect(all.serving()).toEqual([2, 3]);
+    expect(await all.names(2, 3)).toEqual(times(2, 'data production'));
+    await all.ask(2, { command: 'resolve', keep: 'old' });
+    await all.until(() => all.setAside(1)[0] === 'abandoned');
   });
 
   it('of a copy at another address changes nothing in its source', async () => {
