@@ -64,7 +64,14 @@ export class OperatorDesk {
     if (typeof command !== 'string' || !Object.hasOwn(this.table, command))
       throw new Refusal('unknown request; use the quoll command of the same version');
     const row = this.table[command as keyof OperatorTable];
-    return row.run(fields, remoteAddress);
+    let succeeded = false;
+    try {
+      const result = await row.run(fields, remoteAddress);
+      succeeded = true;
+      return result;
+    } finally {
+      if (row.audit !== null) audit?.operated({ identities, remoteAddress }, row.audit, succeeded);
+    }
   }
 
   private authenticate(credentials: unknown, caller: OperatorCaller): Identities | null {

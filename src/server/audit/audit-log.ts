@@ -73,6 +73,11 @@ export class AuditLog {
     this.write({ ...actor, operation: 'authenticate', result: 'failure', scheme, reason });
   }
 
+  /** An operator's command, which has no session. */
+  operated(client: Client, operation: string, succeeded: boolean): void {
+    this.write({ ...actorOf(client, null), operation, result: succeeded ? 'success' : 'failure' });
+  }
+
   submitted(client: Client, id: WriteId, opcode: number, body: Uint8Array): void {
     if (opcode === Op.closeSession) return;
     const request = describeRequest(opcode, body);
@@ -138,12 +143,13 @@ function truncate(text: string): string {
 }
 
 /** A client chooses its digest names freely, so they come last, where truncation removes them. */
-function actorOf({ identities, remoteAddress }: Client, session: Session): AuditRecord {
+function actorOf({ identities, remoteAddress }: Client, session: Session | null): AuditRecord {
   const users = identities.list
     .filter(({ scheme }) => scheme !== 'super' && scheme !== ANY_SASL_USER)
     .sort((a, b) => Number(a.scheme === 'digest') - Number(b.scheme === 'digest'))
     .map(visibleUser);
-  return { session: sessionText(session), user: truncate(users.join(',')), ip: remoteAddress };
+  const user = truncate(users.join(','));
+  return { session: session === null ? undefined : sessionText(session), user, ip: remoteAddress };
 }
 
 function sessionText({ high, low }: Session): string {
