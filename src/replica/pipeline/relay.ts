@@ -36,6 +36,8 @@ const INDEX_REQUESTS_MAX = 65_536;
  */
 export class Relay {
   readonly chunks: RelayedChunks = new RelayedChunks();
+  /** An observer has reported a client's session. */
+  hasHadClients = false;
   private relayEpoch = 0;
   private leader: number | null = null;
   private ballot: Ballot = NO_BALLOT;
@@ -98,6 +100,7 @@ export class Relay {
     touches: readonly Touch[],
   ): void {
     if (!this.isOpen(relayEpoch)) return;
+    this.hasHadClients ||= touches.length > 0;
     for (const touch of touches) this.touches.set(touch.high, touch.low, touch);
     const numbers = this.gathering.get(observer);
     if (numbers === undefined) this.gathering.set(observer, [number]);

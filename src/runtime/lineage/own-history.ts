@@ -43,7 +43,8 @@ export class OwnHistory {
     const { instance, position } = this;
     const nowMs = this.clock.monotonicMs();
     if (instance?.replica.hasLeader === true) this.leaderMs = nowMs;
-    this.hasHadClients ||= instance?.hasHadClients() === true;
+    if (instance !== null)
+      this.hasHadClients ||= instance.hasHadClients() || instance.replica.relay.hasHadClients;
     const hasLeader = nowMs - this.leaderMs < ELECTION_MS_MAX;
     const paxos = instance?.replica.paxos;
     return {
