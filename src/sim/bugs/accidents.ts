@@ -60,6 +60,30 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     },
   },
   {
+    name: 'an old member gives way although it has later writes',
+    layer,
+    breaks: 'only an operator gives up acknowledged writes',
+    edits: [edit('cluster/lineage/verdict.ts', 'if (hasLaterWrites) return', 'if (false) return')],
+    scenario: 'succession',
+  },
+  {
+    name: 'a contested successor goes on serving',
+    layer,
+    breaks: 'an ensemble and its successor never both serve',
+    edits: [
+      edit('runtime/lineage/lineage.ts', 'return this.ancestry.refusesClients || ', 'return '),
+    ],
+    scenario: 'succession',
+  },
+  {
+    name: "a bootstrap compares the servers' own lines",
+    layer,
+    breaks: "a server's own line only says where it binds",
+    edits: [edit('cluster/bootstrap/texts.ts', 'owners.includes(x.id)', 'false')],
+    scenario: 'port-mapping',
+    isFast: true,
+  },
+  {
     name: 'a member with a conflicting history never rejoins',
     layer,
     breaks: 'conflicting history is reported and kept',

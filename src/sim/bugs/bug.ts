@@ -9,6 +9,8 @@ export interface Edit {
   readonly replace: string;
 }
 
+export type Scenario = 'take-over' | 'succession' | 'port-mapping';
+
 /** A bug that another system had, or that a careless change could introduce. */
 export interface PlantedBug {
   /** What the planted build does wrong. */
@@ -26,6 +28,8 @@ export interface PlantedBug {
   /** The invariant that it violates, with a paper or an incident if there is one. */
   readonly breaks: string;
   readonly edits: readonly Edit[];
+  /** Runs in place of the general simulation. */
+  readonly scenario?: Scenario;
   /** Options that it needs, where the default swarm would take too long. */
   readonly focus?: Partial<Options>;
   /** Edits that make the bug easier to trigger. The healthy build has them too. */

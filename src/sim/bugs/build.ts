@@ -1,12 +1,22 @@
 import { errorOf } from '../../base/error-of.ts';
 import { drawOptions, type Options } from '../options.ts';
+import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
+import { runSuccession } from '../scenarios/succession.test-helper.ts';
 import { runTakeOver } from '../scenarios/take-over.test-helper.ts';
 import { type Platform, type Result, Simulation, Verdict } from '../simulation.ts';
+import type { Scenario } from './bug.ts';
 
 export type Judgement = Pick<Result, 'verdict' | 'reasons'>;
 
-export function runTakeOverSeed(seed: number): Promise<Judgement> {
-  return runTakeOver(seed).then(
+/** Seeded scenarios that throw if they fail. */
+const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<void>>> = {
+  'take-over': runTakeOver,
+  succession: runSuccession,
+  'port-mapping': runPortMapping,
+};
+
+export function runScenario(name: Scenario, seed: number): Promise<Judgement> {
+  return SCENARIOS[name](seed).then(
     () => ({ verdict: Verdict.ok, reasons: [] }),
     (error: unknown) => ({ verdict: Verdict.crash, reasons: [errorOf(error).message] }),
   );

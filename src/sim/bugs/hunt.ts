@@ -85,8 +85,8 @@ export class Hunt {
     const crashes: string[] = [];
     const onRejection = (error: unknown): number => crashes.push(`server ended: ${error}`);
     process.on('unhandledRejection', onRejection);
-    const result = await (this.bug.layer === 'take-over'
-      ? build.runTakeOverSeed(seed)
+    const result = await (this.bug.scenario !== undefined
+      ? build.runScenario(this.bug.scenario, seed)
       : build.runSeed(seed, this.said, this.platform, this.print));
     // Node.js reports unhandled rejections after the microtasks of the current turn.
     await new Promise((resolve) => setImmediate(resolve));

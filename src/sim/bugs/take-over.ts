@@ -1,8 +1,8 @@
 import { edit, type PlantedBug } from './bug.ts';
 
-const common = { layer: 'take-over', isFast: true } as const;
+const common = { layer: 'take-over', scenario: 'take-over', isFast: true } as const;
 
-/** Mistakes in replacing ZooKeeper. This layer runs the take-over scenario. */
+/** Mistakes in replacing ZooKeeper. */
 export const TAKE_OVER_BUGS: readonly PlantedBug[] = [
   {
     ...common,
