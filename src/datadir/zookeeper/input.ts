@@ -2,7 +2,7 @@ import { viewOf } from '../../base/bytes.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { adler32 } from './adler32.ts';
-import { RECORD_BYTES_MAX } from './format.ts';
+import { RECORD_BYTES_MAX, RECORD_LIMIT_TEXT } from './format.ts';
 
 /** Reads start small, because most polls of a live log find little. */
 const BLOCK_BYTES_MIN = 16_384;
@@ -58,7 +58,9 @@ export class Input {
 
   async require(count: number): Promise<Reader> {
     if (count < 0 || count > RECORD_BYTES_MAX)
-      throw new DecodeError(`invalid record length ${count}`);
+      throw new DecodeError(
+        `invalid record length ${count}, or a record above ${RECORD_LIMIT_TEXT}`,
+      );
     if (!(await this.fill(count))) throw new DecodeError(TRUNCATED);
     return this.reader;
   }

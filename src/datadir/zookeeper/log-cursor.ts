@@ -1,5 +1,6 @@
 import { DecodeError, Reader } from '../../base/reader.ts';
 import type { DiskFile } from '../../io/disk.ts';
+import { unusable } from '../unusable.ts';
 import { adler32 } from './adler32.ts';
 import {
   corruption,
@@ -7,6 +8,7 @@ import {
   FILE_HEADER_BYTES,
   LOG_MAGIC,
   RECORD_BYTES_MAX,
+  RECORD_LIMIT_TEXT,
   readFileHeader,
 } from './format.ts';
 import { fileSource, Input } from './input.ts';
@@ -59,6 +61,7 @@ export class LogCursor {
       }
       for (let needed = ENTRY_HEADER_BYTES; needed > 0 && (await input.fill(needed)); ) {
         needed = this.readBuffered(input.reader, visitor);
+        if (needed === 0) await refuseOversizedEntry(file, input);
         await visitor.onBlock?.(this.offset);
       }
     } catch (error) {
@@ -108,6 +111,23 @@ export class LogCursor {
 function entryBytes({ view, at }: Reader): number {
   const length = view.getInt32(at + 8);
   return length < BODY_BYTES_MIN || length > RECORD_BYTES_MAX ? 0 : ENTRY_HEADER_BYTES + length + 1;
+}
+
+/**
+ * A write that a crash has torn lacks its last byte. An entry that has it may have been
+ * acknowledged, whether or not its checksum is right, and must not be dropped.
+ */
+async function refuseOversizedEntry(file: DiskFile, { reader, offset }: Input): Promise<void> {
+  const length = reader.view.getInt32(reader.at + 8);
+  if (length <= RECORD_BYTES_MAX || reader.view.getInt32(reader.at) !== 0) return;
+  const last = new Uint8Array(1);
+  const count = await file.read(last, offset + ENTRY_HEADER_BYTES + length);
+  if (count === 0 || last[0] !== END_OF_ENTRY) return;
+  throw unusable(
+    `${file.path}, byte ${offset}`,
+    `a transaction of ${length} bytes exceeds ${RECORD_LIMIT_TEXT}`,
+    'Shrink or delete that znode in ZooKeeper, and try again once ZooKeeper has written a snapshot and begun a new log',
+  );
 }
 
 function isTerminated({ bytes, at }: Reader, size: number): boolean {

@@ -1,5 +1,6 @@
 import { Op } from '../../protocol/constants.ts';
 import type { StorageError } from '../../storage/errors.ts';
+import { CharsetDigests } from './charset-digests.ts';
 import type { ZooKeeperFile } from './directory.ts';
 import {
   corruption,
@@ -19,6 +20,8 @@ export type LoadedSnapshot = ZooKeeperFile & SnapshotSummary;
 
 const MISSING_LOG_ADVICE =
   'Check dataLogDir, restore the missing files, or use the directory of another ZooKeeper server';
+const MISMATCH_ADVICE =
+  'Use the directory of another ZooKeeper server. If all fail alike, accept the data with --ignore-digest (quoll.ignoreDigest=true)';
 
 /** Applies transactions after a snapshot, checking that none is missing and that digests match. */
 export class Replay {
@@ -34,6 +37,8 @@ export class Replay {
   snapshots: readonly ZooKeeperFile[] = [];
   onApplied: ((transaction: Transaction) => void) | null = null;
   private wasError = false;
+  /** Null until a digest differs from the one in UTF-8. */
+  private charsets: CharsetDigests | null = null;
 
   constructor(builder: TreeBuilder, snapshot: LoadedSnapshot | null) {
     this.builder = builder;
@@ -53,6 +58,7 @@ export class Replay {
     if (zxid < this.zxid || (zxid === this.zxid && !this.wasError)) return;
     if (zxid > this.zxid + 1) this.checkEpochChange(transaction);
     this.builder.apply(transaction);
+    this.charsets?.settle();
     if (this.snapshot === null && this.builder.misses > 0) {
       throw corruption(
         transaction,
@@ -112,10 +118,11 @@ export class Replay {
   }
 
   /** A later match clears a mismatch: a snapshot does not always record how far it is fuzzy. */
-  private compare({ zxid, high, low }: ZxidDigest, position: FilePosition): void {
+  private compare(digest: ZxidDigest, position: FilePosition): void {
     if (this.isFuzzy) return;
+    const { zxid, high, low } = digest;
     const { digestHigh, digestLow } = this.builder.tree;
-    if (high === digestHigh && low === digestLow) {
+    if ((high === digestHigh && low === digestLow) || this.matchesOtherCharset(digest)) {
       this.verifiedZxid = zxid;
       this.mismatch = null;
       return;
@@ -123,6 +130,13 @@ export class Replay {
     this.mismatch ??= corruption(
       position,
       `digest mismatch at zxid ${zxidText(zxid)}: ZooKeeper recorded ${longText(high, low)}, the data has ${longText(digestHigh, digestLow)}`,
+      MISMATCH_ADVICE,
     );
+  }
+
+  private matchesOtherCharset(digest: ZxidDigest): boolean {
+    this.charsets ??= new CharsetDigests(this.builder.tree);
+    this.builder.watcher = this.charsets;
+    return this.charsets.includes(digest);
   }
 }

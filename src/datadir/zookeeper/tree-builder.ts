@@ -24,6 +24,13 @@ export interface Owner {
   timeoutMs: number | null;
 }
 
+/** Is notified after a row is added, and before one changes or is removed. */
+export interface RowWatcher {
+  added(row: Row): void;
+  changing(row: Row): void;
+  removing(row: Row): void;
+}
+
 /**
  * Builds a tree from ZooKeeper's records. Transactions are results, so nothing is validated again,
  * and they may meet a fuzzy snapshot that already contains them or later ones.
@@ -40,6 +47,7 @@ export class TreeBuilder {
   misses = 0;
   /** Children and lists are in canonical order, which `apply` then keeps. */
   isSorted = false;
+  watcher: RowWatcher | null = null;
   private lastAcl: Acl;
 
   constructor(options: StateOptions, context: Context = freshContext(options)) {
@@ -110,6 +118,7 @@ export class TreeBuilder {
     );
     const list = this.listOf(ownerHigh, ownerLow);
     if (list !== 0) this.tree.listAdd(list, row);
+    this.watcher?.added(row);
     return row;
   }
 
@@ -137,6 +146,7 @@ export class TreeBuilder {
   closeSession({ high, low, list }: Owner, zxid: number): void {
     const { tree } = this;
     for (let row = tree.listFirst(list); row !== 0; row = tree.listFirst(list)) {
+      this.watcher?.changing(tree.parent(row));
       this.raisePzxid(tree.parent(row), zxid);
       this.removeSubtree(row);
     }
@@ -177,6 +187,7 @@ export class TreeBuilder {
       this.misses++;
       return;
     }
+    this.watcher?.changing(parent);
     const row = tree.findChild(parent, bytes, pathFrom, slash, pathTo);
     if (isDelete(operation.type)) {
       this.raisePzxid(parent, zxid);
@@ -200,6 +211,7 @@ export class TreeBuilder {
   private update({ bytes, zxid, timeMs }: Transaction, operation: Operation): void {
     const { tree } = this;
     const row = tree.find(bytes, operation.pathFrom, operation.pathTo);
+    if (row !== 0) this.watcher?.changing(row);
     if (row === 0) this.misses++;
     else if (operation.type === Op.setACL) {
       this.setAcl(row, this.decodeAcl(bytes, operation.aclFrom, operation.aclTo));
@@ -226,6 +238,7 @@ export class TreeBuilder {
       const list = this.listOf(tree.ownerHigh(row), tree.ownerLow(row));
       if (list !== 0) tree.listRemove(list, row);
       acls.release(tree.acl(row));
+      this.watcher?.removing(row);
       tree.remove(row);
       row = parent;
     }

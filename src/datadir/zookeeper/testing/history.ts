@@ -1,12 +1,16 @@
 import { viewOf } from '../../../base/bytes.ts';
+import { crc32 } from '../../../base/crc32.ts';
 import { Reader } from '../../../base/reader.ts';
-import { utf8Encode } from '../../../base/utf8.ts';
+import { utf8Decode, utf8Encode } from '../../../base/utf8.ts';
 import { Writer } from '../../../base/writer.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { Op, Perm } from '../../../protocol/constants.ts';
 import { type AclEntry, encodeAcl } from '../../../state/acl.ts';
+import { nextInPreorder } from '../../../state/tree/preorder.ts';
+import type { Tree } from '../../../state/tree/tree.ts';
 import { createWhole, writeAll } from '../../../storage/files.ts';
 import { adler32 } from '../adler32.ts';
+import { find } from '../conversion.ts';
 import {
   DIGEST_VERSION,
   END_OF_ENTRY,
@@ -39,6 +43,8 @@ export class History {
   zxid: number;
   /** False for the logs of ZooKeeper 3.4 and 3.5. */
   hasDigests = true;
+  /** How the digest encodes a path; null for UTF-8. */
+  pathBytes: ((path: string) => Uint8Array) | null = null;
   private readonly builder = new TreeBuilder(OPTIONS);
   private session: SessionId = { high: 0x0100_0042, low: 0 };
 
@@ -102,7 +108,9 @@ export class History {
     applyBody(this.builder, body.written());
     if (this.hasDigests) {
       body.i32(DIGEST_VERSION);
-      body.i64Halves(this.builder.tree.digestHigh, this.builder.tree.digestLow);
+      const { tree } = this.builder;
+      if (this.pathBytes === null) body.i64Halves(tree.digestHigh, tree.digestLow);
+      else body.i64(digestWith(tree, this.pathBytes));
     }
     this.entries.push({ zxid: this.zxid, bytes: body.written() });
     return this.zxid;
@@ -191,6 +199,27 @@ export async function writeFiles(
 
 function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'));
+}
+
+/** Computed from scratch, as in ZooKeeper's `DigestCalculator`. */
+function digestWith(tree: Tree, pathBytes: (path: string) => Uint8Array): number {
+  const root = find(tree, '/');
+  let sum = 0;
+  for (let row = root; row !== 0; row = nextInPreorder(tree, row, root)) {
+    const writer = new Writer();
+    if (row !== root) tree.writePath(row, writer);
+    const path = utf8Decode(writer.bytes, 0, writer.at);
+    if (path.startsWith('/zookeeper/')) continue;
+    writer.clear();
+    writer.raw(pathBytes(path));
+    tree.writeData(row, writer);
+    for (const long of ['czxid', 'mzxid', 'pzxid', 'ctime', 'mtime'] as const)
+      writer.i64(tree[long](row));
+    for (const int of ['version', 'cversion', 'aversion', 'ownerHigh', 'ownerLow'] as const)
+      writer.i32(tree[int](row));
+    sum += crc32(writer.bytes, 0, writer.at);
+  }
+  return sum;
 }
 
 function applyBody(builder: TreeBuilder, body: Uint8Array): void {
