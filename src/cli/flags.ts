@@ -143,6 +143,18 @@ const SWITCHES: readonly (Flag & { readonly text: string })[] = [
     help: "follow a running ZooKeeper, and take over after 'quoll cutover'",
   },
   {
+    spelling: '--first-install',
+    key: 'quoll.firstInstall',
+    text: 'true',
+    help: 'let a take-over that finds no ZooKeeper data start an empty tree',
+  },
+  {
+    spelling: '--ignore-digest',
+    key: 'quoll.ignoreDigest',
+    text: 'true',
+    help: 'let a take-over accept data whose digest does not match',
+  },
+  {
     spelling: '--no-sync',
     key: 'forceSync',
     text: 'no',

@@ -7,6 +7,8 @@ type Storage = Pick<
   | 'dataLogDir'
   | 'dataDirAutocreate'
   | 'takeOver'
+  | 'isFirstInstall'
+  | 'ignoresDigest'
   | 'forceSync'
   | 'fsyncWarningThresholdMs'
   | 'snapSizeLimitBytes'
@@ -41,6 +43,8 @@ export function deriveStorage(d: Derivation): Storage {
     dataLogDir,
     dataDirAutocreate: settings.boolean('datadir.autocreate'),
     takeOver: settings.text('quoll.takeOver') as ServerConfig['takeOver'],
+    isFirstInstall: settings.boolean('quoll.firstInstall'),
+    ignoresDigest: settings.boolean('quoll.ignoreDigest'),
     forceSync,
     fsyncWarningThresholdMs: settings.number('fsync.warningthresholdms'),
     snapSizeLimitBytes: snapSizeLimitBytes(d),

@@ -45,6 +45,10 @@ export interface ServerConfig {
   readonly dataDirAutocreate: boolean;
   /** Whether ZooKeeper's files in the data directories are taken over. */
   readonly takeOver: 'false' | 'true' | 'preload';
+  /** A take-over that finds no ZooKeeper data may start an empty tree. */
+  readonly isFirstInstall: boolean;
+  /** A take-over only warns about a digest mismatch. */
+  readonly ignoresDigest: boolean;
 
   readonly tickTimeMs: number;
   readonly minSessionTimeoutMs: number;

@@ -180,6 +180,8 @@ export interface ServerKeys {
   readonly 'java.security.auth.login.config'?: string;
   /** Path of the Kerberos configuration. If unset, `KRB5_CONFIG` or /etc/krb5.conf. */
   readonly 'java.security.krb5.conf'?: string;
+  /** Default Kerberos realm, in place of `default_realm` in krb5.conf. */
+  readonly 'java.security.krb5.realm'?: string;
   /** JAAS section for SASL authentication of clients. Default: Server. */
   readonly 'sasl.serverconfig'?: string;
   /** Requires SASL authentication from clients. Overrides the enforce.auth keys. Default: false. */
@@ -214,6 +216,16 @@ export interface ServerKeys {
    * complete. Default: false.
    */
   readonly 'quoll.takeOver'?: 'false' | 'true' | 'preload';
+  /**
+   * Lets a take-over that finds no ZooKeeper data on any voter start an empty tree. Remove it after
+   * the first start. Not needed without `quoll.takeOver`. Default: false.
+   */
+  readonly 'quoll.firstInstall'?: boolean;
+  /**
+   * Lets a take-over accept data that does not match the digest in ZooKeeper's files. Default:
+   * false.
+   */
+  readonly 'quoll.ignoreDigest'?: boolean;
   /** Deletes snapshots and logs that are no longer needed, after each snapshot. Default: true. */
   readonly 'quoll.purge'?: boolean;
   /** Minimum severity of log messages. Default: info. */

@@ -135,6 +135,12 @@ export async function discardSeed(disk: Disk, dataDir: string): Promise<void> {
   await finishSeedStep(disk, dataDir, 'discard-unused');
 }
 
+/** Removes whatever an unserved take-over has written, so that it can be repeated or cancelled. */
+export async function discardPartialSeed(disk: Disk, dataDir: string): Promise<void> {
+  await mark(disk, dataDir, DISCARD);
+  await finishSeedStep(disk, dataDir, 'discard-partial');
+}
+
 export type InterruptedSeedStep =
   /** A take-over has written part of its result, and must be repeated. */
   | 'discard-partial'

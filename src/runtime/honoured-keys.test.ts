@@ -556,6 +556,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
+  'quoll.firstInstall': 'src/sim/scenarios/take-over-guards.test.ts',
+  'quoll.ignoreDigest': 'src/sim/scenarios/take-over-guards.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
   ...Object.fromEntries(HTTP_KEYS.map((key) => [key, 'src/entry/http*.test.ts'])),

@@ -45,6 +45,10 @@ export async function removeFence(disk: Disk, dataLogDir: string): Promise<void>
   await disk.syncDirectory(`${dataLogDir}/version-2`);
 }
 
+export function isZooKeeperFile(name: string): boolean {
+  return ZOOKEEPER_FILE.test(name) && name !== FENCE_NAME;
+}
+
 /** The path of any ZooKeeper snapshot or log in these directories. */
 export async function findZooKeeperFile(
   disk: Disk,
@@ -53,7 +57,7 @@ export async function findZooKeeperFile(
 ): Promise<string | null> {
   for (const directory of new Set([dataDir, dataLogDir])) {
     const names = await listIfThere(disk, `${directory}/version-2`);
-    const name = names.find((one) => ZOOKEEPER_FILE.test(one) && one !== FENCE_NAME);
+    const name = names.find(isZooKeeperFile);
     if (name !== undefined) return `${directory}/version-2/${name}`;
   }
   return null;

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { registerBackup } from './backup.ts';
 import { registerBench } from './bench.ts';
+import { registerCancelTakeOver } from './cancel-take-over.ts';
 import { registerCerts } from './certs.ts';
 import { registerCheck } from './check.ts';
 import { registerCompletion } from './completion.ts';
@@ -44,6 +45,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerResolve,
   registerPreflight,
   registerCutover,
+  registerCancelTakeOver,
   registerCerts,
   registerImport,
   registerExport,

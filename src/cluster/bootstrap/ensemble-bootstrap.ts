@@ -1,3 +1,4 @@
+import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
@@ -9,6 +10,7 @@ import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { Commitment } from './commitment.ts';
 import { CONTACT_MS_MAX, type CreationPolicy, mayCreate } from './creation.ts';
 import { type BootstrapNote, decodeNote, type Ensemble, serveBootstrap } from './note.ts';
 import { chooseSeed, type Seed } from './seeds.ts';
@@ -63,6 +65,8 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
   /** If another replica has this id, wait for the leader to replace it instead of failing. */
   readonly awaitsReplacement?: boolean;
   readonly seed?: Seed | undefined;
+  /** Durably gives up the right to cancel a take-over. Absent: there is none. */
+  readonly commit?: (() => Promise<void>) | undefined;
   /** The voters with their weights and groups, for choosing among seeds. */
   readonly voterSpec: QuorumSpec;
 }
@@ -100,12 +104,15 @@ export class EnsembleBootstrap {
   /** Peers that have reached this server at the address that their files have for its id. */
   private readonly askedBy = new Set<number>();
   private readonly asker: Asker;
-  private settle: (result: BootstrapResult | ReplacedError) => void = () => {};
+  private commitment: Commitment;
+  private isCommitting = false;
+  private settle: (result: BootstrapResult | Error) => void = () => {};
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
     this.asker = new Asker(options.io, options.clock);
     this.startedMs = options.io.nowMs();
+    this.commitment = options.commit === undefined ? Commitment.committed : Commitment.none;
   }
 
   /** Polls all peers until this server can create an ensemble or join one. */
@@ -117,10 +124,11 @@ export class EnsembleBootstrap {
     serveBootstrap(
       listener,
       // Once it has chosen an ensemble, it must not be counted for another.
-      () => (this.isOver ? null : note),
+      () => (this.isOver ? null : { ...note, commitment: this.commitment }),
       ({ serverId }) => {
         this.askedBy.add(serverId);
-        if (!this.notes.has(serverId)) this.ask();
+        // So is a peer whose progress this server waits for.
+        if (!this.notes.has(serverId) || this.commitmentOf(serverId) < this.commitment) this.ask();
       },
     );
     listener.serve(Purpose.messages, (hello) => {
@@ -128,13 +136,13 @@ export class EnsembleBootstrap {
       this.ask();
       return NOT_READY;
     });
-    const result = await new Promise<BootstrapResult | ReplacedError>((resolve) => {
+    const result = await new Promise<BootstrapResult | Error>((resolve) => {
       this.settle = resolve;
       this.stopAsking = clock.every(ASK_EVERY_MS, () => this.ask());
       this.ask();
     });
     this.stop();
-    if (result instanceof ReplacedError) throw result;
+    if (result instanceof Error) throw result;
     return result;
   }
 
@@ -308,7 +316,7 @@ export class EnsembleBootstrap {
     };
     const seeds = this.seeds();
     const creates =
-      seeds.size === 0 ? mayCreate(view, this.options) : this.hasNewestSeed(seeds, empty);
+      seeds.size === 0 ? mayCreate(view, this.options) : this.createsFromSeed(seeds, empty);
     if (creates) this.settle({ kind: 'create', identities, texts, seeds: [...seeds.values()] });
   }
 
@@ -319,7 +327,7 @@ export class EnsembleBootstrap {
     return seeds;
   }
 
-  private hasNewestSeed(seeds: ReadonlyMap<number, Seed>, present: ReadonlySet<number>): boolean {
+  private createsFromSeed(seeds: ReadonlyMap<number, Seed>, present: ReadonlySet<number>): boolean {
     const { io, voters, voterSpec, serverId } = this.options;
     if (!voters.every((id) => present.has(id))) return false;
     const choice = chooseSeed(seeds, voterSpec);
@@ -327,7 +335,37 @@ export class EnsembleBootstrap {
       this.loggedSeedProblem = choice;
       io.logger.error({ reason: choice }, 'bootstrap blocked: cannot choose the initial data');
     }
-    return choice === serverId;
+    if (typeof choice === 'string') return false;
+    this.advanceCommitment();
+    return choice === serverId && this.haveAllReached(Commitment.committed);
+  }
+
+  private commitmentOf(id: number): Commitment {
+    if (id === this.options.serverId) return this.commitment;
+    return this.notes.get(id)?.note.commitment ?? Commitment.committed;
+  }
+
+  private haveAllReached(commitment: Commitment): boolean {
+    return this.options.voters.every((id) => this.commitmentOf(id) >= commitment);
+  }
+
+  /** Each step ends with a round of requests, which makes the waiting peers ask in turn. */
+  private advanceCommitment(): void {
+    const { commit, clock } = this.options;
+    if (commit === undefined || this.isCommitting) return;
+    if (this.commitment === Commitment.none) {
+      this.commitment = Commitment.agreed;
+      clock.after(0, () => this.ask());
+    }
+    if (!this.haveAllReached(Commitment.agreed)) return;
+    this.isCommitting = true;
+    commit().then(
+      () => {
+        this.commitment = Commitment.committed;
+        this.ask();
+      },
+      (error: unknown) => this.settle(errorOf(error)),
+    );
   }
 }
 

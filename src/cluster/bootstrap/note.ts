@@ -8,7 +8,11 @@ import {
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, ID_BYTES, Purpose, takeId } from '../transport/hello.ts';
 import { NOT_READY, type PeerListener } from '../transport/listener.ts';
+import { Commitment } from './commitment.ts';
 import { decodeSeed, encodeSeed, type Seed } from './seeds.ts';
+
+/** No seed starts with this bit, so an older release cannot read such a note, and waits. */
+const UNCOMMITTED = 0x80;
 
 /** The replica that has a server id in an existing ensemble. */
 export interface KnownMember {
@@ -25,6 +29,8 @@ export interface BootstrapNote {
   /** Null while there is no ensemble. */
   readonly ensemble: Ensemble | null;
   readonly seed?: Seed | undefined;
+  /** Absent: committed. */
+  readonly commitment?: Commitment;
 }
 
 export interface Ensemble {
@@ -62,7 +68,8 @@ export function serveBootstrap(
  * ```
  * note := identity:16 text:ustring isThere:bool
  *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
- *          configuration [handoff:buffer]] [seed, only without an ensemble]
+ *          configuration [handoff:buffer]]
+ *         [[0x80+commitment:u8] seed]        (only without an ensemble)
  * ```
  */
 function encodeNote(writer: Writer, note: BootstrapNote): void {
@@ -70,7 +77,10 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   writer.ustring(note.text);
   writer.bool(note.ensemble !== null);
   if (note.ensemble === null) {
-    if (note.seed !== undefined) encodeSeed(writer, note.seed);
+    const { seed, commitment = Commitment.committed } = note;
+    if (seed === undefined) return;
+    if (commitment !== Commitment.committed) writer.u8(UNCOMMITTED + commitment);
+    encodeSeed(writer, seed);
     return;
   }
   const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
@@ -87,13 +97,21 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   if (handoff != null) writer.buffer(handoff);
 }
 
+function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment'> {
+  if (reader.remaining === 0) return { seed: undefined };
+  const first = reader.view.getUint8(reader.at);
+  const commitment = [Commitment.none, Commitment.agreed].find(
+    (one) => first === UNCOMMITTED + one,
+  );
+  if (commitment === undefined) return { seed: decodeSeed(reader) };
+  reader.skip(1);
+  return { seed: decodeSeed(reader), commitment };
+}
+
 export function decodeNote(reader: Reader): BootstrapNote {
   const identity = takeId(reader);
   const text = reader.ustring() ?? '';
-  if (!reader.bool()) {
-    const seed = reader.remaining > 0 ? decodeSeed(reader) : undefined;
-    return { identity, text, ensemble: null, seed };
-  }
+  if (!reader.bool()) return { identity, text, ensemble: null, ...decodeOffer(reader) };
   const clusterId = takeId(reader);
   const founder = reader.i32();
   const count = reader.i32();

@@ -30,7 +30,9 @@ export function chooseSeed(seeds: ReadonlyMap<number, Seed>, quorums: QuorumSpec
     .filter(({ kind }) => kind !== 'spent')
     .sort((a, b) => b.epoch - a.epoch || b.zxid - a.zxid || a.id - b.id);
   const [best] = ranked;
-  if (best === undefined) return 'the ensemble had data, but no voter has it now; restore a backup';
+  if (best === undefined) {
+    return 'the ensemble or the ZooKeeper that it replaces had data, but no voter has it now; check dataDir, or restore a backup';
+  }
   const found = offers
     .map(
       ({ id, kind, epoch, zxid }) =>

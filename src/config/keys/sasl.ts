@@ -27,6 +27,21 @@ export const sasl: KeySection = {
       jvmKey('java.security.krb5.conf'),
     ),
     honoured(
+      'java.security.krb5.realm',
+      text,
+      null,
+      'Default Kerberos realm, in place of `default_realm` in krb5.conf.',
+      jvmKey('java.security.krb5.realm'),
+    ),
+    accepted(
+      'java.security.krb5.kdc',
+      text,
+      null,
+      'Hosts of the KDC.',
+      'only Kerberos between servers contacts the KDC, and finds it through krb5.conf or DNS',
+      jvmKey('java.security.krb5.kdc'),
+    ),
+    honoured(
       'sasl.serverconfig',
       text,
       'Server',

@@ -217,6 +217,20 @@ export const own: KeySection = {
       { property: 'quoll.takeOver' },
     ),
     honoured(
+      'quoll.firstInstall',
+      boolean,
+      'false',
+      'Lets a take-over that finds no ZooKeeper data on any voter start an empty tree. Remove it after the first start. Not needed without `quoll.takeOver`.',
+      { property: 'quoll.firstInstall' },
+    ),
+    honoured(
+      'quoll.ignoreDigest',
+      boolean,
+      'false',
+      "Lets a take-over accept data that does not match the digest in ZooKeeper's files.",
+      { property: 'quoll.ignoreDigest' },
+    ),
+    honoured(
       'quoll.purge',
       boolean,
       'true',

@@ -10,6 +10,7 @@ import {
   type ZooKeeperDirectories,
 } from './directory.ts';
 import { ZXIDS_PER_EPOCH } from './format.ts';
+import { findMisplacedData } from './misplaced.ts';
 import { type ZooKeeperData, ZooKeeperReader, type ZooKeeperReaderOptions } from './reader.ts';
 
 export interface ImportOptions extends OfflineIo, Omit<ZooKeeperReaderOptions, 'directories'> {
@@ -47,10 +48,13 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
   const { disk, from } = options;
   const directories = await locateDirectories(disk, from.dataDir, from.dataLogDir);
   if (!(await hasFiles(disk, directories))) {
+    const { inside } = await findMisplacedData(disk, [from.dataDir]);
     throw unusable(
       from.dataDir,
       'directory contains no ZooKeeper snapshot or log',
-      "Specify ZooKeeper's dataDir or its zoo.cfg",
+      inside.length === 0
+        ? "Specify ZooKeeper's dataDir or its zoo.cfg"
+        : `Specify ${inside.join(' or ')}, which has such files`,
     );
   }
   const hasLogs = (await listFiles(disk, directories.logs, 'log')).length > 0;

@@ -189,7 +189,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   /** Waits until this server is to create the ensemble, or has found it. */
-  negotiate(): Promise<Negotiation> {
+  negotiate(commit?: () => Promise<void>): Promise<Negotiation> {
     const { config, identity, listener, peerIo, line, text, io } = this;
     const { servers, serverId } = config;
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
@@ -203,6 +203,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       ...policy,
       awaitsReplacement,
       seed: this.seed,
+      commit,
       voterSpec: configurationOf(config).quorums,
       voters,
       others,

@@ -1,4 +1,5 @@
 import { Writer } from '../../base/writer.ts';
+import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { Ensemble } from '../../cluster/bootstrap/note.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
@@ -13,6 +14,7 @@ import type { Io } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import type { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
+import type { CancelWindow } from './cancel.ts';
 import type { Stage } from './stage.ts';
 
 const EPOCH = 2 ** 32;
@@ -26,6 +28,8 @@ export interface Offer {
   readonly stage?: Stage;
   /** Throws if the source has changed since it was read. */
   readonly verify?: () => Promise<void>;
+  /** Of a voter's take-over. It closes before an ensemble is created from this offer. */
+  readonly window?: CancelWindow;
 }
 
 /**
@@ -78,7 +82,7 @@ async function bootstrapMember(
   const zxid = `0x${seed.zxid.toString(16)}`;
   logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
   role.seed = seed;
-  const result = await whileCurrent(io, offer, abortable(io.stopped, role.negotiate()));
+  const result = await negotiate(io, role, offer);
   if (result.kind === 'enter') {
     logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
     offer.state =
@@ -118,6 +122,23 @@ async function bootstrapMember(
     await beginHistory(io, storage, addMembers(stored.state, storage.identity.clusterId));
   });
   await writeSeed(disk, config.dataDir, SPENT);
+}
+
+async function negotiate(
+  io: Io,
+  role: MemberRole,
+  offer: Offer,
+): ReturnType<MemberRole['negotiate']> {
+  const { window } = offer;
+  const commit = window?.isOpen === true ? () => window.close() : undefined;
+  try {
+    const negotiated = role.negotiate(commit);
+    return await whileCurrent(io, offer, abortable(io.stopped, negotiated));
+  } catch (error) {
+    // The peers have an ensemble without this server's data, and it may serve.
+    if (error instanceof ReplacedError) await window?.close();
+    throw error;
+  }
 }
 
 /** Makes the staged data this server's first snapshot; null if it has to fetch one. */

@@ -5,7 +5,7 @@ import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { type LogEnd, LogWatch } from '../../datadir/zookeeper/log-watch.ts';
 import type { Disk } from '../../io/disk.ts';
-import { pathsOf } from '../../storage/files.ts';
+import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Io } from '../io.ts';
 
@@ -31,6 +31,10 @@ export async function writeFencedEnd(disk: Disk, dataDir: string, end: FencedEnd
   const { own } = pathsOf(dataDir);
   await disk.makeDirectory(own);
   await writeMarker(disk, own, MARKER, `${end.zxid} ${end.log} ${end.offset}\n`);
+}
+
+export function removeFencedEnd(disk: Disk, dataDir: string): Promise<void> {
+  return removeIfThere(disk, `${pathsOf(dataDir).own}/${MARKER}`);
 }
 
 /**

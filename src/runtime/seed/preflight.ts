@@ -20,7 +20,7 @@ export interface Finding {
 }
 
 export function openReader(
-  { dataDir, dataLogDir, maxTreeBytes }: ServerConfig,
+  { dataDir, dataLogDir, maxTreeBytes, ignoresDigest }: ServerConfig,
   { disk, secrets, gunzip }: Pick<Io, 'disk' | 'secrets' | 'gunzip'>,
   onProgress: OnProgress,
 ): ZooKeeperReader {
@@ -31,6 +31,7 @@ export function openReader(
     gunzip: gunzip ?? null,
     directories,
     maxTreeBytes,
+    ignoreDigest: ignoresDigest,
     onProgress,
   });
 }

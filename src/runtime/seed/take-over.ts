@@ -7,6 +7,7 @@ import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { LogWatch } from '../../datadir/zookeeper/log-watch.ts';
 import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
+import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
@@ -15,6 +16,7 @@ import { fencePath, readFence, removeFence, writeFence } from '../../storage/zoo
 import type { ClientListener } from '../client-listener.ts';
 import type { Io } from '../io.ts';
 import type { Offer } from './bootstrap.ts';
+import { type CancelWindow, syncClosedWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
 import { OpenLog } from './open-log.ts';
 import { inspect, openReader } from './preflight.ts';
@@ -35,11 +37,12 @@ export async function takeOver(
   config: ServerConfig,
   io: Io,
   ports: Ports,
+  window: CancelWindow,
   preloads: boolean,
 ): Promise<Offer> {
   const stage = preloads ? new Stage(io, config.dataDir) : null;
   try {
-    return await loadAndFence(config, io, ports, stage);
+    return await loadAndFence(config, io, ports, window, stage);
   } catch (error) {
     await stage?.discard();
     throw error;
@@ -61,6 +64,7 @@ async function loadAndFence(
   config: ServerConfig,
   io: Io,
   ports: Ports,
+  window: CancelWindow,
   stage: Stage | null,
 ): Promise<Offer> {
   const { disk, logger } = io;
@@ -88,13 +92,13 @@ async function loadAndFence(
   await ports.openHttp();
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   if (own !== undefined && !isVoter(own)) {
-    await writeFence(disk, dataLogDir, 'pending');
+    await fence(config, disk, window);
     await writeSeed(disk, dataDir, SPENT);
     return { seed: SPENT, state: null, ...(stage?.follows(reader.replay) ? { stage } : {}) };
   }
   // Before the fence, so that ZooKeeper can simply be restarted if its files are unusable.
   const zxidAtStop = stage === null ? await check() : await reader.follow();
-  const status = await fenceAndRead(config, io, reader, openLog, zxidAtStop);
+  const status = await fenceAndRead(config, io, reader, openLog, window, zxidAtStop);
   const { zxid, currentEpoch: epoch, acceptedEpoch } = status;
   const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid };
   const verify = await watchLog(config, io, { zxid, ...reader.logEnd });
@@ -110,12 +114,12 @@ async function loadAndFence(
   };
   if (stage?.follows(reader.replay)) {
     report(status);
-    return { seed, state: null, stage, verify };
+    return { seed, state: null, stage, verify, window };
   }
   await stage?.discard();
   const data = await reader.finish(status);
   report(data);
-  return { seed, state: data.state, verify };
+  return { seed, state: data.state, verify, window };
 }
 
 /** Records the end of ZooKeeper's log. The result throws once the log has grown. */
@@ -141,16 +145,30 @@ async function watchLog(
   };
 }
 
+/** Returns true if the fence is new. Only then does this attempt know that no server has served. */
+async function fence(
+  { dataDir, dataLogDir }: ServerConfig,
+  disk: Disk,
+  window: CancelWindow,
+): Promise<boolean> {
+  const isNew = (await readFence(disk, dataLogDir)) === null;
+  if (isNew) await window.open();
+  else await syncClosedWindow(disk, dataDir);
+  await writeFence(disk, dataLogDir, 'pending');
+  return isNew;
+}
+
 /** A failure lifts a new fence. An earlier one stays, because peers may rely on that attempt. */
 async function fenceAndRead(
-  { dataDir, dataLogDir }: ServerConfig,
+  config: ServerConfig,
   { disk }: Io,
   reader: ZooKeeperReader,
   openLog: OpenLog,
+  window: CancelWindow,
   zxidAtStop: number,
 ): Promise<ZooKeeperStatus> {
-  const isNew = (await readFence(disk, dataLogDir)) === null;
-  await writeFence(disk, dataLogDir, 'pending');
+  const { dataDir, dataLogDir } = config;
+  const isNew = await fence(config, disk, window);
   try {
     // ZooKeeper may have been restarted during the load.
     await refuseOpenLog(dataDir, openLog);
@@ -159,7 +177,7 @@ async function fenceAndRead(
     if (status.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
     return status;
   } catch (error) {
-    if (isNew) await removeFence(disk, dataLogDir);
+    if (isNew) await removeFence(disk, dataLogDir).then(() => window.close());
     throw error;
   }
 }

@@ -16,11 +16,12 @@ import { ObserverRole } from '../roles/observer.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
 import { type Offer, seedMember, seedStandalone } from '../seed/bootstrap.ts';
+import { CancelWindow } from '../seed/cancel.ts';
 import { LateWrites } from '../seed/late-writes.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
 import { historyOf } from './history.ts';
 import { type Found, inspectDirectory } from './inspect.ts';
-import { planStart, type RolePlan, type Source, takesOver } from './plan.ts';
+import { noZooKeeperDataError, planStart, type RolePlan, type Source, takesOver } from './plan.ts';
 import { planHistory } from './plan-history.ts';
 import { RESTARTING, type StartOverRequest } from './start-over.ts';
 
@@ -28,7 +29,8 @@ const SHRINKING =
   'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
 const UNENCRYPTED =
   'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
-const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; starting with an empty directory';
+const FIRST_INSTALL = 'take-over: no ZooKeeper data found; starting with an empty directory';
+const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; waiting for a peer that has data';
 
 export interface ProcessParts extends RoleHost {
   readonly lineage: LineageCommands;
@@ -76,6 +78,7 @@ class RoleStart {
   private readonly config: ServerConfig;
   private readonly io: Io;
   private readonly process: ProcessParts;
+  private readonly window: CancelWindow;
   private found: Found;
   private offer: Offer | null = null;
   private role: ServerRole | null = null;
@@ -86,6 +89,7 @@ class RoleStart {
     this.io = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
     this.process = process;
     this.found = found;
+    this.window = new CancelWindow(io.disk, config.dataDir);
   }
 
   async run(plan: RolePlan, source: Source): Promise<Outcome> {
@@ -93,6 +97,7 @@ class RoleStart {
     let outcome: Outcome | null = null;
     try {
       listener.holdsClients = plan.kind === 'standalone';
+      if (this.found.isCancellable) await this.window.resume();
       this.offer = await this.openSource(plan, source);
       // A failure is reported after recovery, so that a second server on the same directory and
       // port fails on the directory lock.
@@ -118,8 +123,13 @@ class RoleStart {
       case 'stored':
         return null;
       case 'empty':
-        if (takesOver(config)) io.logger.warn({ dataDir }, NO_ZOOKEEPER_DATA);
+        if (takesOver(config)) io.logger.warn({ dataDir }, FIRST_INSTALL);
         return null;
+      case 'no-zookeeper-data': {
+        const { advice } = noZooKeeperDataError(dataDir, this.found);
+        io.logger.warn({ dataDir, advice }, NO_ZOOKEEPER_DATA);
+        return { seed: SPENT, state: null };
+      }
       case 'spent-seed':
         return { seed: SPENT, state: null };
       case 'seed':
@@ -128,7 +138,7 @@ class RoleStart {
         }
         return { seed: source.seed, state: null };
       case 'take-over':
-        return takeOver(config, io, this.process, source.preloads);
+        return takeOver(config, io, this.process, this.window, source.preloads);
     }
   }
 
@@ -181,6 +191,7 @@ class RoleStart {
     this.runner = runner;
     if (!found.isFormatted) status.enter('bootstrapping');
     const clusterId = found.isFormatted ? null : await role.discoverClusterId();
+    await this.window.close();
     status.enter('recovering');
     const { storage, recovered } = await runner.recover(clusterId, this.offer?.state ?? undefined);
     const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
@@ -207,6 +218,7 @@ class RoleStart {
     else await this.role?.close();
     this.io.peerSecurity?.stop();
     await this.offer?.stage?.discard();
+    await this.window.release();
   }
 }
 

@@ -4,6 +4,7 @@ import { isExported } from '../../datadir/export-fence.ts';
 import { readRescueMarkers } from '../../datadir/rescue-in-place.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
 import { isSettingAside } from '../../datadir/set-aside.ts';
+import { findMisplacedData, type MisplacedData } from '../../datadir/zookeeper/misplaced.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
@@ -12,6 +13,7 @@ import { readPublishedLine } from '../../storage/published-line.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import { unfinishedCommand } from '../../storage/unfinished.ts';
 import { type Fence, findZooKeeperFile, readFence } from '../../storage/zookeeper-fence.ts';
+import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
@@ -39,6 +41,10 @@ export interface Found {
   /** Where ZooKeeper's log ended when it was taken over. */
   readonly zooKeeperEnd: FencedEnd | null;
   readonly zooKeeper: ZooKeeperFiles;
+  /** Searched for only if a take-over finds no data. */
+  readonly misplaced: MisplacedData;
+  /** `quoll cancel-take-over` may undo the take-over. */
+  readonly isCancellable: boolean;
 }
 
 export interface ZooKeeperFiles {
@@ -64,6 +70,8 @@ export const NOTHING_FOUND: Found = {
   publishedLine: '',
   zooKeeperEnd: null,
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
+  misplaced: { inside: [], elsewhere: [] },
+  isCancellable: false,
 };
 
 /** Reads the marker files that decide how the server starts. Writes and locks nothing. */
@@ -85,6 +93,7 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     inheritedLines: await readInheritedLines(disk, dataDir),
     peerNotes: await readPeerNotes(disk, dataDir),
     publishedLine: await readPublishedLine(disk, dataDir),
+    isCancellable: await isCancellable(disk, dataDir),
   };
   // A directory that never had to do with ZooKeeper starts even if `version-2` is unreadable.
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {
@@ -95,7 +104,12 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     file: await findZooKeeperFile(disk, dataDir, dataLogDir),
     isInLogDirectory: (await findZooKeeperFile(disk, dataLogDir)) !== null,
   };
-  return { ...own, missingDirectory, zooKeeper, zooKeeperEnd: await readFencedEnd(disk, dataDir) };
+  const misplaced =
+    config.takeOver !== 'false' && !own.isFormatted && zooKeeper.file === null
+      ? await findMisplacedData(disk, [dataDir, dataLogDir])
+      : NOTHING_FOUND.misplaced;
+  const zooKeeperEnd = await readFencedEnd(disk, dataDir);
+  return { ...own, missingDirectory, zooKeeper, misplaced, zooKeeperEnd };
 }
 
 async function firstMissing(disk: Disk, directories: readonly string[]): Promise<string | null> {

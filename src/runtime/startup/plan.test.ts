@@ -9,6 +9,7 @@ import { planStart } from './plan.ts';
 const JOIN = ['gossip.join=127.0.0.1:2888'];
 const TAKE_OVER = ['quoll.takeOver=true'];
 const PRELOAD = ['quoll.takeOver=preload'];
+const FIRST_INSTALL = [...TAKE_OVER, 'quoll.firstInstall=true'];
 const RESTORED = { kind: 'restore', epoch: 0, acceptedEpoch: 0, zxid: 7 } as const;
 const DATA = { isFormatted: true };
 const FILES = { file: '/d/version-2/log.1', isInLogDirectory: true };
@@ -44,7 +45,14 @@ describe('planStart', () => {
     [[], { seed: 'discard-partial' }, 'discard-partial'],
     [THREE, { ...DATA, seed: 'discard-unused' }, 'discard-unused'],
     [THREE, { ...DATA, seed: 'mark-spent' }, 'mark-spent'],
-    [TAKE_OVER, {}, 'standalone empty'],
+    [FIRST_INSTALL, {}, 'standalone empty'],
+    [FIRST_INSTALL, { misplaced: { inside: [], elsewhere: ['/e'] } }, 'standalone empty'],
+    [FIRST_INSTALL, UNFENCED, 'standalone take-over'],
+    [TAKE_OVER, DATA, 'standalone stored'],
+    [[...THREE, ...TAKE_OVER], {}, 'member no-zookeeper-data'],
+    [[...THREE, ...FIRST_INSTALL], {}, 'member empty'],
+    [[...THREE, ...FIRST_INSTALL], COMPLETE, 'member spent-seed'],
+    [[...JOIN, ...TAKE_OVER], {}, 'observer empty'],
     [TAKE_OVER, UNFENCED, 'standalone take-over'],
     [[...THREE, ...TAKE_OVER], PENDING, 'member take-over'],
     [PRELOAD, UNFENCED, 'standalone take-over preloaded'],
@@ -73,6 +81,9 @@ describe('planStart', () => {
     [[], { ...DATA, ...UNFENCED, seed: SPENT }, 'both Quoll data and unfenced ZooKeeper files'],
     [[], { seed: SPENT }, 'had Quoll data, which is now missing'],
     [TAKE_OVER, COMPLETE, 'had Quoll data, which is now missing'],
+    [TAKE_OVER, {}, 'set quoll.firstInstall=true'],
+    [PRELOAD, { misplaced: { inside: [], elsewhere: ['/e/version-2'] } }, 'files in /e/version-2'],
+    [FIRST_INSTALL, { misplaced: { inside: ['/d/a/version-2'], elsewhere: [] } }, '/d/a/version-2'],
     [JOIN, DATA, 'not started with --join'],
   ])('%j on %j is refused: %s', (lines, found, expected) => {
     expect(planned(lines, found)).toMatch(/^refuse: /);

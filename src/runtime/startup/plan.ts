@@ -3,8 +3,10 @@ import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts
 import { exportedError } from '../../datadir/export-fence.ts';
 import type { InterruptedSeedStep } from '../../datadir/seed.ts';
 import { unusable } from '../../datadir/unusable.ts';
+import { describeMisplaced } from '../../datadir/zookeeper/misplaced.ts';
 import { DiskError } from '../../io/disk.ts';
 import { type JoinAddress, parseJoinAddress } from '../../protocol/join-address.ts';
+import type { StorageError } from '../../storage/errors.ts';
 import { zooKeeperDataError } from '../../storage/format.ts';
 import { unfinishedError } from '../../storage/unfinished.ts';
 import { twoHistoriesError } from '../seed/preflight.ts';
@@ -21,6 +23,8 @@ export type Source =
   | { readonly kind: 'stored' }
   /** Nowhere: a standalone server formats the directory, and any other asks its peers. */
   | { readonly kind: 'empty' }
+  /** A take-over has found nothing. A member may join its peers, but never begins an empty tree. */
+  | { readonly kind: 'no-zookeeper-data' }
   /** A history that began with existing data. It must never begin again with an empty tree. */
   | { readonly kind: 'spent-seed' }
   /** An import or restore that has not been served yet. */
@@ -57,7 +61,19 @@ export function planStart(config: ServerConfig, found: Found): StartPlan {
     const what = 'the directory had Quoll data, which is now missing';
     return refuse(unusable(dataDir, what, 'Restore a backup, or use an empty directory'));
   }
+  if (role.kind === 'standalone' && source.kind === 'no-zookeeper-data') {
+    return refuse(noZooKeeperDataError(dataDir, found));
+  }
   return { kind: 'start', role, source };
+}
+
+export function noZooKeeperDataError(dataDir: string, { misplaced }: Found): StorageError {
+  const firstInstall =
+    misplaced.inside.length > 0
+      ? 'To start an empty tree instead, move those files away'
+      : 'If this is a first installation, set quoll.firstInstall=true on every server';
+  const advice = `${describeMisplaced(misplaced)}. ${firstInstall}`;
+  return unusable(dataDir, 'directory contains no ZooKeeper data to take over', advice);
 }
 
 export function takesOver({ takeOver, join }: ServerConfig): boolean {
@@ -76,7 +92,11 @@ function planSource(config: ServerConfig, found: Found, seed: Seed | null): Sour
     return seed.kind === 'spent' ? { kind: 'spent-seed' } : { kind: 'seed', seed };
   }
   if (fence === 'complete') return { kind: 'spent-seed' };
-  if (file === null) return { kind: 'empty' };
+  if (file === null) {
+    // Files on its own volume contradict a first installation. Others may be another service's.
+    const isFirstInstall = config.isFirstInstall && found.misplaced.inside.length === 0;
+    return { kind: takesOver(config) && !isFirstInstall ? 'no-zookeeper-data' : 'empty' };
+  }
   if (!takesOver(config)) return refuse(zooKeeperDataError(file, config.dataDir));
   // A pending fence shows that ZooKeeper has been stopped, so there is nothing to follow.
   return { kind: 'take-over', preloads: config.takeOver === 'preload' && fence === null };

@@ -1,0 +1,132 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { discardPartialSeed } from '../../datadir/seed.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { type DirectoryLock, type Disk, isDiskError } from '../../io/disk.ts';
+import type { StorageError } from '../../storage/errors.ts';
+import { listIfThere, pathsOf, removeIfThere } from '../../storage/files.ts';
+import { removeIdentity } from '../../storage/identity.ts';
+import { writeMarker } from '../../storage/marker.ts';
+import { isFormatted } from '../../storage/superblock.ts';
+import {
+  findZooKeeperFile,
+  readFence,
+  removeFence,
+  writeFence,
+} from '../../storage/zookeeper-fence.ts';
+import { removeFencedEnd } from './late-writes.ts';
+import { removeStaleStage } from './stage.ts';
+
+/** Its presence is the proof, so that a lost or older `quoll` directory permits nothing. */
+const MARKER = 'cancellable';
+
+/** A directory of its own, because storage takes and releases the lock on `quoll` meanwhile. */
+function directoryOf(dataDir: string): string {
+  return `${pathsOf(dataDir).own}/take-over`;
+}
+
+export async function isCancellable(disk: Disk, dataDir: string): Promise<boolean> {
+  return (await listIfThere(disk, directoryOf(dataDir))).includes(MARKER);
+}
+
+/**
+ * The time from the fence until this server, or an ensemble with its data, may serve. A server
+ * holds the lock throughout, so it never runs at the same time as `cancelTakeOver`.
+ */
+export class CancelWindow {
+  private readonly disk: Disk;
+  private readonly dataDir: string;
+  private readonly directory: string;
+  private lock: DirectoryLock | null = null;
+
+  constructor(disk: Disk, dataDir: string) {
+    this.disk = disk;
+    this.dataDir = dataDir;
+    this.directory = directoryOf(dataDir);
+  }
+
+  get isOpen(): boolean {
+    return this.lock !== null;
+  }
+
+  /** Call before writing a new fence. */
+  async open(): Promise<void> {
+    await this.disk.makeDirectory(this.directory);
+    this.lock ??= await this.disk.lock(this.directory);
+    await writeMarker(this.disk, this.directory, MARKER, 'No server has served.\n');
+  }
+
+  /** Continues the window of an earlier process. */
+  async resume(): Promise<void> {
+    this.lock = await this.disk.lock(this.directory);
+    if (await isCancellable(this.disk, this.dataDir)) return;
+    throw unusable(this.dataDir, 'the take-over was cancelled during this start', 'Try again');
+  }
+
+  /** Durably gives up the right to cancel. */
+  async close(): Promise<void> {
+    if (!this.isOpen) return;
+    await removeIfThere(this.disk, `${this.directory}/${MARKER}`);
+    await this.disk.syncDirectory(this.directory);
+    await this.release();
+  }
+
+  /** Leaves the take-over cancellable. */
+  async release(): Promise<void> {
+    const { lock } = this;
+    this.lock = null;
+    await lock?.release();
+  }
+}
+
+/** The process that removed the marker may have failed before its fsync. */
+export async function syncClosedWindow(disk: Disk, dataDir: string): Promise<void> {
+  await disk.syncDirectory(directoryOf(dataDir)).catch((error: unknown) => {
+    if (!isDiskError(error, 'ENOENT')) throw error;
+  });
+}
+
+/** Returns the directories to ZooKeeper. False if they are not fenced. Safe to repeat. */
+export async function cancelTakeOver(
+  disk: Disk,
+  { dataDir, dataLogDir }: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>,
+): Promise<boolean> {
+  const { own } = pathsOf(dataDir);
+  if ((await readFence(disk, dataLogDir)) === null) {
+    if (await isFormatted(disk, own)) throw mayHaveServed(dataDir);
+    if ((await findZooKeeperFile(disk, dataLogDir)) !== null) return false;
+    const what = "directory contains neither ZooKeeper's files nor a fence";
+    throw unusable(dataLogDir, what, 'Check dataDir and dataLogDir');
+  }
+  if (!(await isCancellable(disk, dataDir))) throw mayHaveServed(dataDir);
+  const window = new CancelWindow(disk, dataDir);
+  try {
+    await window.resume().catch((error: unknown) => {
+      if (!isDiskError(error, 'ELOCKED')) throw error;
+      const what = 'Quoll is still running on this directory';
+      throw unusable(dataDir, what, 'Stop it, and disable its automatic restart');
+    });
+    // An observer completes its fence before it has data. Older releases leave the marker behind.
+    if ((await readFence(disk, dataLogDir)) === 'complete') {
+      if (await isFormatted(disk, own)) throw mayHaveServed(dataDir);
+      await writeFence(disk, dataLogDir, 'pending');
+    }
+    await discardPartialSeed(disk, dataDir);
+    await removeIdentity(disk, dataDir);
+    await removeFencedEnd(disk, dataDir);
+    await removeStaleStage(disk, dataDir);
+    await disk.syncDirectory(own);
+    await removeFence(disk, dataLogDir);
+    await window.close();
+    return true;
+  } finally {
+    await window.release();
+  }
+}
+
+function mayHaveServed(dataDir: string): StorageError {
+  return unusable(
+    dataDir,
+    "a Quoll server may have served, so ZooKeeper's files may be outdated",
+    'Start Quoll on all voters. To return to ZooKeeper with every write, then use "quoll export"',
+  );
+}
