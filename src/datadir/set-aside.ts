@@ -14,7 +14,7 @@ const DETAIL_LENGTH_MAX = 150;
 /** Besides the locks: what belongs to the process, the volume or the move, not to the history. */
 const STAYING = [
   ...[FOLDER, PENDING, 'rescuing', 'log', 'snapshots', 'lost+found'],
-  ...['local-access', 'joined', 'zookeeper-end'],
+  ...['local-access', 'addresses', 'addresses.tmp', 'joined', 'zookeeper-end'],
 ];
 
 export interface SetAsideCause {

@@ -4,6 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { serverLinesIn } from '../config/server-lines.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
+import { AddressFile } from '../io/node/address-file.ts';
 import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
@@ -23,6 +24,7 @@ import {
   openFileDescriptors,
   processMemory,
 } from '../io/node/process-facts.ts';
+import { resolver } from '../io/node/resolver.ts';
 import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { createAuditLog } from '../runtime/audit.ts';
@@ -71,6 +73,8 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     // The build leaves this import external.
     loadBundle: () => import('./http.ts'),
   });
+  const addresses = new AddressFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
+  await addresses.load();
   const starting = startReplica(config, {
     logger,
     clock,
@@ -93,10 +97,15 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     localToken: token,
     ...(stopped === undefined ? {} : { stopped }),
   });
-  void starting.then(({ done }) => done).then(security.stop, security.stop);
+  const release = (): void => {
+    security.stop();
+    void addresses.stop();
+  };
+  void starting.then(({ done }) => done).then(release, release);
   const server = await starting;
   const { address, port } = server;
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
+  await addresses.startSaving();
   return server;
 }
 

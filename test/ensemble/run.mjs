@@ -32,6 +32,7 @@ const scenarios = [
   'rollback-before-growth',
   'conflicting-history',
   'port-mapping',
+  'dns',
 ];
 
 const { values: options } = parseArgs({

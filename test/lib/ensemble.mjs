@@ -14,7 +14,7 @@ const preload = (name) => {
 };
 
 /** What server `id` finds behind the name of server `other`. */
-function addressOf(id, other) {
+export function addressOf(id, other) {
   return `127.1.${id}.${other}`;
 }
 

@@ -1,10 +1,10 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
-import { lookup as lookupOwn } from 'node:dns';
 import { isIPv4, isIPv6 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import type { Peer } from '../network.ts';
-import { lookup } from './lookups.ts';
+import { addressOf, peerLookup } from './lookups.ts';
 import { Names } from './names.ts';
+import { sourceAddress } from './source-address.ts';
 
 /** A burst waits in the kernel while the loop is busy; what the default holds is soon lost. */
 const KERNEL_BYTES = 1_048_576;
@@ -14,23 +14,12 @@ type Receive = (bytes: Uint8Array, from: Peer) => void;
 /** UDP by `node:dgram`. */
 export class NodeDatagrams implements Datagrams {
   async addressTowards({ host, port }: Peer): Promise<string> {
-    const address = await addressOf(host);
-    const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
-    try {
-      await new Promise<void>((resolve, reject) => {
-        socket.once('error', reject);
-        // For UDP that only asks the kernel for the way.
-        socket.connect(port, address, (error?: Error) => (error ? reject(error) : resolve()));
-      });
-      return plainAddress(socket.address().address);
-    } finally {
-      socket.close();
-    }
+    return plainAddress(await sourceAddress(await addressOf('dial', host), port));
   }
 
   async open({ host, port }: DatagramOptions, receive: Receive): Promise<DatagramSocket> {
     if (host !== undefined) {
-      const address = await addressOf(host);
+      const address = await addressOf('bind', host);
       return bind(isIPv6(address) ? 'udp6' : 'udp4', address, port, receive);
     }
     try {
@@ -78,7 +67,7 @@ class UdpSocket implements DatagramSocket {
     const family = type === 'udp4' ? 4 : 0;
     this.names = new Names(
       (name, done) =>
-        lookup(name, { family }, (error, found) => done(error === null ? String(found) : null)),
+        peerLookup(name, { family }, (error, found) => done(error === null ? String(found) : null)),
       () => performance.now(),
     );
     raiseBuffer(socket);
@@ -110,12 +99,6 @@ class UdpSocket implements DatagramSocket {
     if (isIPv4(address)) return this.isDual ? `::ffff:${address}` : address;
     return this.isDual ? address : null;
   }
-}
-
-function addressOf(host: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    lookupOwn(host, (error, address) => (error === null ? resolve(address) : reject(error)));
-  });
 }
 
 function raiseBuffer(socket: Socket): void {

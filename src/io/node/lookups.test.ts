@@ -1,9 +1,10 @@
 import type { LookupAddress } from 'node:dns';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { NodeDatagrams } from './datagrams.ts';
 import { Dialer } from './dialer.ts';
-import { sharedLookup } from './lookups.ts';
+import { lookupThrough } from './lookups.ts';
 import { NodeNetwork } from './network.ts';
+import { Resolver } from './resolver.ts';
 
 const dns = vi.hoisted(() => ({ lookup: vi.fn(), ADDRCONFIG: 32 }));
 vi.mock('node:dns', () => dns);
@@ -14,9 +15,10 @@ function addresses(...all: string[]): LookupAddress[] {
 
 it('a name that is dialled again and again is looked up once at a time', () => {
   const questions: { name: string; answer: (found: LookupAddress[]) => void }[] = [];
-  const lookup = sharedLookup((name, _options, done) => {
+  const resolver = new Resolver((name, _options, done) => {
     questions.push({ name, answer: (found) => done(null, found) });
   });
+  const lookup = lookupThrough(resolver);
   const found: string[] = [];
   const dial = (name: string, family: number) =>
     lookup(name, { family }, (error, address) => found.push(`${name} ${error ?? address}`));
@@ -51,4 +53,28 @@ it('clients, servers and gossip ask for a name together', async () => {
   expect(dns.lookup).toHaveBeenCalledOnce();
   for (const giveUp of dialled) giveUp();
   await socket.close();
+});
+
+it('a client reconnects at the last address while DNS fails', async () => {
+  const listener = await new NodeNetwork().listen(
+    { host: '127.0.0.1', port: 0, backlog: undefined },
+    () => null,
+  );
+  onTestFinished(() => listener.close());
+  const dial = () =>
+    new Promise((resolve) => {
+      const open = () => {
+        resolve('connected');
+        return { onData() {}, onDrain() {}, onClose() {} };
+      };
+      new Dialer(null).connect({ host: 'zk.test', port: listener.port }, open, resolve);
+    });
+  const answer = (...reply: unknown[]) =>
+    dns.lookup.mockImplementation((_name, _options, done) => setImmediate(done, ...reply));
+  answer(null, addresses('127.0.0.1'));
+  expect(await dial()).toBe('connected');
+  answer(Object.assign(new Error('timeout'), { code: 'EAI_AGAIN' }));
+  expect(await dial()).toBe('connected');
+  answer(Object.assign(new Error('no such name'), { code: 'ENOTFOUND' }));
+  expect(await dial()).toMatchObject({ code: 'ENOTFOUND' });
 });

@@ -1,47 +1,37 @@
-import { ADDRCONFIG, type LookupAddress, lookup as lookUp } from 'node:dns';
-import type { LookupFunction } from 'node:net';
+import type { LookupAddress } from 'node:dns';
+import { isIP, type LookupFunction } from 'node:net';
+import { type Done, type Resolver, resolver, type Use } from './resolver.ts';
 
-type Done = (error: NodeJS.ErrnoException | null, addresses: readonly LookupAddress[]) => void;
-type Ask = (name: string, options: { all: true; hints: number }, done: Done) => void;
-
-/** As `node:net` asks: for no address of a family that this machine does not have. */
-const HINTS = process.platform === 'win32' ? 0 : ADDRCONFIG;
-
-/**
- * Look-ups of names for whoever dials again and again. One that has begun can't be called off, and
- * Node.js runs two at a time: a name whose server keeps silent for ten seconds, dialled anew every
- * few, would soon have hundreds waiting, and each other name behind them. So whoever asks for a
- * name that is being asked for gets that answer.
- */
-export function sharedLookup(ask: Ask = lookUp): LookupFunction {
-  const asked = new Map<string, Done[]>();
+/** A resolver in the form that `node:net` and `node:tls` take. */
+export function lookupThrough(source: Resolver, mayTimeOut = false): LookupFunction {
   return (name, { all, family }, done) => {
     const take: Done = (error, addresses) => {
-      const fitting = error === null ? addresses.filter(isOf(family)) : [];
+      const fitting = addresses.filter(isOf(family));
       const [first] = fitting;
       if (first === undefined) done(error ?? noAddress(name), all === true ? [] : '');
       else if (all === true) done(null, fitting);
       else done(null, first.address, first.family);
     };
-    const waiting = asked.get(name);
-    if (waiting !== undefined) {
-      waiting.push(take);
-      return;
-    }
-    const takers = [take];
-    asked.set(name, takers);
-    ask(name, { all: true, hints: HINTS }, (...answer) => {
-      asked.delete(name);
-      for (const each of takers) each(...answer);
-    });
+    source.resolve('dial', name, take, mayTimeOut);
   };
 }
 
-/**
- * For all that this process dials or sends to: servers, their gossip, and clients. If each asked by
- * itself, two of them would be enough for one name to hold up all others.
- */
-export const lookup: LookupFunction = sharedLookup();
+export const lookup: LookupFunction = lookupThrough(resolver);
+
+/** Fails before the dial of a peer times out, so that the server can name DNS as the cause. */
+export const peerLookup: LookupFunction = lookupThrough(resolver, true);
+
+/** One address of a host. Like `listen` of `node:net`, prefers one that is not link-local. */
+export function addressOf(use: Use, host: string): Promise<string> {
+  if (isIP(host) !== 0) return Promise.resolve(host);
+  return new Promise((resolve, reject) => {
+    resolver.resolve(use, host, (error, addresses) => {
+      const first = addresses.find(({ address }) => !/^fe[89ab].:/i.test(address)) ?? addresses[0];
+      if (first === undefined) reject(error ?? noAddress(host));
+      else resolve(first.address);
+    });
+  });
+}
 
 /** As `lookup`, with the addresses in the order that `order` gives them. */
 export function orderedLookup(

@@ -2,7 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import { readInto, sharedReading, writerPastStream } from './accepted-socket.ts';
-import { lookup } from './lookups.ts';
+import { addressOf, peerLookup } from './lookups.ts';
 import { realTime } from './real-time.ts';
 import { SocketStream } from './socket-stream.ts';
 
@@ -38,7 +38,7 @@ export class NodeNetwork implements Network {
     let handler: StreamHandler | null = null;
     const onData = (bytes: Uint8Array): void => handler?.onData(bytes);
     const onread = sharedReading(onData);
-    const options = { host: peer.host, port: peer.port, noDelay: true, lookup };
+    const options = { host: peer.host, port: peer.port, noDelay: true, lookup: peerLookup };
     const socket = connect(onread === null ? options : { ...options, onread });
     if (onread === null) socket.on('data', onData);
     if (!this.keepsAlive) socket.unref();
@@ -65,6 +65,7 @@ export async function listenTcp(
   keepsAlive: boolean,
   adopt: (accepted: Socket) => Socket,
 ): Promise<Listener> {
+  const where = options.host ? { host: await addressOf('bind', options.host) } : {};
   const sockets = new Set<Socket>();
   // Test servers must accept connections under fake timers too.
   const clock = { afterTurn: realTime.setImmediate, monotonicMs: realTime.monotonicMs };
@@ -81,7 +82,7 @@ export async function listenTcp(
     server.listen(
       {
         port: options.port,
-        ...(options.host === undefined ? {} : { host: options.host }),
+        ...where,
         ...(options.backlog === undefined ? {} : { backlog: options.backlog }),
       },
       () => {

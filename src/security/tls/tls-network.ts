@@ -8,7 +8,7 @@ import type {
   Stream,
   StreamHandler,
 } from '../../io/network.ts';
-import { lookup } from '../../io/node/lookups.ts';
+import { peerLookup } from '../../io/node/lookups.ts';
 import { listenTcp } from '../../io/node/network.ts';
 import { SocketStream } from '../../io/node/socket-stream.ts';
 import { AcceptedStream, type AcceptPolicy, deliver, reasonOf } from './accepted-stream.ts';
@@ -47,7 +47,7 @@ export class TlsNetwork implements Network {
     failed: (error: Error) => void,
   ): () => void {
     const socket = process.getBuiltinModule('node:tls').connect({
-      ...{ host, port, lookup },
+      ...{ host, port, lookup: peerLookup },
       ...(isIP(host) === 0 ? { servername: host } : {}),
       secureContext: this.options.context.material.secureContext,
       rejectUnauthorized: true,
