@@ -22,9 +22,13 @@ export type Cause =
   | 'unresolved-names'
   | 'no-quorum'
   | 'corrupt-log'
-  | 'no-election';
+  | 'no-election'
+  | 'replaced-ensemble'
+  | 'contested-ensemble'
+  | 'duplicate-process'
+  | 'voter-without-vote';
 
-/** Why a server has no leader, and what to do. It names no file, because `hlth` reports it. */
+/** Why a server needs an operator, and what to do. It names no file, because `hlth` reports it. */
 export interface Diagnosis {
   readonly cause: Cause;
   readonly message: string;
@@ -34,6 +38,9 @@ export interface Diagnosis {
 }
 
 const RECOVER = 'run "quoll recover" on a running survivor, or "quoll rescue" on a stopped one';
+const RESOLVE =
+  'Run "quoll resolve --keep old" or "quoll resolve --keep new" on a server of the new ensemble.';
+const CORRECT_LINES = 'Correct the server lines on all servers, and restart them.';
 const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   'conflicting-history': {
     message: 'no leader: voters have conflicting histories',
@@ -41,7 +48,7 @@ const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
   },
   'unlisted-address': {
     message: 'no leader: voters are not at the addresses that their peers list',
-    advice: 'Correct the server lines on all servers, and restart them.',
+    advice: CORRECT_LINES,
   },
   'awaiting-listed-voters': {
     message: 'no leader: waiting for the voters in the server lines',
@@ -67,7 +74,49 @@ const CAUSES: Readonly<Record<Cause, Pick<Diagnosis, 'message' | 'advice'>>> = {
     message: 'no leader, although a quorum of the voters is reachable',
     advice: `Run "quoll status" to see which voters have a corrupt log or a full disk, or cannot connect back. If the intact ones are no quorum, ${RECOVER}.`,
   },
+  'replaced-ensemble': {
+    message: 'a rescued or restored copy of this ensemble runs at a listed address',
+    advice: RESOLVE,
+  },
+  'contested-ensemble': {
+    message: 'rejecting clients, because the ensemble that this one replaced is running',
+    advice: RESOLVE,
+  },
+  'duplicate-process': {
+    message: 'two processes use the same server id',
+    advice: 'Stop the one that runs on a copied data directory. The log has its address.',
+  },
+  'voter-without-vote': {
+    message: 'voters follow without a vote, because they are not at their listed addresses',
+    advice: CORRECT_LINES,
+  },
 };
+
+function found(cause: Cause, servers: readonly number[]): Diagnosis {
+  return { cause, ...CAUSES[cause], servers };
+}
+
+/** What any member knows, with or without a leader. */
+export interface Observations {
+  /** With an ensemble that replaced this one, or that this one replaced. */
+  readonly conflict: { readonly side: 'old' | 'new'; readonly servers: readonly number[] } | null;
+  /** From `diagnose`; null while there is a leader, or an election may still succeed. */
+  readonly leaderless: Diagnosis | null;
+  readonly admission: Partial<AdmissionStatus> | null;
+}
+
+/** The most urgent problem of a server, or null. Pure. */
+export function mostUrgent({ conflict, leaderless, admission }: Observations): Diagnosis | null {
+  if (conflict !== null)
+    return found(
+      conflict.side === 'old' ? 'replaced-ensemble' : 'contested-ensemble',
+      conflict.servers,
+    );
+  if (leaderless !== null) return leaderless;
+  const { duplicates = [], unlisted = [] } = admission ?? {};
+  if (duplicates.length > 0) return found('duplicate-process', duplicates);
+  return unlisted.length > 0 ? found('voter-without-vote', unlisted) : null;
+}
 
 /** Finds the most specific cause that explains the facts. Pure. */
 export function diagnose(facts: Facts): Diagnosis {
@@ -79,11 +128,6 @@ export function diagnose(facts: Facts): Diagnosis {
   const rules = new Quorums(quorums);
   const isQuorum = (ids: readonly number[]): boolean =>
     rules.isElectionQuorum(new Set(ids)) && rules.isWriteQuorum(new Set(ids));
-  const found = (cause: Diagnosis['cause'], servers: readonly number[]): Diagnosis => ({
-    cause,
-    ...CAUSES[cause],
-    servers,
-  });
   if (conflicts.length > 0) return found('conflicting-history', conflicts);
   if (unlisted.length > 0) return found('unlisted-address', unlisted);
   if (unlistedBy.length > 0) return found('unlisted-address', [serverId]);

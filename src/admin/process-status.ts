@@ -10,7 +10,7 @@ import type { Snapshotter } from '../replica/snapshotter.ts';
 import type { Connection } from '../server/connection.ts';
 import type { ServerContext } from '../server/context.ts';
 import type { Storage } from '../storage/storage.ts';
-import type { Diagnosis } from './diagnosis.ts';
+import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
@@ -178,7 +178,11 @@ export class ProcessStatus implements ServerStatus {
   }
 
   diagnosis(): Diagnosis | null {
-    return this.instance?.diagnosis?.() ?? null;
+    return mostUrgent({
+      conflict: this.lineage?.conflict ?? null,
+      leaderless: this.instance?.diagnosis?.() ?? null,
+      admission: this.instance?.admission?.() ?? null,
+    });
   }
 
   dataDirBytes(): number {

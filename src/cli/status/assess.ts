@@ -30,6 +30,7 @@ const FINDINGS = {
     'warning',
     'If this lasts, check its log and that it can reach the quorum ports of the voters.',
   ],
+  'needs-operator': ['warning', 'Check its log.'],
   'writes-refused': ['warning', 'Free space in its dataDir and dataLogDir, or enlarge the volume.'],
   'low-disk': ['warning', 'Free space or enlarge the volume.'],
   lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
@@ -93,7 +94,8 @@ export function assess({ members, quorum }: Survey): Assessment {
     const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
     const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
     const general = finding('no-quorum', message);
-    const advice = members.find(({ health }) => health?.diagnosis)?.health?.diagnosis?.advice;
+    const advice = members.find((one) => !isServing(one) && one.health?.diagnosis)?.health
+      ?.diagnosis?.advice;
     findings.unshift({ ...general, advice: advice ?? general.advice });
   } else if (up.length === 0) {
     findings.unshift(finding('no-service', 'no server is serving requests'));
@@ -127,13 +129,13 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
     else yield finding('unreachable', `${name} is unreachable: ${error}`);
     return;
   }
-  if (!isServing(member) && health?.diagnosis !== undefined) {
+  if (health?.diagnosis !== undefined) {
     const { message, servers, advice } = health.diagnosis;
-    const reason = `${message} (servers ${servers.join(', ')})`;
-    yield {
-      ...finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`),
-      advice,
-    };
+    const reason = servers.length > 0 ? `${message} (servers ${servers.join(', ')})` : message;
+    const general = isServing(member)
+      ? finding('needs-operator', `${name}: ${reason}`)
+      : finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`);
+    yield { ...general, advice };
   } else if (!isServing(member)) {
     const reason = health && health.phase !== 'running' ? health.phase : 'no leader';
     yield finding('not-serving', `${name} is ${member.mode ?? 'not serving'}: ${reason}`);

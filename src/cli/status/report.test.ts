@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { mostUrgent } from '../../admin/diagnosis.ts';
 import { healthText } from '../../admin/four-letter/health.ts';
 import { STATUS } from '../../admin/four-letter/words.test-helper.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
@@ -9,6 +10,8 @@ import { survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
+
+const DUPLICATE = mostUrgent({ conflict: null, leaderless: null, admission: { duplicates: [3] } });
 
 /** Surveys a mock ensemble through server 2. Server 1 leads. `faults` is by server. */
 async function check(faults: string[], { version = STATUS.version, words = ['hlth'] } = {}) {
@@ -38,6 +41,7 @@ async function check(faults: string[], { version = STATUS.version, words = ['hlt
       conf: { ...STATUS.conf, serverId: id },
       storage: { ...STATUS.storage, refusesWrites: () => fault === 'full' },
       volume: () => ({ totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 }),
+      diagnosis: () => (fault === 'copied' ? DUPLICATE : null),
       ensemble: ensemble as unknown as EnsembleStatus,
     });
   };
@@ -61,6 +65,7 @@ it.each([
     ['degraded', 1, 'lagging'],
   ],
   [['low'], ['degraded', 1, 'low-disk']],
+  [['copied'], ['degraded', 1, 'needs-operator']],
   [['edited'], ['degraded', 1, 'membership-mismatch']],
   [
     ['', 'full'],

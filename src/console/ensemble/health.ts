@@ -39,7 +39,9 @@ export function healthOf(ensemble: Ensemble): Health {
       detail: `${count} A quorum needs ${quorum}.${cause}`,
     };
   }
-  if (!serving) return { tone: 'bad', title: 'Not serving', detail: `Server phase: ${phase}.` };
+  const { diagnosis } = ensemble;
+  if (!serving)
+    return { tone: 'bad', title: 'Not serving', detail: diagnosis ?? `Server phase: ${phase}.` };
   if (!acceptsWrites) {
     return {
       tone: 'bad',
@@ -47,6 +49,7 @@ export function healthOf(ensemble: Ensemble): Health {
       detail: 'This server rejects writes. Check its log and free disk space.',
     };
   }
+  if (diagnosis) return { tone: 'warning', title: 'Degraded', detail: `${count} ${diagnosis}` };
   if (isStandalone)
     return { tone: 'good', title: 'Healthy', detail: 'Standalone server, without replication.' };
   const unknown = voters.filter(({ health }) => health === 'unknown').length;

@@ -1,0 +1,23 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { DiskPolicy } from '../runtime/disk/policy.ts';
+import { startHttp } from './http.test-helper.ts';
+
+it('health checks fail while the disk has no room to open a session', async () => {
+  const { run, http } = await startHttp();
+  const checks = async () => {
+    const socket = connect(run.server.port, '127.0.0.1');
+    await once(socket, 'connect');
+    socket.write('srvr');
+    return [(await text(socket)).includes('Mode: '), (await http.get('/readyz')).status];
+  };
+  expect(await checks()).toEqual([true, 200]);
+  const exhausted = vi.spyOn(DiskPolicy.prototype, 'isExhausted', 'get').mockReturnValue(true);
+  onTestFinished(() => exhausted.mockRestore());
+  expect(await checks()).toEqual([false, 503]);
+  expect((await http.get('/livez')).status).toBe(200);
+  exhausted.mockRestore();
+  expect(await checks()).toEqual([true, 200]);
+});
