@@ -1,17 +1,8 @@
 import { type Command, Option } from 'commander';
-import { readFile } from '../../io/node/machine.ts';
-import type { AdminTarget } from '../admin-target.ts';
 import type { CommandContext } from '../command.ts';
-import { loadConnection } from '../connection/load.ts';
-import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
-import { OperatorClient } from '../operator.ts';
+import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
 import { type RecoverArguments, recoverQuorum } from '../recover.ts';
 import { type ResolveArguments, resolveConflict } from '../resolve.ts';
-
-const AUTHORIZATION = `
-Locally, read access to the server's data directory authorizes the command. Remotely, it requires
-the super user, by digest or by certificate. SASL needs a session, so it cannot be used.
-Exit codes: 0 done, 1 refused, cancelled or failed, 2 invalid arguments.`;
 
 const RECOVER_HELP = `
 Use this when a majority of the voters has permanently lost its data. Run it against a surviving
@@ -38,14 +29,12 @@ Examples:
   quoll resolve --keep old --data-dir /var/lib/quoll      the rescue was a mistake
 ${AUTHORIZATION}`;
 
-type Target = AdminTarget & ConnectionArguments;
-
 export function registerRecover(program: Command, { terminal, stdio }: CommandContext): void {
   const command = program
     .command('recover')
     .description('recover from permanent quorum loss on a running survivor')
     .option('--dry-run', 'only compare the servers and say what may be lost');
-  addTargetOptions(command)
+  addTargetOptions(command.option('--yes', 'do not ask for confirmation'))
     .addHelpText('after', RECOVER_HELP)
     .action(async (options: RecoverArguments & Target) => {
       await recoverQuorum(options, await clientOf(options), terminal, (stdio ?? process).stdin);
@@ -58,24 +47,9 @@ export function registerResolve(program: Command, { terminal, stdio }: CommandCo
     .command('resolve')
     .description('choose between an ensemble and its rescued or restored successor')
     .addOption(keep.choices(['old', 'new']).makeOptionMandatory());
-  addTargetOptions(command)
+  addTargetOptions(command.option('--yes', 'do not ask for confirmation'))
     .addHelpText('after', RESOLVE_HELP)
     .action(async (options: ResolveArguments & Target) => {
       await resolveConflict(options, await clientOf(options), terminal, (stdio ?? process).stdin);
     });
-}
-
-function addTargetOptions(command: Command): Command {
-  command
-    .option('--yes', 'do not ask for confirmation')
-    .option('--data-dir <dir>', 'the dataDir of a server that runs on this machine')
-    .option(
-      '--server <host:port>',
-      'its client address (default: that of --data-dir, or the first in QUOLL_SERVER)',
-    );
-  return addConnectionOptions(command);
-}
-
-async function clientOf(options: Target): Promise<OperatorClient> {
-  return new OperatorClient(options, { ...(await loadConnection(options)), readFile });
 }

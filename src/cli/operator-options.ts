@@ -1,0 +1,28 @@
+import type { Command } from 'commander';
+import { readFile } from '../io/node/machine.ts';
+import type { AdminTarget } from './admin-target.ts';
+import { loadConnection } from './connection/load.ts';
+import { addConnectionOptions, type ConnectionArguments } from './connection/options.ts';
+import { OperatorClient } from './operator.ts';
+
+/** The end of the help of each command that sends an operator request. */
+export const AUTHORIZATION = `
+Locally, read access to the server's data directory authorizes the command. Remotely, it requires
+the super user, by digest or by certificate. SASL needs a session, so it cannot be used.
+Exit codes: 0 done, 1 refused, cancelled or failed, 2 invalid arguments.`;
+
+export type Target = AdminTarget & ConnectionArguments;
+
+export function addTargetOptions(command: Command): Command {
+  command
+    .option('--data-dir <dir>', 'the dataDir of a server that runs on this machine')
+    .option(
+      '--server <host:port>',
+      'its client address (default: that of --data-dir, or the first in QUOLL_SERVER)',
+    );
+  return addConnectionOptions(command);
+}
+
+export async function clientOf(options: Target): Promise<OperatorClient> {
+  return new OperatorClient(options, { ...(await loadConnection(options)), readFile });
+}
