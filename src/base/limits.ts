@@ -44,6 +44,23 @@ export const OUTPUT_ALL_MAX_BYTES = 268_435_456;
  */
 export const MULTI_READ_BYTES_MAX = 16_777_216;
 
+/**
+ * One reply to Keeper's listings or to its form of multiRead. ClickHouse reads thousands of znodes
+ * in one request and has no reply limit of its own.
+ */
+export const KEEPER_READ_BYTES_MAX = 67_108_864;
+
+/**
+ * The znodes that the recursive deletes of one command may remove, and the total length of their
+ * paths. About what the largest default multi can delete. Apply checks these limits, so changing
+ * them needs a new feature level.
+ */
+export const RECURSIVE_DELETE_ZNODES_MAX = 50_000;
+export const RECURSIVE_DELETE_PATH_BYTES_MAX = 16_777_216;
+
+/** The trace context after a request. W3C Trace Context expects at most 512 bytes of state. */
+export const TRACE_CONTEXT_BYTES_MAX = 16_384;
+
 /** Requests of one connection that wait for their turn; above it the socket is not read. */
 export const OUTSTANDING_REQUESTS_MAX = 8_192;
 

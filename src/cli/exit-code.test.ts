@@ -44,7 +44,7 @@ it('a server that its ensemble knows as another replica says what to do, without
 });
 
 it('a server that is too old for its ensemble says so, without a trace', () => {
-  const tooOld = new BehaviourLevelError(3, 2);
+  const tooOld = new BehaviourLevelError('the ensemble uses feature level 3');
   expect(explain(tooOld)).toEqual({ code: 3, message: tooOld.message });
 });
 

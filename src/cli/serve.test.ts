@@ -256,7 +256,9 @@ describe('serving', () => {
     const stage = new Stage();
     void serve(load(), stage.host);
     await settled();
-    expect(() => stage.uncaught(new BehaviourLevelError(3, 2))).toThrow(ProcessEnded);
+    expect(() =>
+      stage.uncaught(new BehaviourLevelError('the ensemble uses feature level 3')),
+    ).toThrow(ProcessEnded);
     expect(stage.exitCode).toBe(3);
   });
 });

@@ -14,6 +14,7 @@ const names = Object.keys(records) as RecordName[];
 
 const int = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 const primitives: Record<string, fc.Arbitrary<unknown>> = {
+  byte: fc.nat(255),
   int,
   long: fc.maxSafeInteger(),
   bigint: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -128,8 +129,8 @@ describe('a vector', () => {
 
 describe('a multi', () => {
   it('refuses an operation that no multi may hold', () => {
-    const bytes = Buffer.from('0000000300ffffffff000000012f00ffffffff01ffffffff', 'hex');
-    expect(() => decodeMultiRequest(new Reader(bytes))).toThrow('operation 3 inside a multi');
+    const bytes = Buffer.from('0000000600ffffffff000000012f00ffffffff01ffffffff', 'hex');
+    expect(() => decodeMultiRequest(new Reader(bytes))).toThrow('operation 6 inside a multi');
   });
 
   it('refuses a result of a type that no reply holds', () => {

@@ -18,6 +18,7 @@ type Decoders = { [P in Primitive]: (reader: Reader) => Primitives[P] };
 type Encoders = { [P in Primitive]: (writer: Writer, value: Primitives[P]) => void };
 
 const decoders: Decoders = {
+  byte: (reader) => reader.u8(),
   int: (reader) => reader.i32(),
   long: decodeLong,
   bigint: decodeBigint,
@@ -28,6 +29,7 @@ const decoders: Decoders = {
 };
 
 const encoders: Encoders = {
+  byte: (writer, value) => writer.u8(value),
   int: (writer, value) => writer.i32(value),
   long: encodeLong,
   bigint: encodeBigint,

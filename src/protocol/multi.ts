@@ -8,6 +8,7 @@ import type { RecordName, RecordOf } from './records.ts';
  * ```
  * multi := (header:MultiHeader record)* end:MultiHeader{ type=-1, done=1, err=-1 }
  * ```
+ * In ClickHouse Keeper's form of multiRead, a part that fails keeps its type and has no record.
  */
 
 /** Which record follows a header of this type in a request. */
@@ -21,6 +22,17 @@ export const multiRequests = {
   15: 'CreateRequest',
   19: 'CreateRequest',
   21: 'CreateTTLRequest',
+  // ClickHouse Keeper's extensions.
+  3: 'ExistsRequest',
+  12: 'GetChildren2Request',
+  500: 'FilteredListRequest',
+  501: 'CheckVersionRequest',
+  502: 'CreateRequest',
+  503: 'RecursiveRequest',
+  504: 'CheckStatRequest',
+  505: 'DeleteRequest',
+  506: 'ListWithDataRequest',
+  507: 'RecursiveRequest',
 } as const;
 
 /** Which record follows a header of this type in a reply; null for none. */
@@ -33,6 +45,16 @@ export const multiResults = {
   13: null,
   15: 'Create2Response',
   [-1]: 'ErrorResponse',
+  // ClickHouse Keeper's extensions. The result of a filteredList has type 12.
+  3: 'ExistsResponse',
+  12: 'GetChildren2Response',
+  501: null,
+  502: 'CreateResponse',
+  503: null,
+  504: null,
+  505: null,
+  506: 'ListWithDataResponse',
+  507: 'GetChildrenResponse',
 } as const;
 
 type Requests = typeof multiRequests;
@@ -88,7 +110,8 @@ export function decodeMultiReply(reader: Reader): MultiResult[] {
     if (done) return results;
     const name = lookUp<RecordName | null>(multiResults, type);
     if (name === undefined) throw new DecodeError(`result of type ${type} inside a multi`);
-    const result = name === null ? null : decodeRecord(reader, name);
+    const hasRecord = name !== null && (err === 0 || type === -1);
+    const result = hasRecord ? decodeRecord(reader, name) : null;
     results.push({ type, err, result } as MultiResult);
   }
 }

@@ -51,4 +51,12 @@ export const operations: ReadonlyMap<number, Operation> = new Map([
   [Op.addWatch, operation('addWatch', 'AddWatchRequest', 'ErrorResponse')],
   [Op.whoAmI, operation('whoAmI', null, 'WhoAmIResponse')],
   [Op.closeSession, operation('closeSession', null, null)],
+  [Op.filteredList, operation('filteredList', 'FilteredListRequest', 'GetChildren2Response')],
+  [Op.checkNotExists, operation('checkNotExists', 'CheckVersionRequest', null)],
+  [Op.createIfNotExists, operation('createIfNotExists', 'CreateRequest', 'CreateResponse')],
+  [Op.removeRecursive, operation('removeRecursive', 'RecursiveRequest', null)],
+  [Op.checkStat, operation('checkStat', 'CheckStatRequest', null)],
+  [Op.tryRemove, operation('tryRemove', 'DeleteRequest', null)],
+  [Op.listWithData, operation('listWithData', 'ListWithDataRequest', 'ListWithDataResponse')],
+  [Op.listRecursive, operation('listRecursive', 'RecursiveRequest', 'GetChildrenResponse')],
 ]);

@@ -110,12 +110,31 @@ export const records = {
   WhoAmIResponse: { clientInfo: 'vector<ClientInfo>' },
   GetSASLRequest: { token: 'buffer' },
   SetSASLResponse: { token: 'buffer' },
+
+  // ClickHouse Keeper's extensions. A limit is unsigned, so -1 is the highest.
+  FilteredListRequest: { path: 'ustring', watch: 'boolean', filter: 'byte' },
+  ListWithDataRequest: {
+    path: 'ustring',
+    watch: 'boolean',
+    filter: 'byte',
+    withStat: 'boolean',
+    withData: 'boolean',
+  },
+  ListWithDataResponse: {
+    children: 'vector<ustring>',
+    stat: 'Stat',
+    stats: 'vector<Stat>',
+    data: 'vector<buffer>',
+  },
+  RecursiveRequest: { path: 'ustring', limit: 'int' },
+  CheckStatRequest: { path: 'ustring', version: 'int', stat: 'Stat' },
 } as const;
 
 type Records = typeof records;
 export type RecordName = keyof Records;
 
 export interface Primitives {
+  byte: number;
   int: number;
   long: number;
   bigint: bigint;

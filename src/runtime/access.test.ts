@@ -1,23 +1,27 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { FOUR_LETTER_WORDS } from '../config/four-letter-words.ts';
 import { configOf } from '../config/load.test-helper.ts';
 import { type Client, connect } from '../entry/client.ts';
-import { encodeRecord } from '../protocol/codec.ts';
+import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
+import { hasKeeperFlag, KeeperFlag, KeeperPath } from '../protocol/keeper.ts';
 import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
 import { operations } from '../protocol/operations.ts';
 import type { RecordName } from '../protocol/records.ts';
-import { ACCESS, accessOf, type RequestName } from '../security/access.ts';
+import type { RequestName } from '../protocol/traits.ts';
+import { ACCESS, accessOf } from '../security/access.ts';
 import { request } from '../server/server.test-helper.ts';
 import { TestRun } from './running-server.test-helper.ts';
 
 const OWNER = { acl: [{ perms: 31, scheme: 'auth', id: '' }] };
+const ANY_STAT = decodeRecord(new Reader(new Uint8Array(68).fill(0xff)), 'Stat');
 const FIELDS = {
   ...{ path: '/locked/node', data: null, version: -1, watch: false, flags: 0, ttl: 1_000 },
   acl: [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }],
   ...{ joiningServers: null, leavingServers: '2', newMembers: null, curConfigId: -1 },
+  ...{ filter: 0, withStat: true, withData: true, limit: 10, stat: ANY_STAT },
 };
 const FLAGS = new Map<number, number>([
   [Op.createContainer, CreateMode.container],
@@ -38,6 +42,9 @@ beforeAll(async () => {
   });
   await owner.create('/locked', '', OWNER);
   await owner.create('/locked/node', '', OWNER);
+  const hasWrites = async () =>
+    hasKeeperFlag((await owner.getData(KeeperPath.featureFlags)).data, KeeperFlag.checkStat);
+  await vi.waitUntil(hasWrites, { timeout: 20_000 });
 });
 afterAll(async () => {
   await owner.close();
@@ -74,6 +81,17 @@ it.each([
   [
     Op.multi,
     [Op.setData, Op.create, Op.create2, Op.createContainer, Op.createTTL, Op.delete, Op.check],
+  ],
+  [
+    Op.multi,
+    [
+      Op.setData,
+      Op.checkNotExists,
+      Op.createIfNotExists,
+      Op.removeRecursive,
+      Op.checkStat,
+      Op.tryRemove,
+    ],
   ],
   [Op.multiRead, [Op.getData, Op.getChildren]],
 ])('checks each operation inside opcode %i, after one that is allowed', async (opcode, types) => {

@@ -61,6 +61,7 @@ export function createContext(options: {
       largeRequestBytes: thresholdBytes > 0 ? thresholdBytes : Number.POSITIVE_INFINITY,
       largeRequestsBytesMax: config.largeRequest.maxBytes,
       linearizableReads: config.ensemble?.linearizableReads ?? false,
+      keeperExtensions: true,
     },
     authenticator: new Authenticator(authOptionsOf(config, localToken), secrets),
     secrets,

@@ -1,4 +1,4 @@
-import type { Op } from '../protocol/constants.ts';
+import { type RequestName, TRAITS } from '../protocol/traits.ts';
 
 /** Who may use an entry point of the server. */
 export type Access =
@@ -14,8 +14,6 @@ export type Access =
   | 'admin'
   | 'denied';
 
-export type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
-
 interface AccessTable {
   readonly opcode: Readonly<Record<RequestName, Access>>;
   /** Requests that ZooKeeper does not have. */
@@ -29,40 +27,9 @@ interface AccessTable {
 
 /** Every entry point. One without a row is denied, even if it has a handler. */
 export const ACCESS: AccessTable = {
-  opcode: {
-    auth: 'open',
-    sasl: 'open',
-    create: 'acl',
-    create2: 'acl',
-    createContainer: 'acl',
-    createTTL: 'acl',
-    delete: 'acl',
-    setData: 'acl',
-    setACL: 'acl',
-    multi: 'acl',
-    reconfig: 'acl',
-    exists: 'acl',
-    getData: 'acl',
-    getChildren: 'acl',
-    getChildren2: 'acl',
-    getACL: 'acl',
-    getAllChildrenNumber: 'acl',
-    multiRead: 'acl',
-    closeSession: 'session',
-    getEphemerals: 'session',
-    sync: 'session',
-    ping: 'session',
-    whoAmI: 'session',
-    // The ACL is checked when an event is delivered.
-    addWatch: 'session',
-    checkWatches: 'session',
-    removeWatches: 'session',
-    setWatches: 'session',
-    setWatches2: 'session',
-    check: 'denied',
-    deleteContainer: 'denied',
-    createSession: 'denied',
-  },
+  opcode: Object.fromEntries(
+    Object.entries(TRAITS).map(([name, { access }]) => [name, access]),
+  ) as AccessTable['opcode'],
   extension: { backup: 'admin' },
   route: {
     'GET /livez': 'open',

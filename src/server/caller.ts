@@ -45,6 +45,8 @@ export interface Caller extends Client, Asker {
   /** Monotonic time at which the current input arrived or reading resumed. */
   nowMs: number;
   lastOpcode: number;
+  /** The client has read the feature flags below `/keeper`, and gets Keeper's form of multiRead. */
+  hasReadKeeperFlags: boolean;
   /** Schedules a flush, after which a paused connection tries to read again. */
   markDirty(): void;
   /** Sends the replies written so far, then closes. Pending requests get no reply. */

@@ -40,6 +40,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   phase: Phase = 'greeting';
   nowMs: number;
   lastOpcode = 0;
+  hasReadKeeperFlags = false;
   isPrompt = false;
   isBulk = false;
   private readonly handshake: Handshake;

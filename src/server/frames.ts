@@ -88,18 +88,29 @@ export class FrameReader {
         this.pause();
         break;
       }
-      const length = view.getInt32(at);
+      let length = view.getInt32(at);
       if (this.caller.phase === 'greeting') {
         const word = this.handshake.takeWord(view, at, to);
         if (word === 'answered') return to;
         if (word === 'incomplete') break;
+        if (length >= 4 && to - at >= 8)
+          length += this.handshake.uncountedBytes(view.getInt32(at + 4));
       }
       if (exceedsLimits(this.caller.context, length)) {
         this.rejectFrame(length);
         return to;
       }
       if (to - at - 4 < length) break;
-      if (waitsForBarrier(this.caller, view, at + 4, length)) {
+      const { framing } = this.handshake;
+      const end = at + 4 + length;
+      const trailer = framing === null ? 0 : framing.trailerBytes(bytes, end, to);
+      if (trailer === 'incomplete') break;
+      if (trailer === 'tooLong') {
+        this.refuseMalformed();
+        return to;
+      }
+      const skipped = framing === null ? 0 : framing.xidHighBytes;
+      if (waitsForBarrier(this.caller, view, at + 4 + skipped, length - skipped)) {
         this.pause();
         break;
       }
@@ -109,8 +120,8 @@ export class FrameReader {
         break;
       }
       this.requestBytes += length + REQUEST_COST_BYTES;
-      at += 4 + length;
-      this.handleFrame(bytes, view, at - length, at);
+      at = end + trailer;
+      this.handleFrame(bytes, view, end - length, end);
     }
     return at;
   }
@@ -133,15 +144,20 @@ export class FrameReader {
     try {
       if (this.caller.phase === 'greeting') this.handshake.receive(this.reader);
       else {
+        this.handshake.framing?.beginRequest(this.reader);
         handleRequest(this.caller, this.reader);
         if (to - from > this.caller.context.limits.largeRequestBytes)
           this.trackLarge(pushed, to - from);
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.caller.context.counters.framesRefused++;
-      this.caller.close();
+      this.refuseMalformed();
     }
+  }
+
+  private refuseMalformed(): void {
+    this.caller.context.counters.framesRefused++;
+    this.caller.close();
   }
 
   /** What was answered at once holds no memory. */

@@ -4,6 +4,7 @@ import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
+import { KeeperFraming, uncountedHandshakeBytes } from './keeper/framing.ts';
 import { shouldFailOver } from './leaderless.ts';
 import { readOperatorRequest } from './operator-request.ts';
 
@@ -32,6 +33,8 @@ export function readWord(
 
 /** ConnectRequest and ConnectResponse of one connection (see ZooKeeper's zookeeper.jute). */
 export class Handshake {
+  /** Null unless the client has used one of Keeper's handshakes. */
+  framing: KeeperFraming | null = null;
   private readonly caller: Caller;
   private readonly answerWord: WordHandler;
   private password: Uint8Array = NO_PASSWORD;
@@ -83,13 +86,27 @@ export class Handshake {
     caller.leave();
   }
 
+  /** The bytes of a ConnectRequest of this version that its length does not count. */
+  uncountedBytes(version: number): number {
+    return this.caller.context.limits.keeperExtensions ? uncountedHandshakeBytes(version) : 0;
+  }
+
+  /** Returns false for a request for compression. ClickHouse then connects again without it. */
+  private acceptVersion(reader: Reader): boolean {
+    const version = reader.i32();
+    if (this.uncountedBytes(version) === 0) return true;
+    this.framing = new KeeperFraming(version, reader);
+    this.caller.replies.useFraming(this.framing);
+    return !this.framing.wantsCompression;
+  }
+
   receive(reader: Reader): void {
     const { caller } = this;
     const { replica, state, limits, secrets, counters, throttle } = caller.context;
     counters.connectRequests++;
     if (!caller.usesTls)
       counters[isLoopbackHost(caller.remoteAddress) ? 'plaintextLocal' : 'plaintextRemote']++;
-    if (caller.context.refusesClients()) {
+    if (caller.context.refusesClients() || !this.acceptVersion(reader)) {
       counters.connectionsRejected++;
       caller.close();
       return;
@@ -97,7 +114,6 @@ export class Handshake {
     this.askedMs = caller.nowMs;
     const { authenticator } = caller.context;
     caller.identities = authenticator.withCertificate(caller.identities, caller.certificateSubject);
-    reader.i32();
     const lastZxidSeen = reader.i64();
     const wantedMs = reader.i32();
     const high = reader.i32();
@@ -162,7 +178,7 @@ export class Handshake {
     caller.context.traffic.packetsSent++;
     const at = writer.at;
     writer.i32(0);
-    writer.i32(0);
+    writer.i32(this.framing?.version ?? 0);
     writer.i32(session?.timeoutMs ?? 0);
     writer.i64Halves(session?.high ?? 0, session?.low ?? 0);
     writer.buffer(session === null ? NO_PASSWORD : this.password);

@@ -1,16 +1,20 @@
 import { OP_BACKUP } from '../protocol/backup.ts';
 import { Op } from '../protocol/constants.ts';
-import { type Access, accessOf, type RequestName } from '../security/access.ts';
+import {
+  type OperationKind,
+  type RequestName,
+  TRAITS,
+  type WriteName,
+} from '../protocol/traits.ts';
+import { type Access, accessOf } from '../security/access.ts';
 import { authenticate, whoAmI } from './auth-requests.ts';
 import { serveBackup } from './backup.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
+import { keeperList } from './keeper/reads.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
 import { receiveSaslToken } from './sasl-exchange.ts';
 import { addWatch, checkWatches, removeWatches } from './watch-requests.ts';
-import { submitWrite } from './writes.ts';
-
-/** Decides when a request runs. `README.md` compares the kinds. */
-export type OperationKind = 'auth' | 'write' | 'read' | 'sync' | 'local' | 'internal';
+import { submitExtension, submitWrite } from './writes.ts';
 
 export interface Operation {
   readonly kind: OperationKind;
@@ -18,40 +22,44 @@ export interface Operation {
   readonly handler: Handler;
 }
 
-/** Every request opcode. An opcode that is added to `Op` does not compile without a row here. */
-const OPERATIONS: Readonly<Record<RequestName, Omit<Operation, 'access'>>> = {
-  auth: { kind: 'auth', handler: authenticate },
-  sasl: { kind: 'auth', handler: receiveSaslToken },
-  create: { kind: 'write', handler: submitWrite },
-  create2: { kind: 'write', handler: submitWrite },
-  createContainer: { kind: 'write', handler: submitWrite },
-  createTTL: { kind: 'write', handler: submitWrite },
-  delete: { kind: 'write', handler: submitWrite },
-  setData: { kind: 'write', handler: submitWrite },
-  setACL: { kind: 'write', handler: submitWrite },
-  multi: { kind: 'write', handler: submitWrite },
-  reconfig: { kind: 'write', handler: submitWrite },
-  closeSession: { kind: 'write', handler: submitWrite },
-  exists: { kind: 'read', handler: replyWith(readWatchable) },
-  getData: { kind: 'read', handler: replyWith(readWatchable) },
-  getChildren: { kind: 'read', handler: replyWith(readWatchable) },
-  getChildren2: { kind: 'read', handler: replyWith(readWatchable) },
-  getACL: { kind: 'read', handler: replyWith(readPath) },
-  getAllChildrenNumber: { kind: 'read', handler: replyWith(readPath) },
-  getEphemerals: { kind: 'read', handler: replyWith(readPath) },
-  multiRead: { kind: 'read', handler: replyWith(multiRead) },
-  sync: { kind: 'sync', handler: replyWith(readPath) },
-  ping: { kind: 'local', handler: ping },
-  whoAmI: { kind: 'local', handler: replyWith(whoAmI) },
-  addWatch: { kind: 'local', handler: replyWith(addWatch) },
-  checkWatches: { kind: 'local', handler: replyWith(checkWatches) },
-  removeWatches: { kind: 'local', handler: replyWith(removeWatches) },
-  setWatches: { kind: 'local', handler: restoreWatches },
-  setWatches2: { kind: 'local', handler: restoreWatches },
-  check: { kind: 'internal', handler: unimplemented },
-  deleteContainer: { kind: 'internal', handler: unimplemented },
-  createSession: { kind: 'internal', handler: unimplemented },
+/** The handler of every request but the writes, which all go to the log. */
+const HANDLERS: Readonly<Record<Exclude<RequestName, WriteName>, Handler>> = {
+  auth: authenticate,
+  sasl: receiveSaslToken,
+  exists: replyWith(readWatchable),
+  getData: replyWith(readWatchable),
+  getChildren: replyWith(readWatchable),
+  getChildren2: replyWith(readWatchable),
+  getACL: replyWith(readPath),
+  getAllChildrenNumber: replyWith(readPath),
+  getEphemerals: replyWith(readPath),
+  multiRead: replyWith(multiRead),
+  filteredList: replyWith(keeperList),
+  listWithData: replyWith(keeperList),
+  listRecursive: replyWith(keeperList),
+  sync: replyWith(readPath),
+  ping,
+  whoAmI: replyWith(whoAmI),
+  addWatch: replyWith(addWatch),
+  checkWatches: replyWith(checkWatches),
+  removeWatches: replyWith(removeWatches),
+  setWatches: restoreWatches,
+  setWatches2: restoreWatches,
+  deleteContainer: unimplemented,
+  createSession: unimplemented,
 };
+
+function handlerOf(name: RequestName): Handler {
+  const { access, write, isExtension } = TRAITS[name];
+  if (access === 'denied') return unimplemented;
+  const submit = isExtension ? submitExtension : submitWrite;
+  const handler = write === undefined ? HANDLERS[name as keyof typeof HANDLERS] : submit;
+  if (!isExtension) return handler;
+  return (caller, reader, xid, opcode) => {
+    const isOffered = caller.context.limits.keeperExtensions;
+    (isOffered ? handler : unimplemented)(caller, reader, xid, opcode);
+  };
+}
 
 const BACKUP: Operation = {
   kind: 'local',
@@ -65,10 +73,9 @@ const OPCODE_MAX = Math.max(...Object.values(Op));
 
 /** A dense array, because every request looks its opcode up. */
 const BY_OPCODE: Operation[] = Array.from({ length: OPCODE_MAX - OPCODE_MIN + 1 }, () => UNKNOWN);
-for (const [name, operation] of Object.entries(OPERATIONS)) {
-  const access = accessOf('opcode', name);
-  const handler = access === 'denied' ? unimplemented : operation.handler;
-  BY_OPCODE[Op[name as RequestName] - OPCODE_MIN] = { kind: operation.kind, access, handler };
+for (const name of Object.keys(TRAITS) as RequestName[]) {
+  const { kind, access } = TRAITS[name];
+  BY_OPCODE[Op[name] - OPCODE_MIN] = { kind, access, handler: handlerOf(name) };
 }
 
 export function operationOf(opcode: number): Operation {

@@ -1,17 +1,26 @@
+import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { WatchMode } from '../replica/watches.ts';
 import type { Caller } from './caller.ts';
+import { isKeeperPath, readKeeperNode } from './keeper/features.ts';
+import { keeperMultiRead, keeperReadCost } from './keeper/reads.ts';
 import { exceedsWatchLimit } from './watch-requests.ts';
 
-/** Encoding a list of this many children takes about a connection's share of a turn. */
+/** Encoding a list of this many children lists or returns very many znodes. */
 const WIDE_CHILDREN_MIN = 4_096;
 /** The watchers of a znode all read it again after a change. So many would delay other clients. */
 const POPULAR_WATCHERS = 128;
 
-/** True if the request at the reader's position lists very many children. */
-export function isWideListing({ context }: Caller, reader: Reader, opcode: number): boolean {
+/** True if the read at the reader's position takes about a connection's share of a turn. */
+export function isWideListing(caller: Caller, reader: Reader, opcode: number): boolean {
+  const { context } = caller;
+  const isKeepers =
+    opcode === Op.multiRead
+      ? caller.hasReadKeeperFlags
+      : opcode >= Op.filteredList && opcode <= Op.listRecursive;
+  if (isKeepers) return keeperReadCost(context.state, reader, opcode) >= CONNECTION_BYTES_PER_TURN;
   if (opcode !== Op.getChildren && opcode !== Op.getChildren2) return false;
   const length = reader.remaining >= 4 ? reader.view.getInt32(reader.at) : 0;
   if (length <= 0 || length > reader.remaining - 4) return false;
@@ -19,7 +28,9 @@ export function isWideListing({ context }: Caller, reader: Reader, opcode: numbe
   return row !== 0 && context.state.tree.childCount(row) >= WIDE_CHILDREN_MIN;
 }
 
+/** Both forms can have the same request, so a connection gets Keeper's once it has asked for it. */
 export function multiRead(caller: Caller, reader: Reader): number {
+  if (caller.hasReadKeeperFlags) return keeperMultiRead(caller, reader);
   return caller.context.state.query.multiRead(reader, caller, caller.replies.writer);
 }
 
@@ -55,8 +66,11 @@ function queryWatchable(
   switch (opcode) {
     case Op.exists:
       return query.exists(bytes, from, to, caller, out);
-    case Op.getData:
-      return query.getData(bytes, from, to, caller, out, caller.replies);
+    case Op.getData: {
+      const code = query.getData(bytes, from, to, caller, out, caller.replies);
+      if (!isKeeperPath(bytes, from, to)) return code;
+      return readKeeperNode(caller, bytes.subarray(from, to), code);
+    }
     case Op.getChildren:
       return query.getChildren(bytes, from, to, caller, out, caller.replies);
     default:

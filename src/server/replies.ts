@@ -5,6 +5,7 @@ import { Err, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { Outcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/query.ts';
 import type { Row } from '../state/tree/layout.ts';
+import type { KeeperFraming } from './keeper/framing.ts';
 import type { Output } from './output.ts';
 import { elapsedMs } from './pending.ts';
 import type { Sender } from './send-queue.ts';
@@ -43,6 +44,9 @@ export class Replies implements BodyWriter {
   /** The work that replies took, as bytes encoded. The frame stage resets it in each turn. */
   encodedBytes = 0;
   private readonly owner: ReplyOwner;
+  /** Null unless xids have 64 bits. */
+  private wideXids: KeeperFraming | null = null;
+  private headerBytes = REPLY_HEADER_BYTES;
   private replyAt = 0;
   /** Bytes of the current reply that are not in the writer. */
   private sharedBytes = 0;
@@ -53,6 +57,13 @@ export class Replies implements BodyWriter {
   constructor(owner: ReplyOwner, output: Output) {
     this.owner = owner;
     this.output = output;
+  }
+
+  /** From now on, xids have the width that Keeper's handshake asked for. */
+  useFraming(framing: KeeperFraming): void {
+    if (framing.xidHighBytes === 0) return;
+    this.wideXids = framing;
+    this.headerBytes = REPLY_HEADER_BYTES + framing.xidHighBytes;
   }
 
   /** Where the body of the reply begun goes. */
@@ -66,8 +77,8 @@ export class Replies implements BodyWriter {
     this.replyAt = writer.at;
     this.sharedBytes = 0;
     this.isBulk = false;
-    writer.reserve(REPLY_HEADER_BYTES + 96);
-    writer.at += REPLY_HEADER_BYTES;
+    writer.reserve(this.headerBytes + 96);
+    writer.at += this.headerBytes;
     return writer;
   }
 
@@ -152,7 +163,7 @@ export class Replies implements BodyWriter {
     const bytes = writer.at - this.replyAt - LENGTH_BYTES;
     counters.watchBytes += bytes;
     sendQueue.addEvent(this.owner, bytes);
-    this.finishFrame(Xid.notification, zxid, Err.ok);
+    this.finishFrame(Xid.notification, zxid, Err.ok, true);
   }
 
   /** Records the latency of the reply just ended, whose request was deferred for `waitedMs`. */
@@ -181,7 +192,7 @@ export class Replies implements BodyWriter {
   }
 
   private closeReply(xid: number, zxid: number, error: number): void {
-    if (error !== Err.ok) this.output.writer.at = this.replyAt + REPLY_HEADER_BYTES;
+    if (error !== Err.ok) this.output.writer.at = this.replyAt + this.headerBytes;
     this.recordReply(xid, zxid);
     const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
     this.encodedBytes += bytes;
@@ -212,11 +223,15 @@ export class Replies implements BodyWriter {
     histogram.recordTimes(latencyMs, count);
   }
 
-  private finishFrame(xid: number, zxid: number, error: number): void {
+  private finishFrame(xid: number, zxid: number, error: number, isEvent = false): void {
     const { writer } = this.output;
     const { at: end, view } = writer;
-    const at = this.replyAt;
+    let at = this.replyAt;
     view.setInt32(at, end - at - LENGTH_BYTES + this.sharedBytes);
+    if (this.wideXids !== null) {
+      at += 4;
+      view.setInt32(at, isEvent ? -1 : this.wideXids.takeXidHigh(xid));
+    }
     view.setInt32(at + 4, xid);
     writer.at = at + 8;
     writer.i64(zxid);

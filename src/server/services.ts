@@ -38,6 +38,8 @@ export interface ServerLimits {
   readonly largeRequestsBytesMax: number;
   /** Reads wait for a barrier, as `sync` does. */
   readonly linearizableReads: boolean;
+  /** ClickHouse Keeper's opcodes, handshakes and feature flags are served. */
+  readonly keeperExtensions: boolean;
 }
 
 /** A snapshot file that is kept until it is closed. */

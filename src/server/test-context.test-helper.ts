@@ -51,6 +51,7 @@ export function createServerContext(
       largeRequestBytes: Number.POSITIVE_INFINITY,
       largeRequestsBytesMax: 0,
       linearizableReads: false,
+      keeperExtensions: true,
       ...limits,
     },
     authenticator: new Authenticator(auth, secrets),

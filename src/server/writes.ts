@@ -1,12 +1,45 @@
 import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
+import { isWriteAt } from '../protocol/traits.ts';
 import { takesMemory, wellFormedWrite } from '../state/state.ts';
-import { hasNullAcl } from '../state/write-request.ts';
+import { inspectMulti, subtreeZnodes } from '../state/write-request.ts';
 import type { Caller } from './caller.ts';
 import { PendingKind } from './pending.ts';
 
+/** About the size of a delete in a multi. */
+const DELETE_BYTES = 48;
+
 /** Submits a write to the replica. Its ACL check and its reply follow when it is applied. */
 export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode: number): void {
+  const shape = opcode === Op.multi ? inspectMulti(reader) : 'plain';
+  if (shape === 'extended') submitExtension(caller, reader, xid, opcode);
+  else if (opcode === Op.multi ? shape === 'plain' : wellFormedWrite(opcode, reader)) {
+    submit(caller, reader, xid, opcode, 0, Err.ok);
+  } else refuse(caller, xid, Err.marshallingError);
+}
+
+/** One of Keeper's writes, or a multi that has one. Without them, the replies are ZooKeeper's. */
+export function submitExtension(caller: Caller, reader: Reader, xid: number, opcode: number): void {
+  const { state, limits } = caller.context;
+  if (!isWriteAt(opcode, state.level)) refuse(caller, xid, Err.unimplemented);
+  else if (!wellFormedWrite(opcode, reader)) refuse(caller, xid, Err.marshallingError);
+  else if (!limits.keeperExtensions) submit(caller, reader, xid, opcode, 0, Err.marshallingError);
+  else {
+    // Back-pressure counts a recursive delete like the single deletes that it stands for.
+    const extraBytes = DELETE_BYTES * subtreeZnodes(state.tree, opcode, reader);
+    submit(caller, reader, xid, opcode, extraBytes, Err.ok);
+  }
+}
+
+/** Unless `error` is ok, the log gets a rejection in place of the write. */
+function submit(
+  caller: Caller,
+  reader: Reader,
+  xid: number,
+  opcode: number,
+  extraBytes: number,
+  error: number,
+): void {
   const { context, attachment } = caller;
   if (attachment === null) {
     caller.close();
@@ -14,10 +47,6 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
   }
   const { at: from, bytes, end } = reader;
   const { audit } = context;
-  if (opcode === Op.multi ? hasNullAcl(reader) : !wellFormedWrite(opcode, reader)) {
-    refuse(caller, xid, Err.marshallingError);
-    return;
-  }
   // The end of a session has the reserve, as its beginning has: its ephemerals would stay else.
   const hasSpace = opcode === Op.closeSession ? context.attachable() : context.writable();
   if (!hasSpace) {
@@ -26,9 +55,10 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
     refuse(caller, xid, Err.systemError);
     return;
   }
-  caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000, end - from);
+  caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000, end - from + extraBytes);
   const { commands } = context.replica;
-  if (context.memoryFull() && takesMemory(opcode, reader)) {
+  if (error !== Err.ok) commands.reject(attachment, opcode, xid, error);
+  else if (context.memoryFull() && takesMemory(opcode, reader)) {
     commands.reject(attachment, opcode, xid, Err.quotaExceeded);
   } else commands.write(attachment, opcode, xid, caller.identities, reader.view, from, end);
   audit?.submitted(caller, attachment, opcode, bytes.subarray(from, end));

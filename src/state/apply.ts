@@ -1,8 +1,10 @@
 import { AssertionError } from '../base/assert.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
+import { isWriteAt, traitsOf } from '../protocol/traits.ts';
 import { CommandKind } from './command.ts';
 import type { Context } from './context.ts';
+import { BehaviourLevelError, Level } from './ensemble.ts';
 import {
   genesis,
   leaderCommand,
@@ -21,7 +23,7 @@ import type { Session } from './sessions.ts';
 /**
  * Applies one command. The result depends only on the state and the command, so all replicas agree.
  * A malformed body is the client's fault and gets an error reply. A malformed header or an unknown
- * kind throws, because this replica cannot follow the log.
+ * kind or write throws, because this replica cannot follow the log.
  */
 export function applyCommand(c: Context, command: Reader): Outcome {
   c.begin(command);
@@ -106,9 +108,21 @@ function executeWrite(c: Context, session: Session, body: Reader): number {
     case Op.check:
       return Err.unimplemented;
     default:
+      if (!isWriteAt(opcode, c.ensemble.level)) return refuseWrite(opcode, c.ensemble.level);
       c.request.decode(opcode, body);
       return execute(c);
   }
+}
+
+/**
+ * No server submits a write that it does not know, so a later version wrote this one and applies
+ * it. Answering with an error would silently diverge. At earlier levels, and for a known write
+ * before its level, the error is what every other replica answers.
+ */
+function refuseWrite(opcode: number, level: number): number {
+  const isKnown = traitsOf(opcode)?.write !== undefined;
+  if (isKnown || level < Level.unknownWriteStops) return Err.marshallingError;
+  throw new BehaviourLevelError(`the log has a write with the unknown opcode ${opcode}`);
 }
 
 /** Expires the generation that the leader saw idle. A session that has attached since is kept. */

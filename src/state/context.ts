@@ -52,6 +52,8 @@ export class Context {
   multiIndex = -1;
   /** The operation of a multi that failed. */
   failedIndex = -1;
+  /** The total length of the paths that this command's recursive deletes visited. */
+  deletedPathBytes = 0;
   private readonly identitiesCache = new IdentitiesCache();
   private readonly aclRequests = new AclRequests();
   /** The caller's identities, decoded on first use. */
@@ -95,6 +97,7 @@ export class Context {
     outcome.sequence = header.sequence;
     outcome.timeoutMs = 0;
     outcome.closedSession = false;
+    outcome.visitedZnodes = this.deletedPathBytes = 0;
     outcome.body.clear();
     outcome.changes.clear();
     outcome.exceeded.what = '';

@@ -13,7 +13,7 @@ import {
 import { insertNode } from './nodes.ts';
 import type { Row } from './tree/layout.ts';
 
-/** create, create2, createContainer and createTTL: the checks in ZooKeeper's order. */
+/** Every kind of create: the checks in ZooKeeper's order. */
 export function create(c: Context): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to } = request;
@@ -85,6 +85,9 @@ function ownerHigh(c: Context): number {
       return CONTAINER_HIGH;
     case Op.createTTL:
       return ttlOwnerHigh(c.request.ttlMs);
+    case Op.createIfNotExists:
+      if (c.request.flags === CreateMode.container) return CONTAINER_HIGH;
+      return isEphemeral(c) ? c.header.sessionHigh : 0;
     default:
       return isEphemeral(c) ? c.header.sessionHigh : 0;
   }
@@ -105,5 +108,6 @@ function writeReply(c: Context, row: Row, path: Uint8Array, from: number, to: nu
   const { body } = c.outcome;
   body.i32(to - from);
   body.raw(path, from, to);
-  if (c.request.opcode !== Op.create) c.tree.writeStat(row, body);
+  const { opcode } = c.request;
+  if (opcode !== Op.create && opcode !== Op.createIfNotExists) c.tree.writeStat(row, body);
 }

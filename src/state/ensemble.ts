@@ -18,17 +18,18 @@ export const Level = {
   wideServerIds: 2,
   /** Sessions may have ZooKeeper's ids, which `openSession` skips. */
   importedSessions: 2,
+  /** ClickHouse Keeper's writes. Their rows in `protocol/traits.ts` enforce it. */
+  keeperWrites: 3,
+  /** A replica stops at a write whose opcode it does not know. */
+  unknownWriteStops: 3,
 } as const;
 
-/** The ensemble uses a feature level that this version does not support. */
+/** The log needs a feature level or an operation that this version does not support. */
 export class BehaviourLevelError extends Error {
   override readonly name = 'BehaviourLevelError';
 
-  constructor(level: number, supported: number) {
-    super(
-      `this replica is too old: the ensemble uses feature level ${level}, but this version of ` +
-        `Quoll supports up to ${supported}. Install the version that the other servers run`,
-    );
+  constructor(reason: string) {
+    super(`this replica is too old: ${reason}. Install the version that the other servers run`);
   }
 }
 
@@ -78,7 +79,12 @@ export class Ensemble {
 
   /** Throws if this version does not support the level. */
   raiseLevel(level: number): void {
-    if (level > this.levelSupported) throw new BehaviourLevelError(level, this.levelSupported);
+    if (level > this.levelSupported) {
+      throw new BehaviourLevelError(
+        `the ensemble uses feature level ${level}, but this version of Quoll supports up to ` +
+          `${this.levelSupported}`,
+      );
+    }
     if (level <= this.ownLevel) return;
     this.ownLevel = level;
     this.rehash();

@@ -13,7 +13,7 @@ import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
  * ok and one result per operation. It leaves the state unchanged.
  */
 export function multi(c: Context, body: Reader): number {
-  const count = countMulti(body, c.request);
+  const count = countMulti(body, c.request, c.ensemble.level);
   if (count < 0) return Err.marshallingError;
   if (c.hasFlag(CommandFlag.enforceQuota)) reserveRooms(c, body);
   c.tree.begin();

@@ -26,6 +26,8 @@ export class Changes {
   private readonly parentAcls: Acl[] = [];
   private paths: Writer = new Writer(1024);
   private readonly deferred = new Map<number, () => Uint8Array>();
+  /** By index in the multi, for operations that changed no znode or several. */
+  private readonly counts = new Map<number, number>();
 
   get count(): number {
     return this.length;
@@ -66,7 +68,21 @@ export class Changes {
     return this.parentAcls[i] as Acl;
   }
 
+  /**
+   * How many changes belong to operation `index` of the command; 0 is the only one outside a multi.
+   * Operations that never change data, such as check and setACL, must not be asked for.
+   */
+  countOf(index: number): number {
+    return this.counts.get(index) ?? 1;
+  }
+
+  /** `multiIndex` is -1 outside a multi. */
+  setCountOf(multiIndex: number, count: number): void {
+    this.counts.set(Math.max(multiIndex, 0), count);
+  }
+
   clear(): void {
+    if (this.counts.size > 0) this.counts.clear();
     if (this.deferred.size > 0) this.deferred.clear();
     // Drop the references, which would otherwise keep log entries and ACLs alive.
     for (let i = 0; i < this.length; i++) {
@@ -154,6 +170,8 @@ export class Outcome {
   timeoutMs = 0;
   /** True if this command ended its session (closed by the client, or expired). */
   closedSession = false;
+  /** The znodes that recursive deletes visited, even if the command then failed. */
+  visitedZnodes = 0;
   /** The reply's body, after the ReplyHeader; empty on error. */
   readonly body: Writer = new Writer(1024);
   readonly changes: Changes = new Changes();

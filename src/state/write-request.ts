@@ -1,8 +1,13 @@
+import { RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { CreateMode, Op } from '../protocol/constants.ts';
+import { isMultiPartAt, traitsOf } from '../protocol/traits.ts';
+import { LEVEL_SUPPORTED } from './ensemble.ts';
+import type { Tree } from './tree/tree.ts';
 
 /** `type:i32 done:bool err:i32` */
 export const MULTI_HEADER_BYTES = 9;
+const STAT_BYTES = 68;
 
 /**
  * A client's write, decoded in place: offsets into the command instead of objects. One is reused
@@ -21,6 +26,10 @@ export class WriteRequest {
   flags = 0;
   ttlMs = -1;
   version = -1;
+  /** The most znodes that a removeRecursive may delete. */
+  limit = 0;
+  /** Where the Stat of a checkStat begins. */
+  statFrom = 0;
 
   /** Reads the request record of `opcode`; a null path is refused like a malformed one. */
   decode(opcode: number, reader: Reader): void {
@@ -33,6 +42,7 @@ export class WriteRequest {
       case Op.create2:
       case Op.createContainer:
       case Op.createTTL:
+      case Op.createIfNotExists:
         this.decodeData(reader);
         this.decodeAcl(reader);
         this.flags = reader.i32();
@@ -48,7 +58,17 @@ export class WriteRequest {
         return;
       case Op.delete:
       case Op.check:
+      case Op.checkNotExists:
+      case Op.tryRemove:
         this.version = reader.i32();
+        return;
+      case Op.checkStat:
+        this.version = reader.i32();
+        this.statFrom = reader.at;
+        reader.skip(STAT_BYTES);
+        return;
+      case Op.removeRecursive:
+        this.limit = reader.i32() >>> 0;
         return;
       default:
         throw new DecodeError(`operation ${opcode} is not a write`);
@@ -56,12 +76,12 @@ export class WriteRequest {
   }
 
   /** Reads a MultiHeader and, unless it ends the multi, the request after it. */
-  decodeOfMulti(reader: Reader): boolean {
+  decodeOfMulti(reader: Reader, level: number = LEVEL_SUPPORTED): boolean {
     const { view, at } = reader;
     reader.skip(MULTI_HEADER_BYTES);
     if (view.getUint8(at + 4) !== 0) return false;
     const type = view.getInt32(at);
-    if (type === Op.setACL) throw new DecodeError('setACL inside a multi');
+    if (!isMultiPartAt(type, level)) throw new DecodeError(`operation ${type} inside a multi`);
     this.decode(type, reader);
     if (!isCreate(type)) return true;
     const { flags } = this;
@@ -82,7 +102,7 @@ export class WriteRequest {
   get isSequential(): boolean {
     const { flags } = this;
     return (
-      isCreate(this.opcode) &&
+      (isCreate(this.opcode) || this.opcode === Op.createIfNotExists) &&
       (flags === CreateMode.persistentSequential ||
         flags === CreateMode.ephemeralSequential ||
         flags === CreateMode.persistentSequentialWithTTL)
@@ -105,6 +125,7 @@ export class WriteRequest {
   }
 }
 
+/** ZooKeeper's creates, whose flags a multi validates while it is decoded. */
 function isCreate(opcode: number): boolean {
   return (
     opcode === Op.create ||
@@ -114,12 +135,12 @@ function isCreate(opcode: number): boolean {
   );
 }
 
-/** Counts the operations of a multi; -1 if it can't be decoded as a whole. */
-export function countMulti(reader: Reader, scratch: WriteRequest): number {
+/** Counts the operations of a multi; -1 if it can't be decoded as a whole at this level. */
+export function countMulti(reader: Reader, scratch: WriteRequest, level: number): number {
   const from = reader.at;
   try {
     let count = 0;
-    while (scratch.decodeOfMulti(reader)) count++;
+    while (scratch.decodeOfMulti(reader, level)) count++;
     return count;
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
@@ -131,11 +152,11 @@ export function countMulti(reader: Reader, scratch: WriteRequest): number {
 
 /** Whether a well-formed write may take memory: creates and sets do, deletes free some. */
 export function takesMemory(opcode: number, body: Reader): boolean {
-  if (opcode !== Op.multi) return opcode === Op.setData || opcode === Op.setACL || isCreate(opcode);
+  if (opcode !== Op.multi) return traitsOf(opcode)?.write?.takesMemory === true;
   const from = body.at;
   try {
     while (structure.decodeOfMulti(body)) {
-      if (structure.opcode === Op.setData || isCreate(structure.opcode)) return true;
+      if (takesMemory(structure.opcode, body)) return true;
     }
     return false;
   } catch (error) {
@@ -146,26 +167,49 @@ export function takesMemory(opcode: number, body: Reader): boolean {
   }
 }
 
+/** What the server must know about a multi before it submits it. */
+export type MultiShape = 'plain' | 'nullAcl' | 'extended';
+
 /**
- * Whether a multi is well formed and has a create with a null ACL list. ZooKeeper 3.9 fails to
- * decode that before it assigns a zxid, except in the record of createTTL.
+ * `nullAcl`: a create has a null ACL list. ZooKeeper 3.9 fails to decode that before it assigns a
+ * zxid, except in the record of createTTL. `extended`: a part is one of Keeper's extensions. A
+ * malformed multi is `plain`, and apply refuses it.
  */
-export function hasNullAcl(body: Reader): boolean {
+export function inspectMulti(body: Reader): MultiShape {
   const from = body.at;
-  let found = false;
+  let hasNullAcl = false;
+  let isExtended = false;
   try {
     for (let header = from; structure.decodeOfMulti(body); header = body.at) {
       const type = body.view.getInt32(header);
-      found ||=
-        isCreate(type) && type !== Op.createTTL && body.view.getInt32(structure.aclFrom) < 0;
+      if (!isCreate(type)) isExtended ||= type >= Op.filteredList;
+      else hasNullAcl ||= type !== Op.createTTL && body.view.getInt32(structure.aclFrom) < 0;
     }
-    return found;
+    return isExtended ? 'extended' : hasNullAcl ? 'nullAcl' : 'plain';
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return false;
+    return 'plain';
   } finally {
     body.at = from;
   }
+}
+
+/** How many znodes the recursive deletes of a well-formed write would visit in `tree`. */
+export function subtreeZnodes(tree: Tree, opcode: number, body: Reader): number {
+  const from = body.at;
+  const count = (): number => {
+    if (structure.opcode !== Op.removeRecursive) return 0;
+    const row = tree.find(body.bytes, structure.pathFrom, structure.pathTo);
+    return row === 0 ? 0 : Math.min(tree.descendantCount(row), structure.limit);
+  };
+  let total = 0;
+  if (opcode === Op.multi) while (structure.decodeOfMulti(body)) total += count();
+  else {
+    structure.decode(opcode, body);
+    total = count();
+  }
+  body.at = from;
+  return Math.min(total, RECURSIVE_DELETE_ZNODES_MAX);
 }
 
 /** Scratch space that keeps no state between calls. */
@@ -179,7 +223,7 @@ const structure = new WriteRequest();
 export function wellFormedWrite(opcode: number, body: Reader): boolean {
   const from = body.at;
   try {
-    if (opcode === Op.multi) return countMulti(body, structure) >= 0;
+    if (opcode === Op.multi) return countMulti(body, structure, LEVEL_SUPPORTED) >= 0;
     if (opcode === Op.closeSession) return true;
     if (opcode === Op.check) return false;
     if (opcode === Op.reconfig) skipReconfig(body);

@@ -1,10 +1,11 @@
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Op } from '../../protocol/constants.ts';
+import { traitsOf } from '../../protocol/traits.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import { ChangeKind, type Outcome } from '../../state/outcome.ts';
+import type { Outcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { StoredLog } from '../stored-log.ts';
@@ -26,6 +27,12 @@ const COMMAND_NAMES: Readonly<Record<number, string>> = {
 };
 
 type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause' | 'error'>;
+
+interface Request {
+  readonly opcode: number;
+  readonly isCheck: boolean;
+  readonly part: Part;
+}
 
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
 export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Promise<void> {
@@ -76,46 +83,66 @@ function visitCommand(state: State, command: Reader, visitor: RecordVisitor): vo
 function partsOf(outcome: Outcome, body: Reader): Part[] {
   const { kind, opcode, changes, closedSession } = outcome;
   const name = COMMAND_NAMES[kind] ?? operationName(opcode);
-  const all = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
+  const requests = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
   const failure = multiFailure(outcome);
   if (failure !== null) {
-    if (all.length === 0) return [{ operation: name, error: failure.error }];
-    return all.flatMap((part, i) => {
+    if (requests.length === 0) return [{ operation: name, error: failure.error }];
+    return requests.flatMap(({ part, isCheck }, i) => {
       if (i === failure.index) return { ...part, error: failure.error };
-      return part.operation === 'check' ? [] : { ...part, error: ROLLED_BACK };
+      return isCheck ? [] : { ...part, error: ROLLED_BACK };
     });
   }
-  const requests = all.filter(({ operation }) => operation !== 'check');
-  if (changes.count === 0) return requests.length > 0 ? requests : [{ operation: name }];
-  const parts: Part[] = closedSession ? [{ operation: name }] : [];
+  if (requests.length > 0) {
+    const parts = requestParts(outcome, requests);
+    if (parts.length > 0) return parts;
+    return opcode === Op.multi ? [{ operation: name }] : requests.map(({ part }) => part);
+  }
+  const parts: Part[] = closedSession || changes.count === 0 ? [{ operation: name }] : [];
   for (let i = 0; i < changes.count; i++) {
-    const isEphemeral = closedSession && changes.kind(i) === ChangeKind.deleted;
-    const part = isEphemeral
-      ? { operation: 'delete', cause: name }
-      : (requests[i] ?? { operation: name });
+    const part = closedSession ? { operation: 'delete', cause: name } : { operation: name };
     parts.push({ ...part, path: changes.path(i) });
   }
   return parts;
 }
 
-function decodeRequests(opcode: number, body: Reader): Part[] {
+/** One part per changed znode, and one for each operation that changed none. Checks are omitted. */
+function requestParts({ changes, error }: Outcome, requests: readonly Request[]): Part[] {
+  let next = 0;
+  return requests.flatMap(({ part, isCheck, opcode }, index): Part | Part[] => {
+    if (isCheck) return [];
+    if (error !== 0 || opcode === Op.setACL) return part;
+    const { data: _, ...withoutData } = part;
+    const count = changes.countOf(index);
+    if (count === 0) return { ...withoutData, cause: 'no change' };
+    const each =
+      opcode === Op.removeRecursive ? { operation: 'delete', cause: part.operation } : part;
+    return Array.from({ length: count }, () => ({ ...each, path: changes.path(next++) }));
+  });
+}
+
+function decodeRequests(opcode: number, body: Reader): Request[] {
   if (opcode === Op.closeSession || opcode === Op.reconfig) return [];
   const request = new WriteRequest();
-  const describe = (): Part => ({
-    operation: operationName(request.opcode),
-    path: utf8Decode(body.bytes, request.pathFrom, request.pathTo),
-    ...(request.opcode === Op.delete || request.opcode === Op.check
-      ? {}
-      : dataOf(body.bytes, request)),
-  });
+  const describe = (cause: Pick<Part, 'cause'>): Request => {
+    const part = {
+      operation: operationName(request.opcode),
+      path: utf8Decode(body.bytes, request.pathFrom, request.pathTo),
+      ...dataOf(body.bytes, request),
+      ...cause,
+    };
+    // The next operation of a multi may have no data of its own.
+    request.dataLength = -1;
+    const isCheck = traitsOf(request.opcode)?.write?.audit === null;
+    return { opcode: request.opcode, isCheck, part };
+  };
   try {
     if (opcode !== Op.multi) {
       request.decode(opcode, body);
-      return [describe()];
+      return [describe({})];
     }
-    const parts: Part[] = [];
-    while (request.decodeOfMulti(body)) parts.push({ ...describe(), cause: 'multi' });
-    return parts;
+    const requests: Request[] = [];
+    while (request.decodeOfMulti(body)) requests.push(describe({ cause: 'multi' }));
+    return requests;
   } catch (error) {
     // The outcome already says that the request was malformed.
     if (error instanceof DecodeError) return [];

@@ -3,7 +3,7 @@ import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities } from '../../state/identities.ts';
 import { type Outcome, Verdict } from '../../state/outcome.ts';
 import { visibleUser } from '../auth.ts';
-import { type AuditedRequest, describeReply, describeRequest } from './operations.ts';
+import { type AuditedRequest, describeOutcome, describeRequest } from './operations.ts';
 
 export type AuditRecord = Readonly<Record<string, string | number | undefined>>;
 
@@ -101,7 +101,7 @@ export class AuditLog {
     if (request === undefined || verdict === Verdict.repeat) return;
     this.inFlight.delete(key);
     const error = verdict === Verdict.refused ? outcome.error || Err.sessionMoved : outcome.error;
-    const done = error === Err.ok ? describeReply(request, outcome.body.written()) : error;
+    const done = error === Err.ok ? describeOutcome(request, outcome) : error;
     if (typeof done === 'number') {
       this.write({ ...actor, ...request.whole, result: 'failure', error: done });
     } else for (const operation of done) this.write({ ...actor, ...operation, result: 'success' });

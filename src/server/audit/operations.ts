@@ -4,6 +4,8 @@ import { Op, Perm } from '../../protocol/constants.ts';
 import { decodeMultiReply, decodeMultiRequest } from '../../protocol/multi.ts';
 import { operations } from '../../protocol/operations.ts';
 import type { ACL, RecordName } from '../../protocol/records.ts';
+import { TRAITS, traitsOf } from '../../protocol/traits.ts';
+import type { Outcome } from '../../state/outcome.ts';
 
 /** What a write does, in the fields of ZooKeeper's audit log. It never holds znode data. */
 export interface AuditedOperation {
@@ -11,6 +13,8 @@ export interface AuditedOperation {
   readonly znode?: string | undefined;
   readonly znode_type?: string | undefined;
   readonly acl?: string;
+  /** How many znodes a recursive delete removed. */
+  readonly count?: number;
 }
 
 export interface AuditedRequest {
@@ -35,6 +39,7 @@ const ZNODE_TYPES = [
   'persistent_with_ttl',
   'persistent_sequential_with_ttl',
 ];
+const CHECK = 'check';
 const PERMISSIONS = { c: Perm.create, d: Perm.delete, r: Perm.read, w: Perm.write, a: Perm.admin };
 
 export function describeRequest(opcode: number, body: Uint8Array): AuditedRequest {
@@ -52,45 +57,38 @@ export function describeRequest(opcode: number, body: Uint8Array): AuditedReques
   }
 }
 
-/** What a request with this reply body did, or the error code of a multi that failed. */
-export function describeReply(
-  request: AuditedRequest,
-  body: Uint8Array,
+/**
+ * What a successful request did, or the error code of a multi that failed. Checks and operations
+ * that left their znode as it was are omitted.
+ */
+export function describeOutcome(
+  { whole, parts }: AuditedRequest,
+  { opcode, body, changes }: Outcome,
 ): AuditedOperation[] | number {
-  const { whole, parts } = request;
-  const reader = new Reader(body);
-  if (whole.operation === 'create') return [{ ...whole, znode: reader.ustring() ?? '' }];
-  if (whole.operation !== 'multiOperation') return [whole];
+  const reader = new Reader(body.written());
+  const done = (part: AuditedOperation, index: number): AuditedOperation[] => {
+    const count = part.operation === CHECK ? 0 : changes.countOf(index);
+    if (count === 0) return [];
+    return [part.operation === TRAITS.removeRecursive.write.audit ? { ...part, count } : part];
+  };
+  if (whole.operation === 'create') return done({ ...whole, znode: reader.ustring() ?? '' }, 0);
+  if (opcode !== Op.multi) return done(whole, 0);
   const results = decodeMultiReply(reader);
   const failed = results.find(({ err }) => err !== 0);
   if (failed !== undefined) return failed.err;
-  return (parts ?? [whole])
-    .map((part, i) => {
-      const result = results[i]?.result;
-      return result && 'path' in result ? { ...part, znode: result.path ?? '' } : part;
-    })
-    .filter(({ operation }) => operation !== 'check');
+  return (parts ?? [whole]).flatMap((part, i) => {
+    const result = results[i]?.result;
+    return done(result && 'path' in result ? { ...part, znode: result.path ?? '' } : part, i);
+  });
 }
 
 function describe(opcode: number, { path, flags = -1, acl }: RequestFields): AuditedOperation {
-  const znode = path ?? undefined;
-  switch (opcode) {
-    case Op.create:
-    case Op.create2:
-    case Op.createContainer:
-    case Op.createTTL:
-      return { operation: 'create', znode, znode_type: ZNODE_TYPES[flags] };
-    case Op.setACL:
-      return { operation: 'setAcl', znode, acl: (acl ?? []).map(aclText).join(',') };
-    case Op.reconfig:
-      return { operation: 'reconfig', znode: '/zookeeper/config' };
-    case Op.multi:
-      return { operation: 'multiOperation' };
-    case Op.check:
-      return { operation: 'check', znode };
-    default:
-      return { operation: operations.get(opcode)?.name ?? String(opcode), znode };
-  }
+  const name = traitsOf(opcode)?.write?.audit;
+  const operation = name === null ? CHECK : (name ?? operations.get(opcode)?.name ?? `${opcode}`);
+  const znode = opcode === Op.reconfig ? '/zookeeper/config' : (path ?? undefined);
+  if (operation === 'create') return { operation, znode, znode_type: ZNODE_TYPES[flags] };
+  if (opcode === Op.setACL) return { operation, znode, acl: (acl ?? []).map(aclText).join(',') };
+  return { operation, znode };
 }
 
 /** A digest id holds a password hash, and users often put `user:password` into an `auth` id. */

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { Reader } from '../../../base/reader.ts';
 import { utf8Decode } from '../../../base/utf8.ts';
 import { Op } from '../../../protocol/constants.ts';
+import { traitsOf } from '../../../protocol/traits.ts';
 import type { ServerContext } from '../../../server/context.ts';
 import type { Busiest } from '../api-types.ts';
 import { TreeView } from '../tree-view.ts';
@@ -14,25 +15,6 @@ const SHOWN = 20;
 const SAMPLES_PER_RATE = 256;
 const PATH_BYTES_MAX = 1_024;
 const MULTI_HEADER_BYTES = 9;
-const READS = new Set<number>([
-  Op.exists,
-  Op.getData,
-  Op.getChildren,
-  Op.getChildren2,
-  Op.getACL,
-  Op.getAllChildrenNumber,
-  Op.multiRead,
-]);
-const WRITES = new Set<number>([
-  Op.create,
-  Op.create2,
-  Op.createContainer,
-  Op.createTTL,
-  Op.delete,
-  Op.setData,
-  Op.setACL,
-  Op.multi,
-]);
 
 type Rate = Busiest['items'][number];
 
@@ -71,10 +53,12 @@ async function sample(context: ServerContext): Promise<Rate[]> {
   let [samples, weight, skip] = [0, 1, 0];
   context.onRequest = (opcode, reader) => {
     if (skip-- > 0) return;
-    const path = READS.has(opcode) || WRITES.has(opcode) ? peekPath(opcode, reader) : null;
+    const traits = traitsOf(opcode);
+    const namesZnode = traits?.access === 'acl' && opcode !== Op.reconfig;
+    const path = namesZnode ? peekPath(opcode, reader) : null;
     if (path !== null) {
       const entry = rates.get(path) ?? { path, readsPerSecond: 0, writesPerSecond: 0 };
-      entry[READS.has(opcode) ? 'readsPerSecond' : 'writesPerSecond'] += weight;
+      entry[traits?.kind === 'read' ? 'readsPerSecond' : 'writesPerSecond'] += weight;
       rates.set(path, entry);
     }
     if (++samples % SAMPLES_PER_RATE === 0) weight *= 2;

@@ -1,0 +1,120 @@
+import { equalBytes } from '../base/bytes.ts';
+import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
+import { Writer } from '../base/writer.ts';
+import { Err, Perm } from '../protocol/constants.ts';
+import { isValidPath } from '../protocol/paths.ts';
+import type { Context } from './context.ts';
+import { create } from './create.ts';
+import { check, findDeletable, matchesVersion, remove } from './node-writes.ts';
+import { removeNode } from './nodes.ts';
+import type { Row } from './tree/layout.ts';
+import { nextInPreorder } from './tree/preorder.ts';
+
+const SLASH = 0x2f;
+/** The sizes of a Stat's fields, in order. */
+const STAT_FIELD_BYTES = [8, 8, 8, 8, 4, 4, 4, 8, 4, 4, 8];
+const MINUS_ONE = new Uint8Array(8).fill(0xff);
+/** Scratch space that keeps no state between calls. */
+const stat = new Writer(128);
+
+/** Fails if the znode exists with the given version, or with any version for -1. */
+export function checkNotExists(c: Context): number {
+  const { tree, bytes, request } = c;
+  const { pathFrom: from, pathTo: to } = request;
+  if (!isValidPath(bytes, from, to)) return Err.badArguments;
+  const row = tree.find(bytes, from, to);
+  if (row === 0) return Err.ok;
+  if (!c.allows(row, Perm.read)) return Err.noAuth;
+  return matchesVersion(request.version, tree.version(row)) ? Err.nodeExists : Err.ok;
+}
+
+/** Like check, and each field of the request's Stat that is not -1 must match. */
+export function checkStat(c: Context): number {
+  const error = check(c);
+  if (error !== Err.ok) return error;
+  const { tree, bytes, request } = c;
+  stat.clear();
+  tree.writeStat(tree.find(bytes, request.pathFrom, request.pathTo), stat);
+  let at = 0;
+  for (const size of STAT_FIELD_BYTES) {
+    const wanted = request.statFrom + at;
+    const isAny = equalBytes(bytes, wanted, MINUS_ONE, 0, size);
+    if (!isAny && !equalBytes(bytes, wanted, stat.bytes, at, size)) return Err.badVersion;
+    at += size;
+  }
+  return Err.ok;
+}
+
+/** An existing znode stays as it is, whatever its data, ACL and kind. */
+export function createIfNotExists(c: Context): number {
+  const { request, outcome } = c;
+  if (request.isSequential) return Err.badArguments;
+  const error = create(c);
+  if (error !== Err.nodeExists) return error;
+  outcome.body.buffer(c.bytes.subarray(request.pathFrom, request.pathTo));
+  return unchanged(c);
+}
+
+/** Like delete, but a missing znode, another version and children are no errors. */
+export function tryRemove(c: Context): number {
+  const error = remove(c);
+  const isSkipped = error === Err.noNode || error === Err.badVersion || error === Err.notEmpty;
+  return isSkipped ? unchanged(c) : error;
+}
+
+/** Deletes a whole subtree or nothing. Needs DELETE on the parent and on every znode in it. */
+export function removeRecursive(c: Context): number {
+  const top = findDeletable(c);
+  if (top < 0) return top === Err.noNode ? unchanged(c) : top;
+  const { outcome } = c;
+  const count = c.tree.descendantCount(top) + 1;
+  if (count > c.request.limit || outcome.visitedZnodes + count > RECURSIVE_DELETE_ZNODES_MAX) {
+    return Err.notEmpty;
+  }
+  outcome.visitedZnodes += count;
+  const error = checkSubtree(c, top);
+  if (error !== Err.ok) return error;
+  removeSubtree(c, top);
+  outcome.changes.setCountOf(c.multiIndex, count);
+  return Err.ok;
+}
+
+function checkSubtree(c: Context, top: Row): number {
+  const { tree, request } = c;
+  let length = request.pathTo - request.pathFrom;
+  for (let row = top; ; ) {
+    if (!c.allows(row, Perm.delete)) return Err.noAuth;
+    c.deletedPathBytes += length;
+    const next = nextInPreorder(tree, row, top);
+    if (next === 0) break;
+    for (; row !== tree.parent(next); row = tree.parent(row)) length -= tree.nameLength(row) + 1;
+    length += tree.nameLength(next) + 1;
+    row = next;
+  }
+  return c.deletedPathBytes > RECURSIVE_DELETE_PATH_BYTES_MAX ? Err.notEmpty : Err.ok;
+}
+
+/** Children go before their parent, and the newest child first. */
+function removeSubtree(c: Context, top: Row): void {
+  const { tree, path } = c;
+  path.clear();
+  path.raw(c.bytes, c.request.pathFrom, c.request.pathTo);
+  for (let row = top; ; ) {
+    for (let child = tree.firstChild(row); child !== 0; child = tree.firstChild(row)) {
+      row = child;
+      path.u8(SLASH);
+      tree.writeName(row, path);
+    }
+    const parent = tree.parent(row);
+    const parentEnd = path.at - tree.nameLength(row) - 1;
+    removeNode(c, row, path.bytes, 0, path.at);
+    if (row === top) return;
+    path.at = parentEnd;
+    row = parent;
+  }
+}
+
+function unchanged(c: Context): number {
+  c.outcome.changes.setCountOf(c.multiIndex, 0);
+  return Err.ok;
+}

@@ -1,0 +1,143 @@
+import { KEEPER_READ_BYTES_MAX } from '../base/limits.ts';
+import type { Writer } from '../base/writer.ts';
+import { Err, Perm } from '../protocol/constants.ts';
+import { ListFilter } from '../protocol/keeper.ts';
+import { permits } from './acl-rules.ts';
+import { kindOf, NodeKind } from './node-kind.ts';
+import type { Asker } from './query.ts';
+import type { State } from './state.ts';
+import type { Row } from './tree/layout.ts';
+
+const STAT_BYTES = 68;
+/** What visiting a znode counts towards the limit, whether or not the reply lists it. */
+const VISIT_BYTES = 16;
+
+export interface ListOptions {
+  /** A `ListFilter`. */
+  readonly filter: number;
+  readonly withStat: boolean;
+  readonly withData: boolean;
+}
+
+/**
+ * The listings of ClickHouse Keeper, for one request. They share one limit, which also counts the
+ * znodes that a filter or an ACL leaves out, so that it bounds time as well as memory.
+ *
+ * Each method encodes the body of a reply or returns an error code, having written nothing.
+ */
+export class Listings {
+  spentBytes = 0;
+  private readonly state: State;
+  private readonly asker: Asker;
+  /** By ACL id. An ACL can be long, and many children share one. */
+  private readonly readable = new Map<number, boolean>();
+
+  constructor(state: State, asker: Asker) {
+    this.state = state;
+    this.asker = asker;
+  }
+
+  get isOverLimit(): boolean {
+    return this.spentBytes > KEEPER_READ_BYTES_MAX;
+  }
+
+  /** The names and the parent's Stat. A filter needs READ on every child. */
+  filtered(path: Uint8Array, filter: number, out: Writer): number {
+    const rows = this.select(path, { filter, withStat: false, withData: false }, out);
+    return typeof rows === 'number' ? rows : Err.ok;
+  }
+
+  /** Like `filtered`, followed by the children's Stats and data, if they are asked for. */
+  withData(path: Uint8Array, options: ListOptions, out: Writer): number {
+    const { tree } = this.state;
+    const rows = this.select(path, options, out);
+    if (typeof rows === 'number') return rows;
+    out.i32(options.withStat ? rows.length : 0);
+    if (options.withStat) for (const row of rows) tree.writeStat(row, out);
+    out.i32(options.withData ? rows.length : 0);
+    if (!options.withData) return Err.ok;
+    for (const row of rows) {
+      out.i32(tree.dataLength(row));
+      tree.writeData(row, out);
+    }
+    return Err.ok;
+  }
+
+  /** The paths of up to `limit` descendants, breadth first, without unreadable subtrees. */
+  recursive(path: Uint8Array, limit: number, out: Writer): number {
+    const { tree } = this.state;
+    const top = this.open(path);
+    if (top < 0) return top;
+    const rows = [top];
+    const lengths = [top === tree.root ? 0 : path.length];
+    for (let i = 0; i < rows.length && rows.length <= limit; i++) {
+      let row = tree.firstChild(rows[i] as Row);
+      for (; row !== 0 && rows.length <= limit; row = tree.nextSibling(row)) {
+        const length = (lengths[i] as number) + 1 + tree.nameLength(row);
+        this.spentBytes += VISIT_BYTES + length;
+        if (this.isOverLimit) return Err.marshallingError;
+        if (!this.mayRead(row)) continue;
+        rows.push(row);
+        lengths.push(length);
+      }
+    }
+    out.i32(rows.length - 1);
+    for (let i = 1; i < rows.length; i++) {
+      out.i32(lengths[i] as number);
+      tree.writePath(rows[i] as Row, out);
+    }
+    return Err.ok;
+  }
+
+  /** Writes the names and the parent's Stat, and returns the children that it named. */
+  private select(path: Uint8Array, options: ListOptions, out: Writer): Row[] | number {
+    const { tree } = this.state;
+    const { filter, withStat, withData } = options;
+    if (filter > ListFilter.ephemeral) return Err.badArguments;
+    const parent = this.open(path);
+    if (parent < 0) return parent;
+    const readsChildren = filter !== ListFilter.all || withStat || withData;
+    const rows: Row[] = [];
+    for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
+      this.spentBytes += VISIT_BYTES;
+      if (readsChildren && !this.mayRead(row)) return Err.noAuth;
+      if (filter === ListFilter.all || filter === this.filterOf(row)) {
+        rows.push(row);
+        this.spentBytes += tree.nameLength(row) + (withStat ? STAT_BYTES : 0);
+        if (withData) this.spentBytes += Math.max(tree.dataLength(row), 0);
+      }
+      if (this.isOverLimit) return Err.marshallingError;
+    }
+    out.i32(rows.length);
+    for (const row of rows) {
+      out.i32(tree.nameLength(row));
+      tree.writeName(row, out);
+    }
+    tree.writeStat(parent, out);
+    return rows;
+  }
+
+  private filterOf(row: Row): number {
+    const { tree } = this.state;
+    const isEphemeral = kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ephemeral;
+    return isEphemeral ? ListFilter.ephemeral : ListFilter.persistent;
+  }
+
+  /** The row of a readable znode, or a negative error code. */
+  private open(path: Uint8Array): Row {
+    const row = this.state.find(path, 0, path.length);
+    if (row === 0) return Err.noNode;
+    return this.mayRead(row) ? row : Err.noAuth;
+  }
+
+  private mayRead(row: Row): boolean {
+    const { tree, acls } = this.state;
+    const id = tree.acl(row);
+    let isReadable = this.readable.get(id);
+    if (isReadable === undefined) {
+      isReadable = permits(acls.get(id), Perm.read, this.asker.identities, this.asker.flags);
+      this.readable.set(id, isReadable);
+    }
+    return isReadable;
+  }
+}

@@ -1,0 +1,103 @@
+import { Err, Perm } from '../protocol/constants.ts';
+import { hasNul, isValidPath, lastSlash } from '../protocol/paths.ts';
+import { CommandFlag } from './command.ts';
+import type { Context } from './context.ts';
+import { removeNode } from './nodes.ts';
+import { ChangeKind } from './outcome.ts';
+import { isSystemPath } from './system-nodes.ts';
+import type { Row } from './tree/layout.ts';
+
+/** Matches any version. */
+const ANY_VERSION = -1;
+
+export function matchesVersion(wanted: number, current: number): boolean {
+  return wanted === ANY_VERSION || wanted === current;
+}
+
+/**
+ * The row of the request's path, or a negative error code. A delete needs the DELETE permission on
+ * the parent. The znode's own ACL does not matter.
+ */
+export function findDeletable(c: Context): Row {
+  const { tree, bytes } = c;
+  const { pathFrom: from, pathTo: to } = c.request;
+  const slash = lastSlash(bytes, from, to);
+  if (slash < 0 || hasNul(bytes, from, to) || isSystemPath(bytes, from, to)) {
+    return Err.badArguments;
+  }
+  const parent = tree.find(bytes, from, slash);
+  if (parent === 0) return Err.noNode;
+  if (!c.allows(parent, Perm.delete)) return Err.noAuth;
+  return tree.findChild(parent, bytes, from, slash, to) || Err.noNode;
+}
+
+export function remove(c: Context): number {
+  const { tree, request } = c;
+  const row = findDeletable(c);
+  if (row < 0) return row;
+  if (!matchesVersion(request.version, tree.version(row))) return Err.badVersion;
+  if (tree.childCount(row) > 0) return Err.notEmpty;
+  removeNode(c, row, c.bytes, request.pathFrom, request.pathTo);
+  return Err.ok;
+}
+
+export function setData(c: Context): number {
+  const { tree, bytes, request, quota } = c;
+  const { pathFrom: from, pathTo: to, dataLength, version } = request;
+  if (!isValidPath(bytes, from, to)) return Err.badArguments;
+  const row = tree.find(bytes, from, to);
+  if (row === 0) return Err.noNode;
+  if (!c.allows(row, Perm.write)) return Err.noAuth;
+  const growth = Math.max(dataLength, 0) - Math.max(tree.dataLength(row), 0);
+  if (
+    c.hasFlag(CommandFlag.enforceQuota) &&
+    quota.exceeds(bytes, from, to, c.multiIndex, 0, growth)
+  ) {
+    return Err.quotaExceeded;
+  }
+  const current = tree.version(row);
+  if (!matchesVersion(version, current)) return Err.badVersion;
+
+  tree.setData(row, bytes, request.dataFrom, dataLength);
+  tree.setModified(row, (current + 1) | 0, c.zxid, c.timeMs);
+  const acl = c.aclOf(row);
+  const parent = tree.parent(row);
+  const parentAcl = parent === 0 ? acl : c.aclOf(parent);
+  c.outcome.changes.add(ChangeKind.dataChanged, bytes, from, to, acl, parentAcl);
+  c.effects?.dataChanged(row, bytes, from, to, acl);
+  tree.writeStat(row, c.outcome.body);
+  quota.add(bytes, from, to, 0, growth);
+  return Err.ok;
+}
+
+/** Neither mzxid nor mtime moves, and no watch fires. */
+export function setACL(c: Context): number {
+  const { tree, bytes, request } = c;
+  const { pathFrom: from, pathTo: to, version } = request;
+  if (!isValidPath(bytes, from, to)) return Err.badArguments;
+  const acl = c.requestedAcl();
+  if (acl === null) return Err.invalidACL;
+  const row = tree.find(bytes, from, to);
+  if (row === 0) return Err.noNode;
+  if (!c.allows(row, Perm.admin)) return Err.noAuth;
+  const current = tree.aversion(row);
+  if (!matchesVersion(version, current)) return Err.badVersion;
+
+  const before = tree.acl(row);
+  tree.setAcl(row, c.acls.use(acl));
+  tree.setAversion(row, (current + 1) | 0);
+  c.effects?.aclChanged(row, bytes, from, to, acl, c.acls.get(before));
+  c.acls.release(before);
+  tree.writeStat(row, c.outcome.body);
+  return Err.ok;
+}
+
+export function check(c: Context): number {
+  const { tree, bytes, request } = c;
+  const { pathFrom: from, pathTo: to, version } = request;
+  if (!isValidPath(bytes, from, to)) return Err.badArguments;
+  const row = tree.find(bytes, from, to);
+  if (row === 0) return Err.noNode;
+  if (!c.allows(row, Perm.read)) return Err.noAuth;
+  return matchesVersion(version, tree.version(row)) ? Err.ok : Err.badVersion;
+}
