@@ -149,6 +149,7 @@ const CASES = [
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 2 }, { floor: 'loggedEcho', share: NEAR_FLOOR }],
   },
+  { name: 'slow-disk', kind: 'slowDisk' },
   { name: 'start', kind: 'start' },
   { name: 'idle', kind: 'idle' },
   { name: 'million', kind: 'million' },
@@ -233,6 +234,7 @@ const ENSEMBLE_CASES = [
     slow: true,
     goals: [{ atMost: 1500 }],
   },
+  { name: 'slow-disk', kind: 'slowDisk' },
 ];
 
 /** The cases for so many servers that are one. */

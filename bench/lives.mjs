@@ -15,6 +15,7 @@ import {
   settledResidentBytes,
   sleep,
 } from './processes.mjs';
+import { measureSlowDisk } from './slow-disk.mjs';
 import { SnapshotWatch } from './snapshots.mjs';
 import { formatValue, kernelShare } from './stats.mjs';
 
@@ -189,6 +190,7 @@ async function measureLargeTree(bench, testCase) {
 }
 
 export const LIVES = {
+  slowDisk: measureSlowDisk,
   start: measureStart,
   idle: measureIdle,
   million: measureMillion,

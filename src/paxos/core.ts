@@ -16,6 +16,7 @@ import { emptyOutput, type Output } from './output.ts';
 import type { Quorums } from './quorum.ts';
 import { Slots } from './slots.ts';
 import { hasGoneBack, type Standing } from './standing.ts';
+import { unwrittenShare } from './unwritten.ts';
 
 export interface PaxosOptions {
   /** This replica's server id. */
@@ -114,6 +115,8 @@ export class Core {
   delivered: number;
   /** Up to here the log is on disk. */
   durable: number;
+  /** See `Paxos.runAhead`. */
+  private mayRunAhead = false;
   output: Output = emptyOutput();
   /** Called when a configuration has come into force. */
   onConfiguration: () => void = () => {};
@@ -163,6 +166,26 @@ export class Core {
     return Math.min(this.chosen, this.slots.lastSlot);
   }
 
+  /** The last slot that is both delivered and on disk. */
+  get stored(): number {
+    return Math.min(this.delivered, this.durable);
+  }
+
+  /** The entries that wait for the disk, as a share of their limit. */
+  get unwrittenShare(): number {
+    const { slots, durable, options } = this;
+    return unwrittenShare(slots.lastSlot - durable, slots.bytesBehind(durable), options);
+  }
+
+  get runsAhead(): boolean {
+    return this.mayRunAhead && this.unwrittenShare < 1;
+  }
+
+  runAhead(isAllowed: boolean): void {
+    this.mayRunAhead = isAllowed;
+    this.deliver();
+  }
+
   get isVoter(): boolean {
     return !this.isReplaced && isVoter(this.configuration, this.id);
   }
@@ -183,8 +206,8 @@ export class Core {
   /** Null while a change of the hard state is not durable. */
   get standing(): Standing | null {
     if (this.writesDurable < this.stateWrite) return null;
-    const { configurationId, accepted, delivered, promised } = this;
-    return { configurationId, accepted, slot: delivered, promised };
+    const { configurationId, accepted, promised } = this;
+    return { configurationId, accepted, slot: this.stored, promised };
   }
 
   /**
@@ -382,9 +405,13 @@ export class Core {
       `write ${write} is unknown`,
     );
     this.writesDurable = write;
-    while (this.appends.length > 0 && (this.appends[0] as PendingAppend).write <= write) {
-      this.durable = Math.max(this.durable, (this.appends.shift() as PendingAppend).last);
+    let count = 0;
+    for (const append of this.appends) {
+      if (append.write > write) break;
+      this.durable = Math.max(this.durable, append.last);
+      count++;
     }
+    this.appends.splice(0, count);
     while (this.switches.length > 0 && (this.switches[0] as Switch).write <= write) {
       this.switches.shift();
     }
@@ -396,16 +423,17 @@ export class Core {
   }
 
   /**
-   * Releases delivered entries below `neededFrom`, and the oldest ones if over the memory limit. It
+   * Releases stored entries below `neededFrom`, and the oldest ones if over the memory limit. It
    * then releases down to half the limit, so that the rest is not moved for every new entry.
    */
   retain(neededFrom: number): void {
-    const { slots, delivered } = this;
+    // A pending write still reads the bodies of entries that were delivered ahead of it.
+    const { slots, stored } = this;
     const { retainBytes } = this.options;
-    slots.release(Math.min(delivered, neededFrom - 1));
+    slots.release(Math.min(stored, neededFrom - 1));
     let last = slots.baseSlot;
     if (!slots.exceeds(last, retainBytes, SLOTS_RETAINED_MAX)) return;
-    while (last < delivered && slots.exceeds(last, retainBytes / 2, SLOTS_RETAINED_MAX / 2)) last++;
+    while (last < stored && slots.exceeds(last, retainBytes / 2, SLOTS_RETAINED_MAX / 2)) last++;
     slots.release(last);
   }
 
@@ -470,12 +498,13 @@ export class Core {
   }
 
   /**
-   * Outputs chosen entries once they are durable here. A stop-sign also waits for the resulting
-   * hard state, so that no snapshot is ahead of the rest of the disk.
+   * Outputs chosen entries once they are durable here, or at once while running ahead. A stop-sign
+   * always waits for the resulting hard state, so that no snapshot is ahead of the rest of the disk.
    */
   private deliver(): void {
     const barrier = this.switches[0]?.slot ?? Number.POSITIVE_INFINITY;
-    const upTo = Math.min(this.chosen, this.durable, barrier - 1);
+    const available = this.runsAhead ? this.slots.lastSlot : this.durable;
+    const upTo = Math.min(this.chosen, available, barrier - 1);
     while (this.delivered < upTo) {
       this.delivered++;
       this.output.decided.push(this.slots.at(this.delivered));

@@ -8,6 +8,7 @@ import type { Victory } from './election.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
 import { Progress } from './progress.ts';
+import { unwrittenShare } from './unwritten.ts';
 
 /** Phase 2: the state of a leader under one ballot. */
 export class Leader {
@@ -107,6 +108,7 @@ export class Leader {
     if (++this.ticks % heartbeatTicks === 0) this.confirm();
     const heard = new Set([this.core.id]);
     for (const progress of this.progress.values()) {
+      progress.tick(this.core.slots.lastSlot);
       if (progress.silentTicks++ < electionTicks && progress.isCounted) heard.add(progress.id);
     }
     return this.core.quorums.isWriteQuorum(heard);
@@ -183,6 +185,17 @@ export class Leader {
       if (message.last + 1 < progress.sentAtCheck) progress.sendFrom(message.last + 1);
       progress.sentAtCheck = 0;
     }
+    if (message.synced) this.noteReceived(progress, message.last);
+  }
+
+  /** Moves the window past entries that the peer holds in memory, so that it can run ahead. */
+  private noteReceived(progress: Progress, last: number): void {
+    const { slots, options } = this.core;
+    const from = Math.max(progress.match, progress.received);
+    if (last <= from || last >= progress.next) return;
+    if (unwrittenShare(from - progress.match, progress.unwrittenBytes, options) >= 1) return;
+    progress.unwrittenBytes += slots.bytesBehind(from, last);
+    progress.received = last;
   }
 
   onAccepted(from: number, message: Accepted): void {
@@ -197,6 +210,7 @@ export class Leader {
     if (differs || message.slot > core.slots.lastSlot) core.output.fetchFrom = from;
     if (hash === null || differs) return;
     progress.silentTicks = 0;
+    if (message.slot > progress.match) progress.unwrittenBytes = 0;
     progress.match = Math.max(progress.match, message.slot);
     progress.next = Math.max(progress.next, progress.match + 1);
     this.decide();
@@ -230,7 +244,9 @@ export class Leader {
     for (const progress of this.progress.values()) {
       this.sendEntries(progress);
       if (progress.decidesWithLeader) this.tellVote(progress, vote);
-      if (progress.toldVote < this.core.decided) this.tellDecided(progress);
+      // This replica's vote tells a peer of the decision only once that peer's own write is done.
+      const known = progress.isSlow ? progress.match : progress.toldVote;
+      if (Math.min(known, progress.toldVote) < this.core.decided) this.tellDecided(progress);
     }
     this.retain();
   }
@@ -241,17 +257,6 @@ export class Leader {
       this.sendEntries(progress);
       this.tellDecided(progress);
     }
-  }
-
-  /** The most up-to-date responsive voter, or null if there is none. */
-  bestSuccessor(isSilent: (peer: Progress) => boolean): number | null {
-    let best: Progress | null = null;
-    for (const progress of this.progress.values()) {
-      const isVoter = this.core.configuration.quorums.voters.some(({ id }) => id === progress.id);
-      if (!isVoter || !progress.isCounted || !progress.isSynced || isSilent(progress)) continue;
-      if (best === null || progress.match > best.match) best = progress;
-    }
-    return best?.id ?? null;
   }
 
   /** For rare messages only: spreading it is several times slower than naming the fields. */
@@ -381,15 +386,15 @@ export class Leader {
 
   /**
    * Flow control. A follower with a hung or full disk acknowledges nothing, and would buffer
-   * entries until it runs out of memory. When it resumes, it gets what is still in memory here and
-   * fetches the rest.
+   * entries until it runs out of memory, so `received` moves the window only up to a limit. When
+   * the follower resumes, it gets what is still in memory here and fetches the rest.
    *
    * The window must be smaller than the retained log, or it would never close. It starts after the
    * released slots, whose acknowledgements are ignored, or it would never reopen.
    */
-  private isFlooded({ match, syncedTo, next }: Progress): boolean {
+  private isFlooded({ match, received, syncedTo, next }: Progress): boolean {
     const { slots, options } = this.core;
-    const from = Math.max(match, syncedTo, slots.baseSlot);
+    const from = Math.max(match, received, syncedTo, slots.baseSlot);
     if (next - 1 - from > SLOTS_RETAINED_MAX / 4) return true;
     const windowBytes = Math.max(options.retainBytes / 4, 4 * options.chunkBytes);
     return slots.bytesBehind(from, next - 1) > windowBytes;

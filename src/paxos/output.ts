@@ -27,7 +27,7 @@ export interface Output {
   /** Numbered consecutively across outputs. `written` takes the last durable number. */
   writes: Write[];
   sends: Envelope[];
-  /** Chosen and durable here. Apply them in this order. */
+  /** Chosen, and durable here unless `Paxos.runAhead` is on. Apply them in this order. */
   decided: Entry[];
   /**
    * The peer to fetch from, if this replica lacks decided entries that will not be pushed to it.

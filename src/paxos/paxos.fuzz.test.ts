@@ -6,6 +6,7 @@ const COUNT = fuzzCount(2_000);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 /** They take five times as long as others. */
 const EPISODES_EVERY = 16;
+const RUNS_AHEAD_EVERY = 3;
 
 describe('Paxos under faults', () => {
   it(`keeps every invariant and recovers: ${COUNT} runs from seed ${SEED}`, () => {
@@ -17,7 +18,9 @@ describe('Paxos under faults', () => {
 
 function runOrTell(seed: number): number {
   try {
-    return run(seed, seed % EPISODES_EVERY === 0 ? EPISODES : {}).chosen;
+    const options = seed % EPISODES_EVERY === 0 ? EPISODES : {};
+    const focus = { ...options.focus, runAhead: seed % RUNS_AHEAD_EVERY === 0 ? 10 : 0 };
+    return run(seed, { ...options, focus }).chosen;
   } catch (error) {
     throw new Error(`seed ${seed}: QUOLL_FUZZ_SEED=${seed} QUOLL_FUZZ_COUNT=1`, { cause: error });
   }

@@ -10,6 +10,7 @@ import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NOTHING, type Output } from './output.ts';
 import type { Progress } from './progress.ts';
 import type { Standing } from './standing.ts';
+import { type Successor, successorsAmong } from './succession.ts';
 
 export type { PaxosOptions } from './core.ts';
 
@@ -28,6 +29,8 @@ export class Paxos {
   private readonly learners = new Set<number>();
   /** Peers that have disconnected and sent nothing since. */
   private readonly lost = new Set<number>();
+  /** Orders the voters as successors: the highest is preferred, and the default is 0. */
+  readonly ranks: Map<number, number> = new Map();
 
   constructor(options: PaxosOptions) {
     this.core = new Core(options);
@@ -74,12 +77,36 @@ export class Paxos {
     return this.core.decided;
   }
 
-  /**
-   * The last decided slot that is durable here. It can lag `decidedSlot`: an adopted log may be
-   * known to be decided while the disk still holds the entries that it replaces.
-   */
+  /** The last slot that was handed out to be applied. */
   get deliveredSlot(): number {
     return this.core.delivered;
+  }
+
+  /**
+   * The last delivered slot that is durable here. Read the log on disk only up to this slot: after
+   * it, the disk may still hold entries that an adopted log replaces.
+   */
+  get storedSlot(): number {
+    return this.core.stored;
+  }
+
+  /** The entries that wait for the disk, as a share of the limit for running ahead. */
+  get unwrittenShare(): number {
+    return this.core.unwrittenShare;
+  }
+
+  /** True while `runAhead` is on and its memory limit is not reached. */
+  get runsAhead(): boolean {
+    return this.core.runsAhead;
+  }
+
+  /**
+   * Sets whether chosen entries are delivered before they are durable here. They are durable on a
+   * write quorum, so a crash loses none of them. Votes, promises and the standing still wait for
+   * the disk, and the caller must keep snapshots at or below `storedSlot`.
+   */
+  runAhead(isAllowed: boolean): void {
+    this.core.runAhead(isAllowed);
   }
 
   /** On the leader: the highest slot that any replica may know to be decided. */
@@ -303,10 +330,22 @@ export class Paxos {
     this.settle();
   }
 
-  /** Asks the best other voter to take over; false if there is none. */
-  handOver(): boolean {
-    const successor = this.leading?.bestSuccessor((peer) => this.isSilent(peer)) ?? null;
-    if (this.leading === null || successor === null) return false;
+  /** On the leader: the voters that could take over, best first. */
+  get successors(): Successor[] {
+    const responsive = [...this.progress].filter((peer) => !this.isSilent(peer));
+    return successorsAmong(responsive, this.core, this.ranks);
+  }
+
+  /** True if the successors that keep up can elect one of them, with or without this replica. */
+  canElectSuccessor(canPromise: boolean): boolean {
+    const ids = this.successors.flatMap(({ id, keepsUp }) => (keepsUp ? [id] : []));
+    return this.core.quorums.isElectionQuorum(new Set(canPromise ? [this.core.id, ...ids] : ids));
+  }
+
+  /** Asks the voter `to`, or the best one, to take over; false if it is not a successor. */
+  handOver(to?: number): boolean {
+    const successor = this.successors.find(({ id }) => id === (to ?? id))?.id;
+    if (this.leading === null || successor === undefined) return false;
     const { ballot } = this.leading;
     const { configurationId } = this.core;
     // Send decisions first, or the successor may ask for entries that have left memory here.

@@ -1,3 +1,5 @@
+const SLOW_TICKS = 2;
+
 /** How far one peer has followed the leader, under the leader's ballot. */
 export class Progress {
   readonly id: number;
@@ -9,6 +11,13 @@ export class Progress {
   isSynced = false;
   /** The highest slot that the peer has acknowledged as durable. */
   match = 0;
+  /** The end of the peer's log in memory, as far as that extends the send window. */
+  received = 0;
+  /** The bytes by which `received` has grown since the last acknowledgement. */
+  unwrittenBytes = 0;
+  /** The peer has been writing the entries up to `awaited` for `lagTicks`. */
+  awaited = 0;
+  lagTicks = 0;
   /** The slot that is sent next. */
   next = 0;
   /** Where the leader's log ended when it was last sent whole. */
@@ -34,9 +43,21 @@ export class Progress {
     this.decidesWithLeader = decidesWithLeader && isCounted;
   }
 
+  /** Its disk may be stalled. */
+  get isSlow(): boolean {
+    return this.lagTicks >= SLOW_TICKS;
+  }
+
+  /** Measures how long the peer takes to acknowledge a log that ends at `lastSlot`. */
+  tick(lastSlot: number): void {
+    this.lagTicks = this.match < this.awaited ? this.lagTicks + 1 : 0;
+    if (this.lagTicks === 0) this.awaited = lastSlot;
+  }
+
   /** Resends from `slot` on after a message loss, including the leader's vote. */
   sendFrom(slot: number): void {
     this.next = slot;
+    this.received = Math.min(this.received, slot - 1);
     this.toldVote = 0;
   }
 }

@@ -17,6 +17,8 @@ export interface ReplicaOptions {
   readonly state: State;
   readonly paxos: Paxos;
   readonly store: DurableStore;
+  /** False while the disk is full. Absent: it never is. */
+  readonly hasRoom?: () => boolean;
   readonly peers: PeerPort;
   readonly clock: Clock;
   /** Shared with the peer connections, so that a turn's output is sent at its end. */
@@ -40,7 +42,7 @@ export interface ReplicaOptions {
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
   /** Sees the outcome of every command; valid during the call. */
   readonly audit?: { applied(outcome: Outcome): void } | undefined;
-  /** Entries are decided and durable here, and about to be applied; their bytes may change then. */
+  /** Entries are decided, and about to be applied; their bytes may change then. */
   readonly onDecided?: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
   readonly onApplied: (entry: Entry) => void;

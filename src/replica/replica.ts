@@ -14,6 +14,7 @@ import { PeerInbox } from './peer-inbox.ts';
 import { Applier } from './pipeline/applier.ts';
 import { Delivery } from './pipeline/delivery.ts';
 import { Forwarder } from './pipeline/forwarder.ts';
+import { GroupCommit } from './pipeline/group-commit.ts';
 import { Outbox } from './pipeline/outbox.ts';
 import { OwnCommands } from './pipeline/own-commands.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
@@ -22,6 +23,7 @@ import { ReadDelay } from './pipeline/read-delay.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import { Relay } from './pipeline/relay.ts';
+import { RunAhead } from './pipeline/run-ahead.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
@@ -42,7 +44,7 @@ const STALL_TICKS = 4;
 /**
  * The replica's main loop. It feeds events to Paxos and performs the resulting writes and sends, so
  * that nothing is promised before it is durable. Only `apply` produces replies, and it sees only
- * entries that are decided and durable here.
+ * decided entries, which are durable on a quorum.
  */
 export class Replica {
   readonly state: State;
@@ -62,6 +64,8 @@ export class Replica {
   private readonly readDelay = new ReadDelay();
   private readonly received = new ReceivedBuffers();
   private readonly writes: Writes;
+  readonly runAhead: RunAhead;
+  private readonly groupCommit: GroupCommit;
   readonly commands: OwnCommands;
   private readonly proposer: Proposer;
   readonly digests: DigestCheck;
@@ -104,15 +108,9 @@ export class Replica {
       tickTimeMs: options.tickTimeMs,
       conversionCommand: options.conversionCommand ?? null,
     });
-    this.proposer = new Proposer({
-      serverId,
-      state,
-      paxos,
-      clock,
-      proposals: this.proposals,
-      stats: this.stats,
-      identityOf: options.identityOf,
-    });
+    const onDue = (): void => this.turn.wake();
+    this.groupCommit = new GroupCommit({ clock, proposals: this.proposals, onDue });
+    this.proposer = this.createProposer();
     this.commands = new OwnCommands(this.outbox, () => {
       this.stats.commandsProposed++;
       this.turn.wake();
@@ -123,13 +121,35 @@ export class Replica {
     this.leader = this.createLeaderTracker();
     this.inbox = this.createInbox();
     this.applier = this.createApplier(this.createDelivery());
-    this.writes = new Writes({
-      store: options.store,
-      nowMs: () => clock.monotonicMs(),
-      onDurable: (write, append) => this.written(write, append),
-      onFatal,
-    });
+    this.writes = this.createWrites();
+    const { hasRoom = () => true } = options;
+    this.runAhead = new RunAhead({ paxos, writes: this.writes, hasRoom });
     this.step();
+  }
+
+  private createProposer(): Proposer {
+    return new Proposer({
+      serverId: this.options.serverId,
+      state: this.state,
+      paxos: this.paxos,
+      clock: this.clock,
+      proposals: this.proposals,
+      groupCommit: this.groupCommit,
+      stats: this.stats,
+      identityOf: this.options.identityOf,
+    });
+  }
+
+  private createWrites(): Writes {
+    return new Writes({
+      store: this.options.store,
+      nowMs: () => this.clock.monotonicMs(),
+      onDurable: (write, append) => this.written(write, append),
+      onFatal: (error) => {
+        this.runAhead.fail(error);
+        this.options.onFatal(error);
+      },
+    });
   }
 
   private createForwarder(): Forwarder {
@@ -239,13 +259,9 @@ export class Replica {
     return this.writes.pendingBytes > WRITES_BYTES_MAX;
   }
 
-  /**
-   * How long a local write has been pending while peers have decided further without it; otherwise
-   * 0. A hung disk that all replicas share therefore counts against none of them.
-   */
+  /** How long the disk has been stalled, if that keeps decided entries from being applied. */
   get heldUpMs(): number {
-    const { decidedSlot, deliveredSlot } = this.paxos;
-    return decidedSlot > deliveredSlot ? this.writes.waitedMs : 0;
+    return this.runAhead.heldUpMs;
   }
 
   /** Commands of this replica's connections that have not been applied, in bytes. */
@@ -383,6 +399,7 @@ export class Replica {
     if (nowMs - this.lastTickMs > periodMs * STALL_TICKS) this.paxos.stalled();
     this.lastTickMs = nowMs;
     this.paxos.tick();
+    if (this.runAhead.update()) this.turn.wake();
     this.forwarder.relayReports();
     this.readDelay.tick(nowMs);
     if (this.readIndexes.retryLost(nowMs)) this.turn.wake();
@@ -407,9 +424,9 @@ export class Replica {
     return fits;
   }
 
-  /** Hands leadership over; false if no voter can take it. */
-  handOver(): boolean {
-    const isAsked = this.paxos.handOver();
+  /** Hands leadership to the voter `to`, or to the best one; false if it cannot take it. */
+  handOver(to?: number): boolean {
+    const isAsked = this.paxos.handOver(to);
     this.turn.wake();
     return isAsked;
   }
@@ -469,10 +486,13 @@ export class Replica {
 
   private written(write: number, append: AppendReport | null): void {
     if (append !== null) {
-      const tookMs = this.clock.monotonicMs() - append.startedMs;
+      const nowMs = this.clock.monotonicMs();
+      const tookMs = nowMs - append.startedMs;
+      this.groupCommit.noteAppend(tookMs, nowMs);
       this.stats.noteAppend(tookMs, append.bytes, this.options.slowAppends);
     }
     this.paxos.written(write);
+    this.runAhead.update();
     this.advance();
   }
 

@@ -60,6 +60,7 @@ export class Snapshotter {
   private readonly clock: Clock;
   private readonly onFatal: (error: Error) => void;
   private readonly onBacklog: (() => void) | undefined;
+  private readonly whenStored: (slot: number) => Promise<void> | null;
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
@@ -90,6 +91,8 @@ export class Snapshotter {
     onFatal: (error: Error) => void;
     /** So much was logged during a snapshot that the next may be due, even if no slot follows. */
     onBacklog?: () => void;
+    /** See `RunAhead.whenStored`. Absent: the state is never ahead of the log. */
+    whenStored?: (slot: number) => Promise<void> | null;
   }) {
     this.state = options.state;
     this.storage = options.storage;
@@ -100,6 +103,7 @@ export class Snapshotter {
     this.snapshotZxid = options.state.zxid;
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
+    this.whenStored = options.whenStored ?? (() => null);
   }
 
   /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
@@ -215,10 +219,14 @@ export class Snapshotter {
   private async write(slot: number, hash: Uint8Array, isWanted = false): Promise<void> {
     const startedMs = this.clock.monotonicMs();
     const { repairs } = this;
-    this.snapshotZxid = this.state.zxid;
+    const { zxid } = this.state;
+    this.snapshotZxid = zxid;
     const image = this.state.beginImage();
     try {
-      await this.storage.writeSnapshot({ slot, hash, zxid: this.state.zxid }, this.sourceOf(image));
+      // Recovery, adoption and trimming all need a log that reaches the newest snapshot.
+      const stored = this.whenStored(slot);
+      if (stored !== null) await stored;
+      await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(image));
       this.repaired = repairs;
       this.snapshotSlot = slot;
       this.failedAtBytes = 0;

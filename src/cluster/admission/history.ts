@@ -4,7 +4,7 @@ import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerMemory } from './peer-memory.ts';
 
 export interface HistoryOptions {
-  readonly paxos: Pick<Paxos, 'deliveredSlot' | 'hashAt'>;
+  readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
   readonly memory: Pick<PeerMemory, 'openingUpTo'>;
   readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
 }
@@ -14,7 +14,7 @@ export interface HistoryOptions {
  * of some leader, so the latest of those is as good as `slot` itself once the log is trimmed.
  */
 export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anchor | null {
-  const last = Math.min(slot, paxos.deliveredSlot);
+  const last = Math.min(slot, paxos.storedSlot);
   const hash = paxos.hashAt(last);
   return hash === null ? memory.openingUpTo(last) : { slot: last, hash };
 }
@@ -22,7 +22,7 @@ export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anc
 /** True if another entry than `theirs` is decided here. False if that cannot be told. */
 export async function contradicts(history: HistoryOptions, theirs: Anchor): Promise<boolean> {
   const { slot } = theirs;
-  if (slot === 0 || slot > history.paxos.deliveredSlot) return false;
+  if (slot === 0 || slot > history.paxos.storedSlot) return false;
   const known = anchorUpTo(history, slot);
   const own = known?.slot === slot ? known : (await history.readLog(slot, 1))?.[0];
   return own !== undefined && !equalBytes(own.hash, 0, theirs.hash, 0, own.hash.length);

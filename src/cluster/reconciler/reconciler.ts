@@ -153,7 +153,7 @@ export class Reconciler {
     const synced = [...paxos.progress]
       .filter((one) => one.isSynced && !one.isDamaged && one.match >= slot && !paxos.isSilent(one))
       .map(({ id }) => id);
-    const own = { identity: self.identity, isSynced: paxos.deliveredSlot >= slot, lines };
+    const own = { identity: self.identity, isSynced: paxos.storedSlot >= slot, lines };
     const servers = new Map([[self.serverId, own]]);
     for (const [id, hello] of connected) {
       if (this.options.isExcluded(id)) continue;

@@ -23,6 +23,7 @@ export interface Weights {
   readonly trim: number;
   readonly pause: number;
   readonly episode: number;
+  readonly runAhead: number;
 }
 
 /** An entry that has to be decided everywhere, and who proposed it. */
@@ -174,11 +175,14 @@ class Chaos {
         return;
       }
       case 'trim': {
-        const { storage, applied } = member;
-        const slot = storage.base.slot + prng.below(applied - storage.base.slot + 1);
+        const { storage, stored } = member;
+        const slot = storage.base.slot + prng.below(stored - storage.base.slot + 1);
         storage.trim(slot, cluster.ghost.configurationBehind(slot));
         return;
       }
+      case 'runAhead':
+        member.runAhead(prng.chance(0.7));
+        return;
       case 'episode':
         this.episode();
         return;
@@ -401,5 +405,6 @@ function drawWeights(prng: Prng): Weights {
     trim: sometimes(8),
     pause: sometimes(1.5),
     episode: 0,
+    runAhead: 0,
   };
 }

@@ -184,14 +184,14 @@ export class Cluster implements World {
     const [source, asker] = [this.member(from), this.member(to)];
     if (!source.isRunning || !asker.isRunning || !this.links.carries(from, to)) return;
     const { slot } = (asker.paxos as NonNullable<typeof asker.paxos>).learnFrom;
-    const { storage, applied } = source;
-    if (slot >= applied) return;
+    const { storage, stored } = source;
+    if (slot >= stored) return;
     if (slot < storage.base.slot) {
       const { base: after, baseConfiguration: snapshot } = storage;
       this.fetched.push({ from, to, after, entries: [], hash: after.hash, snapshot });
       return;
     }
-    const entries = storage.behind(slot, Math.min(1 + this.prng.below(8), applied - slot));
+    const entries = storage.behind(slot, Math.min(1 + this.prng.below(8), stored - slot));
     const after = storage.at(slot) as Anchor;
     const hash = (entries[entries.length - 1] as Entry).hash;
     this.fetched.push({ from, to, after, entries, hash, snapshot: null });

@@ -78,6 +78,8 @@ export class Member {
   paxos: Paxos | null = null;
   /** Applied by this incarnation up to here. */
   applied = 0;
+  /** This incarnation has been allowed to apply entries before they are durable here. */
+  private hasRunAhead = false;
   /** A paused process keeps its state and does nothing. */
   isPaused = false;
   private readonly world: World;
@@ -112,6 +114,16 @@ export class Member {
     return this.paxos !== null && !this.isPaused;
   }
 
+  /** The last applied slot that a snapshot or a fetch may include. */
+  get stored(): number {
+    return this.hasRunAhead ? (this.paxos as Paxos).storedSlot : this.applied;
+  }
+
+  runAhead(isAllowed: boolean): void {
+    this.hasRunAhead = true;
+    this.step((paxos) => paxos.runAhead(isAllowed));
+  }
+
   /** As its disk has it. */
   get configurationId(): number {
     return this.storage.state.configuration.id;
@@ -126,7 +138,7 @@ export class Member {
     const applied = storage.at(slot) as Anchor;
     this.writesDurable = 0;
     this.applied = this.checkedDecided = slot;
-    this.isPaused = false;
+    this.isPaused = this.hasRunAhead = false;
     this.reads = [];
     this.checkRecovered();
     this.paxos = hooks.create({
@@ -173,6 +185,8 @@ export class Member {
   }
 
   crash(): void {
+    this.applied = this.stored;
+    this.hasRunAhead = false;
     this.paxos = null;
     const { storage } = this;
     const before = this.mark();
@@ -190,6 +204,16 @@ export class Member {
     this.checkLeadership(paxos);
     this.checkDecided(paxos);
     this.checkReads(paxos);
+    if (this.hasRunAhead) this.checkStored(paxos);
+  }
+
+  /** Snapshots, fetches and the standing all rely on the disk having the chosen log this far. */
+  private checkStored(paxos: Paxos): void {
+    const slot = Math.max(paxos.storedSlot, paxos.standing?.slot ?? 0);
+    if (slot <= this.storage.base.slot) return;
+    const own = this.storage.at(slot);
+    const isThere = own !== null && this.world.ghost.isChosen(own);
+    check(isThere, 'stored only what is durable', `${this.id}: slot ${slot}`);
   }
 
   private carryOut(output: Output): void {
@@ -266,7 +290,7 @@ export class Member {
     if (write.kind !== 'state') {
       const from = write.kind === 'adopt' ? write.fromSlot : (write.entries[0]?.slot ?? 0);
       checkChain(id, storage, Math.max(from, storage.base.slot + 1));
-      check(from > this.applied, 'what is decided never changes', `${id} cut at ${from}`);
+      check(from > this.stored, 'what is decided never changes', `${id} cut at ${from}`);
       this.checkCut(write, before.accepted, from);
     }
     const { state } = storage;

@@ -45,6 +45,8 @@ export class ProposalQueue {
   private readonly header = new CommandHeader();
   private arrivals: Arrival[] = [];
   private bytesWaiting = 0;
+  /** Counts the commands of all chunks that were ever queued. */
+  commandsArrived = 0;
   /** Later chunks wait until this reconfig has been proposed. */
   private held: PendingReconfig | null = null;
 
@@ -77,10 +79,12 @@ export class ProposalQueue {
     to: number,
     buffer?: Writer,
   ): boolean {
-    if (!areSubmittable(view, from, to)) return false;
+    const commands = countSubmittable(view, from, to);
+    if (commands < 0) return false;
     if (this.arrivals.some((one) => one.origin === origin && one.number === number)) return true;
     this.arrivals.push({ origin, number, bytes, view, to, buffer, at: from });
     this.bytesWaiting += to - from;
+    this.commandsArrived += commands;
     return true;
   }
 
@@ -215,18 +219,24 @@ export class ProposalQueue {
  * cannot decode reached the log, it would crash every server, and again at each restart.
  */
 export function areSubmittable(view: DataView, from: number, to: number): boolean {
-  if (to - from > CHUNK_BYTES_MAX) return false;
+  return countSubmittable(view, from, to) >= 0;
+}
+
+/** The number of commands, or -1 if they are not submittable. */
+function countSubmittable(view: DataView, from: number, to: number): number {
+  if (to - from > CHUNK_BYTES_MAX) return -1;
   let at = from;
-  while (to - at >= LENGTH_BYTES + COMMAND_HEADER_BYTES) {
+  let count = 0;
+  for (; to - at >= LENGTH_BYTES + COMMAND_HEADER_BYTES; count++) {
     const length = view.getInt32(at);
     const kind = view.getUint8(at + LENGTH_BYTES);
-    if (length < COMMAND_HEADER_BYTES || length > to - at - LENGTH_BYTES) return false;
-    if (!SUBMITTABLE.includes(kind)) return false;
+    if (length < COMMAND_HEADER_BYTES || length > to - at - LENGTH_BYTES) return -1;
+    if (!SUBMITTABLE.includes(kind)) return -1;
     const identitiesLength = view.getInt32(at + LENGTH_BYTES + IDENTITIES_LENGTH_AT);
-    if (identitiesLength < 0 || identitiesLength > length - COMMAND_HEADER_BYTES) return false;
+    if (identitiesLength < 0 || identitiesLength > length - COMMAND_HEADER_BYTES) return -1;
     at += LENGTH_BYTES + length;
   }
-  return at === to;
+  return at === to ? count : -1;
 }
 
 const SUBMITTABLE: readonly number[] = [

@@ -8,6 +8,7 @@ import { openingBody } from '../opening.ts';
 import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
 import type { ReplicaStats } from '../stats.ts';
 import { FULL_BATCH_BYTES } from './batches.ts';
+import type { GroupCommit } from './group-commit.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
 /**
@@ -39,6 +40,7 @@ export interface ProposerOptions {
   readonly proposals: ProposalQueue;
   readonly stats: ReplicaStats;
   readonly identityOf: IdentityOf;
+  readonly groupCommit?: GroupCommit;
 }
 
 /** Decides what the leader proposes, and when. */
@@ -55,22 +57,28 @@ export class Proposer {
 
   /**
    * True if something was proposed. While the disk is busy with `unwrittenBytes`, the next batch
-   * collects commands until it is full.
+   * collects commands until it is full. While the replica runs ahead of a stalled disk, the
+   * followers set the pace instead: a batch follows as soon as they have decided the last one.
    */
   propose(diskIsIdle: boolean, unwrittenBytes = 0): boolean {
-    const { paxos, clock } = this.options;
+    const { paxos, clock, groupCommit } = this.options;
     const waitedMs = this.backlogSinceMs === null ? 0 : clock.monotonicMs() - this.backlogSinceMs;
     this.backlogSinceMs = null;
     if (paxos.wantsOpening) {
       paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.isAlone));
       return true;
     }
-    if (!paxos.isOpen || unwrittenBytes >= UNWRITTEN_BYTES_MAX) return false;
-    const isAhead = !diskIsIdle || paxos.lastSlot - paxos.decidedSlot >= SLOTS_UNDECIDED_MAX;
+    const undecided = paxos.lastSlot - paxos.decidedSlot;
+    const skipsDisk = !diskIsIdle && undecided === 0 && paxos.runsAhead;
+    const room = UNWRITTEN_BYTES_MAX - (skipsDisk ? 0 : unwrittenBytes);
+    if (!paxos.isOpen || room <= 0) return false;
+    const isAhead = !(diskIsIdle || skipsDisk) || undecided >= SLOTS_UNDECIDED_MAX;
     if (isAhead && !this.hasFullBatch) return false;
+    if (groupCommit?.shouldWait() === true) return false;
     let bytes = this.proposeBatch();
-    if (bytes === 0) return this.proposeReconfig();
-    const room = UNWRITTEN_BYTES_MAX - unwrittenBytes;
+    // The next configuration starts with a write to this disk, so a reconfig cannot skip it.
+    if (bytes === 0) return !skipsDisk && this.proposeReconfig();
+    groupCommit?.noteProposal();
     let budget = Math.min(waitedMs * BACKLOG_BYTES_PER_MS, BATCH_BYTES_MAX, room) - bytes;
     while (bytes > 0 && budget > 0 && this.hasFullBatch) {
       bytes = this.proposeBatch();

@@ -46,6 +46,8 @@ export class Writes {
   /** The number of writes merged into the call in flight, or 0. */
   private inFlight = 0;
   private startedMs = 0;
+  /** How long the last completed call took. */
+  lastTookMs = 0;
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
   pendingBytes = 0;
@@ -125,6 +127,7 @@ export class Writes {
     }
     for (const write of this.queue.splice(0, this.inFlight)) this.pendingBytes -= bytesOf(write);
     this.done += this.inFlight;
+    this.lastTookMs = this.waitedMs;
     this.inFlight = 0;
     const { append } = this;
     // Start the next write first, so that the disk works while this one's results are processed.

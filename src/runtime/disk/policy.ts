@@ -12,6 +12,11 @@ export const DISK_FULL_RETRY_MS = 1_000;
 const CHECKS_BEFORE_TRANSFER = 10;
 /** Four seconds: disconnected clients lose their requests in flight. */
 const CHECKS_BEFORE_DISCONNECT = 40;
+/** A disk that has been stalled for this long has had its time, so the checks count tenfold. */
+const LONG_STALL_MS = 10_000;
+const LONG_STALL_WEIGHT = 10;
+/** A leader that has used this share of its memory for running ahead transfers at once. */
+const UNWRITTEN_SHARE_MAX = 0.5;
 
 export interface DiskPolicyOptions {
   readonly clock: Clock;
@@ -30,6 +35,7 @@ export interface DiskPolicyOptions {
 export class DiskPolicy {
   private readonly options: DiskPolicyOptions;
   private stalledChecks = 0;
+  private heldUpChecks = 0;
   private lastTick: number;
 
   constructor(options: DiskPolicyOptions) {
@@ -47,31 +53,56 @@ export class DiskPolicy {
     return this.options.isExhausted();
   }
 
-  /** A server that cannot append would serve increasingly stale reads and no watch events. */
+  /** True while the disk is neither full nor stalled. */
+  get isHealthy(): boolean {
+    return this.options.hasRoom() && this.stalledChecks === 0;
+  }
+
+  /** A server that cannot apply would serve increasingly stale reads and no watch events. */
   get refusesClients(): boolean {
-    return this.stalledChecks >= CHECKS_BEFORE_DISCONNECT;
+    return this.heldUpChecks >= CHECKS_BEFORE_DISCONNECT;
   }
 
   /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
-    const { logger, replica, hasRoom } = this.options;
-    const { heldUpMs } = replica;
+    const { replica, hasRoom } = this.options;
     const isFull = !hasRoom();
+    this.stalledChecks = replica.runAhead.stalledMs > HELD_UP_MS_MAX ? this.stalledChecks + 1 : 0;
+    this.checkClients(isFull);
+    this.checkLeadership(isFull);
+  }
+
+  private checkClients(isFull: boolean): void {
+    const { logger, replica } = this.options;
+    const { heldUpMs } = replica;
+    const wasRefusing = this.refusesClients;
     // Without a leader no other server is better, and a full disk can still serve reads.
     const isLastResort = isFull && replica.paxos.leaderId === null;
-    this.stalledChecks = heldUpMs > HELD_UP_MS_MAX && !isLastResort ? this.stalledChecks + 1 : 0;
-    if (this.stalledChecks === CHECKS_BEFORE_DISCONNECT) {
-      if (isFull)
-        logger.warn({ heldUpMs }, 'disk full: disconnecting clients so that they fail over');
-      else logger.warn({ heldUpMs }, 'disk stalled: disconnecting clients so that they fail over');
-    }
+    if (heldUpMs <= HELD_UP_MS_MAX || isLastResort) this.heldUpChecks = 0;
+    else this.heldUpChecks += heldUpMs < LONG_STALL_MS ? 1 : LONG_STALL_WEIGHT;
+    if (wasRefusing || !this.refusesClients) return;
+    if (isFull)
+      logger.warn({ heldUpMs }, 'disk full: disconnecting clients so that they fail over');
+    else logger.warn({ heldUpMs }, 'disk stalled: disconnecting clients so that they fail over');
+  }
+
+  private checkLeadership(isFull: boolean): void {
+    const { logger, replica } = this.options;
     const { tick } = this;
-    const isDue = isFull ? tick !== this.lastTick : this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
+    const isDue = isFull ? tick !== this.lastTick : this.shouldLeaveStalledDisk;
     this.lastTick = tick;
-    // A leader proposes only as fast as its own disk writes, so it would block a healthy quorum.
     if (!isDue || !replica.isLeading || !replica.handOver()) return;
+    const heldUpMs = replica.runAhead.stalledMs;
     if (isFull) logger.warn({}, 'disk full: transferring leadership');
     else logger.warn({ heldUpMs }, 'disk stalled: transferring leadership');
+  }
+
+  /** A stalled disk cannot promise, so the followers must be an election quorum by themselves. */
+  private get shouldLeaveStalledDisk(): boolean {
+    const { paxos, runAhead } = this.options.replica;
+    const isShortOfMemory = runAhead.stalledMs > 0 && paxos.unwrittenShare >= UNWRITTEN_SHARE_MAX;
+    const isDue = isShortOfMemory || this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
+    return isDue && paxos.canElectSuccessor(false);
   }
 
   private get tick(): number {

@@ -64,6 +64,7 @@ export function createReplica(
       isHeld: peering.admissionStatus !== undefined,
     }),
     store: new ReplicaStore({ storage, clock, logger }),
+    hasRoom: () => storage.log.hasRoom,
     peers: peering.peers,
     identityOf: (id) => peering.identityOf(id),
     conversionCommand: role.conversionCommand(storage.identity.clusterId),

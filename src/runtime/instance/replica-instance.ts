@@ -69,7 +69,11 @@ export class ReplicaInstance {
     const logBytesMax = config.snapSizeLimitBytes;
     const onFatal = (error: Error): void => this.fail(error);
     const snapshots = { state, storage, logger, clock, logBytesMax, snapshotSlot, onFatal };
-    this.snapshotter = new Snapshotter({ ...snapshots, onBacklog: () => this.snapshotIfDue() });
+    this.snapshotter = new Snapshotter({
+      ...snapshots,
+      onBacklog: () => this.snapshotIfDue(),
+      whenStored: (slot) => this.replica.runAhead.whenStored(slot),
+    });
     const peering = this.createPeering();
     this.peering = peering;
     const onApplied = (entry: Entry): void => this.applied(entry);

@@ -8,7 +8,13 @@ const LOGGER = { info: () => {}, warn: () => {}, error: () => {} };
 
 /** A member whose disk may hang, and who it has asked to lead. */
 function roleOf(
-  replica: { isLeading: boolean; heldUpMs: number; hasRoom?: boolean; reachesLeader?: boolean },
+  replica: {
+    isLeading: boolean;
+    heldUpMs: number;
+    stalledMs?: number;
+    hasRoom?: boolean;
+    reachesLeader?: boolean;
+  },
   leaderId: number | null = 1,
 ) {
   const clock = new SimClock();
@@ -20,6 +26,8 @@ function roleOf(
     leaderId,
     ballot,
     accepted: ballot,
+    unwrittenShare: 0,
+    canElectSuccessor: () => true,
   };
   const handOver = () => asked.push(clock.monotonicMs()) > 0;
   const ensemble = { leaderServes: true, readOnlyMode: true };
@@ -41,6 +49,11 @@ function roleOf(
     replica: Object.assign(replica, {
       paxos,
       handOver,
+      runAhead: {
+        get stalledMs() {
+          return replica.stalledMs ?? replica.heldUpMs;
+        },
+      },
       hasLeader: leaderId !== null,
     }) as unknown as Replica,
   });
@@ -75,6 +88,30 @@ it('a server that can no longer follow leaves its clients to the others, until i
   replica.heldUpMs = 0;
   clock.advance(100);
   expect(role.refusesClients).toBe(false);
+});
+
+it('a server that runs ahead of its disk keeps its clients, and drops them soon after the limit', () => {
+  const replica = { isLeading: false, heldUpMs: 0, stalledMs: 59_000 };
+  const { clock, dropped } = roleOf(replica);
+  clock.advance(50_000);
+  expect(dropped).toEqual([]);
+  replica.heldUpMs = 60_000;
+  clock.advance(500);
+  expect(dropped).toEqual(['all']);
+});
+
+it('a stalled leader transfers at once when half of its memory for running ahead is used', () => {
+  const { clock, asked, paxos } = roleOf({ isLeading: true, heldUpMs: 0, stalledMs: 300 });
+  paxos.unwrittenShare = 0.5;
+  clock.advance(100);
+  expect(asked).toHaveLength(1);
+});
+
+it('a stalled leader keeps leading if the election would need its promise', () => {
+  const { clock, asked, paxos } = roleOf({ isLeading: true, heldUpMs: 0, stalledMs: 5_000 });
+  paxos.canElectSuccessor = () => false;
+  clock.advance(5_000);
+  expect(asked).toEqual([]);
 });
 
 it('a server that hears the leader and does not reach it leaves its clients to the others', () => {

@@ -15,7 +15,7 @@ export function fetchSource(
     clock: io.clock,
     beginning: { slot: 0, hash: GENESIS_HASH },
     get decidedSlot() {
-      return replica.paxos.deliveredSlot;
+      return replica.paxos.storedSlot;
     },
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     openNewestSnapshot: () => storage.openNewestSnapshot(),

@@ -156,7 +156,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'runtime/roles/fetch-source.ts',
-        'return replica.paxos.deliveredSlot;',
+        'return replica.paxos.storedSlot;',
         'return replica.paxos.decidedSlot;',
       ),
     ],

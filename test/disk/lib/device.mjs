@@ -16,11 +16,10 @@ import {
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const source = resolve(fileURLToPath(import.meta.url), '../../shim.c');
-
 /** The path of the compiled shim, or null when this machine has no C compiler. */
-export function compileShim(directory) {
-  const target = join(directory, 'shim.so');
+export function compileShim(directory, name = 'shim') {
+  const source = resolve(fileURLToPath(import.meta.url), `../../${name}.c`);
+  const target = join(directory, `${name}.so`);
   const flags = ['-shared', '-fPIC', '-O2', '-Wall', '-Wextra', '-Werror'];
   const libraries = ['-ldl', '-lpthread'];
   const { error, status, stderr } = spawnSync('cc', [...flags, '-o', target, source, ...libraries]);

@@ -1,0 +1,84 @@
+import type { Paxos } from '../../paxos/paxos.ts';
+import type { Writes } from './writes.ts';
+
+/** A write that takes this long points to a stalled disk. */
+const STALL_MS_MIN = 40;
+/** After this long the disk is unlikely to return, and clients are better off elsewhere. */
+const STALL_MS_MAX = 60_000;
+
+export interface RunAheadOptions {
+  readonly paxos: Paxos;
+  readonly writes: Writes;
+  /** False while the disk is full. */
+  readonly hasRoom: () => boolean;
+}
+
+interface Waiter {
+  readonly slot: number;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * Lets a replica with a stalled disk go on without it: it proposes, applies and answers whatever a
+ * quorum of other replicas has made durable. `paxos/unwritten.ts` limits the memory.
+ */
+export class RunAhead {
+  private readonly options: RunAheadOptions;
+  private waiters: Waiter[] = [];
+  private failure: Error | null = null;
+
+  constructor(options: RunAheadOptions) {
+    this.options = options;
+  }
+
+  /**
+   * How long a local write has been pending while peers have decided further without it; otherwise
+   * 0. A hung disk that all replicas share therefore counts against none of them.
+   */
+  get stalledMs(): number {
+    const { paxos, writes } = this.options;
+    return paxos.decidedSlot > paxos.storedSlot ? writes.waitedMs : 0;
+  }
+
+  /** Like `stalledMs`, but 0 as long as the decided entries are applied nevertheless. */
+  get heldUpMs(): number {
+    const { paxos, writes } = this.options;
+    return paxos.decidedSlot > paxos.deliveredSlot ? writes.waitedMs : 0;
+  }
+
+  /**
+   * Call it at each tick and after each write; true if the replica runs ahead.
+   *
+   * The last write counts too, so that a disk that stays slow does not delay each write until it is
+   * found slow again. A full disk is not skipped: it may need a snapshot to trim the log, and a
+   * snapshot needs a state that the log has reached.
+   */
+  update(): boolean {
+    const { paxos, writes, hasRoom } = this.options;
+    const { waitedMs, lastTookMs } = writes;
+    const isStalled = Math.max(waitedMs, lastTookMs) >= STALL_MS_MIN && waitedMs < STALL_MS_MAX;
+    paxos.runAhead(isStalled && this.failure === null && hasRoom());
+    if (this.waiters.length > 0) this.release();
+    return paxos.runsAhead;
+  }
+
+  /** Resolves once the log on disk reaches an applied slot. Null if it does already. */
+  whenStored(slot: number): Promise<void> | null {
+    if (slot <= this.options.paxos.storedSlot) return null;
+    if (this.failure !== null) return Promise.reject(this.failure);
+    return new Promise((resolve, reject) => this.waiters.push({ slot, resolve, reject }));
+  }
+
+  /** A write has failed, so the log will not advance any more. */
+  fail(error: Error): void {
+    this.failure = error;
+    for (const { reject } of this.waiters.splice(0)) reject(error);
+  }
+
+  private release(): void {
+    const { storedSlot } = this.options.paxos;
+    for (const { slot, resolve } of this.waiters) if (slot <= storedSlot) resolve();
+    this.waiters = this.waiters.filter(({ slot }) => slot > storedSlot);
+  }
+}
