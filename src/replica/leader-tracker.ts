@@ -43,9 +43,23 @@ export class LeaderTracker {
   /** This replica leads and has opened its ballot; stays true after a stop-sign. */
   wasOpen = false;
   private readonly options: LeaderTrackerOptions;
+  /** The peers that have acknowledged this leader's log since they connected. */
+  private readonly learners = new Set<number>();
 
   constructor(options: LeaderTrackerOptions) {
     this.options = options;
+    options.stats.noteLeader(null, options.clock.monotonicMs());
+  }
+
+  noteAcknowledgement(from: number): void {
+    const { paxos, stats } = this.options;
+    if (paxos.role !== 'leader' || this.learners.has(from)) return;
+    this.learners.add(from);
+    stats.logSyncs++;
+  }
+
+  noteDisconnection(peer: number): void {
+    this.learners.delete(peer);
   }
 
   get tracksSessions(): boolean {
@@ -119,6 +133,7 @@ export class LeaderTracker {
   private stopLeading(): void {
     const { proposals, leadership, proposer } = this.options;
     this.wasOpen = false;
+    this.learners.clear();
     proposals.clear();
     leadership.stop();
     proposer.forget();

@@ -48,10 +48,11 @@ export class PeerInbox {
 
   /** `buffer` is the pooled memory that the message refers to. */
   onMessage(from: number, message: Message, buffer?: Writer): void {
-    const { paxos, state, turn, received } = this.options;
+    const { paxos, state, turn, received, leader } = this.options;
     if (!isFromVoter(message, paxos, state)) return;
     const { lastSlot } = paxos;
     paxos.receive(from, message);
+    if (message.type === 'accepted') leader.noteAcknowledgement(from);
     if (message.type === 'prepare') received.forget();
     if (message.type === 'accept' && buffer !== undefined && paxos.lastSlot > lastSlot) {
       received.hold(message.entries, buffer);
@@ -128,7 +129,8 @@ export class PeerInbox {
   }
 
   onDisconnected(peer: number): void {
-    const { paxos } = this.options;
+    const { paxos, leader } = this.options;
+    leader.noteDisconnection(peer);
     paxos.disconnected(peer);
   }
 }

@@ -11,6 +11,8 @@ export class ReplicaStats {
   commandsProposed = 0;
   commandsApplied = 0;
   sessionsExpired = 0;
+  /** Followers and observers that began to take this leader's log. */
+  logSyncs = 0;
   /** Appends that took longer than the threshold. */
   slowAppends = 0;
   /** How often this replica was without a leader. */
@@ -52,6 +54,7 @@ export class ReplicaStats {
     this.commandsProposed = 0;
     this.commandsApplied = 0;
     this.sessionsExpired = 0;
+    this.logSyncs = 0;
     this.slowAppends = 0;
     this.elections = 0;
     this.electionMs.reset();

@@ -33,12 +33,12 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
     const reason =
       added === null ? 'invalid credentials or unavailable scheme' : 'too many identities';
     reportAuthFailure(caller, SCHEMES.find((known) => known === scheme) ?? 'unknown', reason);
-    caller.replies.header(xid, 0, Err.authFailed);
+    caller.replies.control(xid, 0, Err.authFailed);
     caller.leave();
     return;
   }
   caller.identities = added;
-  caller.replies.header(xid, 0, Err.ok);
+  caller.replies.control(xid, 0, Err.ok);
 }
 
 export function exceedsIdentityLimits({ list, encoded }: Identities): boolean {

@@ -168,7 +168,7 @@ export class FrameReader {
 
   private rejectFrame(length: number): void {
     const { context, remoteAddress, phase } = this.caller;
-    if (length < 0) context.counters.framesRefused++;
+    if (length < 0 || length > context.limits.frameBytesMax) context.counters.framesRefused++;
     else context.counters.largeRequestsRejected++;
     context.refusals.logFrame(remoteAddress, length, phase === 'greeting', context.limits);
     this.caller.close();

@@ -25,7 +25,7 @@ export function restoreWatches(caller: Caller, reader: Reader, xid: number, opco
 }
 
 export function ping(caller: Caller): void {
-  caller.replies.header(Xid.ping, caller.context.state.zxid, Err.ok);
+  caller.replies.control(Xid.ping, caller.context.state.zxid, Err.ok);
 }
 
 export function unimplemented(caller: Caller, _reader: Reader, xid: number): void {

@@ -155,6 +155,7 @@ export class Handshake {
       return;
     }
     caller.phase = 'opening';
+    if (!isNew) counters.revalidations++;
     this.password = isNew ? secrets.randomBytes(PASSWORD_BYTES) : password;
     const hash = secrets.sha256(this.password);
     if (isNew) replica.openSession(caller, timeoutMs, hash);

@@ -130,6 +130,14 @@ export class Replies implements BodyWriter {
     this.end(xid, zxid, error);
   }
 
+  /** The reply to a ping or an auth packet. ZooKeeper records the latency only of a ping. */
+  control(xid: number, zxid: number, error: number): void {
+    this.begin();
+    if (xid === Xid.ping) this.untimed++;
+    this.closeReply(xid, zxid, error);
+    this.owner.context.counters.controlBytes += REPLY_HEADER_BYTES - LENGTH_BYTES;
+  }
+
   /** Text of a four-letter word or raw bytes of the handshake. */
   raw(): Writer {
     this.owner.markDirty();

@@ -45,6 +45,8 @@ export class Counters {
   connectionsDropped = 0;
   /** ConnectRequests, for new sessions and known ones. */
   connectRequests = 0;
+  /** Those for known sessions that were passed on to the leader. */
+  revalidations = 0;
   /** Those that arrived without TLS, from loopback and from elsewhere. */
   plaintextLocal = 0;
   plaintextRemote = 0;
@@ -61,6 +63,8 @@ export class Counters {
   readonly tokenDeficit: Summary = new Summary();
   /** Replies, counted in the same way. */
   readonly responseBytes: Summary = new Summary();
+  /** The part of them that answered pings and auth packets. */
+  controlBytes = 0;
   readonly readLatencyMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
   readonly updateLatencyMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
 

@@ -13,6 +13,18 @@ const QUANTILES = [
   ['p999', 0.999],
 ] as const;
 
+/**
+ * Some collectors read only the first 1,024 bytes. So the lines of ZooKeeper 3.4 come first, in its
+ * order, followed by the later ones that describe the ensemble.
+ */
+const FIRST = `version avg_latency max_latency min_latency packets_received packets_sent
+  num_alive_connections outstanding_requests server_state znode_count watch_count ephemerals_count
+  approximate_data_size open_file_descriptor_count max_file_descriptor_count
+  fsync_threshold_exceed_count followers synced_followers pending_syncs
+  last_proposal_size max_proposal_size min_proposal_size
+  peer_state learners synced_non_voting_followers synced_observers quorum_size uptime leader_uptime
+  global_sessions local_sessions`.split(/\s+/);
+
 /** `mntr`. */
 export function monitorText(
   status: ServerStatus,
@@ -31,10 +43,17 @@ export function monitorText(
 
 /** Times are whole milliseconds that have passed, as ZooKeeper's are; only means have places. */
 class MonitorLines implements MetricsSink {
-  text = '';
+  private readonly first = new Map(FIRST.map((name) => [name, '']));
+  private rest = '';
+
+  get text(): string {
+    return [...this.first.values(), this.rest].join('');
+  }
 
   line(name: string, value: string): void {
-    this.text += `zk_${name}\t${value}\n`;
+    const line = `zk_${name}\t${value}\n`;
+    if (this.first.has(name)) this.first.set(name, line);
+    else this.rest += line;
   }
 
   gauge(name: string, value: number): void {

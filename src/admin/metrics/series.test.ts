@@ -23,8 +23,15 @@ function values(server: TestServer, ...keys: string[]): (string | undefined)[] {
 }
 
 describe('mntr', () => {
-  it('begins with the version and the state of the server', () => {
-    const [version, state] = ask(wordServer(), 'mntr').split('\n');
+  it('begins with the lines of ZooKeeper 3.4, in its order', () => {
+    const lines = ask(wordServer(), 'mntr').split('\n');
+    const classic = `version avg_latency max_latency min_latency packets_received packets_sent
+      num_alive_connections outstanding_requests server_state znode_count watch_count
+      ephemerals_count approximate_data_size open_file_descriptor_count max_file_descriptor_count
+      fsync_threshold_exceed_count`.split(/\s+/);
+    const names = lines.map((line) => line.slice('zk_'.length, line.indexOf('\t')));
+    expect(names.slice(0, classic.length)).toEqual(classic);
+    const [version, state] = [lines[0], lines[8]];
     expect(version).toBe(`zk_version\t${STATUS.version}`);
     expect(state).toBe('zk_server_state\tstandalone');
   });

@@ -45,7 +45,7 @@ function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsS
   sink.gauge('min_client_response_size', count === 0 ? -1 : min);
   const tls = status.tls?.('client');
   sink.gauge('outstanding_tls_handshake', tls?.handshakesOutstanding ?? 0);
-  sink.gauge('auth_failed_count', counters.authFailed + (tls?.handshakesFailed ?? 0));
+  sink.gauge('auth_failed_count', tls?.handshakesFailed ?? 0);
   sink.gauge('non_mtls_remote_conn_count', counters.plaintextRemote);
   sink.gauge('non_mtls_local_conn_count', counters.plaintextLocal);
 }
@@ -66,13 +66,15 @@ function emitCounters(status: ServerStatus, context: ServerContext, sink: Metric
   sink.counter('snapshot_error_count', status.storage.snapshotsFailed());
   sink.counter('commit_count', stats.commandsApplied);
   sink.counter('proposal_count', stats.commandsProposed);
+  sink.counter('diff_count', stats.logSyncs);
   sink.counter('connection_request_count', counters.connectRequests);
+  sink.counter('connection_revalidate_count', counters.revalidations);
   sink.counter('connection_rejected', counters.connectionsRejected);
   sink.counter('connection_drop_count', counters.connectionsDropped);
   sink.counter('sessionless_connections_expired', counters.sessionlessExpired);
   sink.counter('stale_sessions_expired', stats.sessionsExpired);
   sink.counter('bytes_received_count', counters.bytesReceived);
-  sink.counter('response_bytes', counters.responseBytes.sum);
+  sink.counter('response_bytes', counters.responseBytes.sum - counters.controlBytes);
   sink.counter('watch_bytes', counters.watchBytes);
   sink.counter('large_requests_rejected', counters.largeRequestsRejected);
   sink.counter('fsync_threshold_exceed_count', stats.slowAppends);
@@ -126,6 +128,7 @@ function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink
   sink.gauge('quoll_pending_bytes', replica.pendingBytes);
   sink.counter('quoll_connections_accepted', counters.connectionsAccepted);
   sink.counter('quoll_slow_consumers_dropped', counters.slowConsumersDropped);
+  sink.counter('quoll_auth_failures', counters.authFailed);
   sink.counter('quoll_frames_refused', counters.framesRefused);
   sink.gauge('quoll_ensemble_conflict', status.lineage?.conflict == null ? 0 : 1);
   sink.gauge('quoll_set_aside_directories', status.lineage?.setAside.length ?? 0);

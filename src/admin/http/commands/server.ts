@@ -60,7 +60,7 @@ export function serverStats({ status }: HttpHost, context: ServerContext): Field
       max_latency: Math.floor(traffic.latencyMsMax),
       min_latency: Math.floor(traffic.latencyMsMin),
       num_alive_client_connections: context.connections.size,
-      auth_failed_count: counters.authFailed,
+      auth_failed_count: status.tls('client')?.handshakesFailed ?? 0,
       non_mtlsremote_conn_count: counters.plaintextRemote,
       non_mtlslocal_conn_count: counters.plaintextLocal,
       uptime: status.uptimeMs,
