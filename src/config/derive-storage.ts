@@ -14,6 +14,7 @@ type Storage = Pick<
   | 'snapSizeLimitBytes'
   | 'snapRetainCount'
   | 'purge'
+  | 'historyBytes'
   | 'enforceQuota'
   | 'extendedTypesEnabled'
   | 'containers'
@@ -23,6 +24,8 @@ const SNAP_SIZE = 'snapSizeLimitInKb';
 const SNAP_SIZE_DEFAULT_KIB = 4_194_304;
 /** As in ZooKeeper; with fewer, one bad disk block could leave no snapshot to start from. */
 const RETAIN_MIN = 3;
+const HISTORY_DEFAULT_BYTES = 33_554_432;
+const HISTORY_BYTES_MIN = 4_096;
 
 export function deriveStorage(d: Derivation): Storage {
   const settings = d.settings;
@@ -50,6 +53,7 @@ export function deriveStorage(d: Derivation): Storage {
     snapSizeLimitBytes: snapSizeLimitBytes(d),
     snapRetainCount: raised(d, 'autopurge.snapRetainCount', RETAIN_MIN),
     purge: settings.boolean('quoll.purge'),
+    historyBytes: historyBytes(d),
     enforceQuota: settings.boolean('enforceQuota'),
     extendedTypesEnabled: settings.boolean('extendedTypesEnabled'),
     containers: {
@@ -75,4 +79,13 @@ function snapSizeLimitBytes(d: Derivation): number {
   report(d, 'warning', SNAP_SIZE, message);
   noteDerived(d, SNAP_SIZE, String(SNAP_SIZE_DEFAULT_KIB));
   return SNAP_SIZE_DEFAULT_KIB * 1024;
+}
+
+function historyBytes(d: Derivation): number {
+  const key = 'quoll.historyBytes';
+  const value = d.settings.get(key)?.value;
+  if (typeof value === 'number') return value === 0 ? 0 : raised(d, key, HISTORY_BYTES_MIN);
+  const share = Math.min(HISTORY_DEFAULT_BYTES, Math.floor(d.memoryBytes / 32));
+  noteDerived(d, key, String(share));
+  return share;
 }

@@ -103,6 +103,8 @@ export interface ServerConfig {
   readonly fsyncWarningThresholdMs: number;
   /** Bytes of log after which a snapshot is written. */
   readonly snapSizeLimitBytes: number;
+  /** The size of the change history; 0: none is kept. */
+  readonly historyBytes: number;
   /** Snapshots that purging leaves. */
   readonly snapRetainCount: number;
   /** False: old snapshots and logs stay for ever. */

@@ -211,6 +211,11 @@ export interface ServerKeys {
    */
   readonly 'quoll.maxTreeBytes'?: number | string;
   /**
+   * Memory for the recent changes that change streams replay. 0 turns change streams off. Default:
+   * 1/32 of the memory of the machine or its cgroup, at most 32m.
+   */
+  readonly 'quoll.historyBytes'?: number | string;
+  /**
    * `true` takes over the data and sessions of a stopped ZooKeeper in the same directories.
    * `preload` follows a running one until `quoll cutover`. No effect once the take-over is
    * complete. Default: false.

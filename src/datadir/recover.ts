@@ -1,4 +1,5 @@
 import { configurationIn } from '../cluster/voters.ts';
+import { History } from '../history/history.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -12,10 +13,13 @@ import { replay } from '../replica/replay.ts';
 import { State } from '../state/state.ts';
 import { GENESIS_HASH } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
+import type { SavedHistory } from './history-file.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 
 export interface Recovered {
   readonly state: State;
+  /** Null if none is kept. */
+  readonly history: History | null;
   readonly hardState: HardState;
   /** Everything up to here has been applied. */
   readonly applied: Anchor;
@@ -44,6 +48,8 @@ export interface RecoverOptions {
   readonly isMember?: boolean;
   /** Ends recovery with its reason, after the current slice or batch of entries. */
   readonly stopped?: AbortSignal | undefined;
+  /** Keeps a change history of this size, which continues the saved one if that fits the log. */
+  readonly history?: { readonly bytes: number; readonly saved: SavedHistory | null } | undefined;
   /** Sees what is replayed. */
   readonly hooks?: ReplicaHooks;
 }
@@ -84,9 +90,17 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
   options.hooks?.onRecovering(start.slot);
-  const log = await replayDecided(options, state, start);
+  const history = options.history === undefined ? null : new History(state, options.history.bytes);
+  state.observe(history);
+  const saved = options.history?.saved;
+  const reached = (anchor: Anchor): void => {
+    if (history !== null && saved?.slot === anchor.slot) saved.loadInto(history, anchor);
+  };
+  reached(start);
+  const log = await replayDecided(options, state, start, reached);
   return {
     state,
+    history,
     hardState: withLatest(hardStateOf(options), state),
     ...log,
     snapshotSlot: start.slot,
@@ -103,6 +117,7 @@ async function replayDecided(
   options: RecoverOptions,
   state: State,
   start: Anchor,
+  onApplied: (entry: Anchor) => void,
 ): Promise<{ applied: Anchor; undecided: Entry[]; replayedCommands: number }> {
   const { storage, serverId } = options;
   const { configuration } = hardStateOf(options);
@@ -119,7 +134,7 @@ async function replayDecided(
     const count = waiting.findIndex(({ slot }) => slot > decidedSlot);
     const decided = count < 0 ? waiting : waiting.slice(0, count);
     waiting = count < 0 ? [] : waiting.slice(count);
-    replayedCommands += replay(state, decided);
+    replayedCommands += replay(state, decided, onApplied);
     const last = decided[decided.length - 1];
     if (last === undefined) continue;
     applied = { slot: last.slot, hash: last.hash.slice() };

@@ -4,7 +4,11 @@ import type { State } from '../state/state.ts';
 import { openEntry } from './pipeline/applier.ts';
 
 /** Applies recovered entries and returns their number of commands. Outcomes are discarded. */
-export function replay(state: State, entries: readonly Entry[]): number {
+export function replay(
+  state: State,
+  entries: readonly Entry[],
+  onApplied?: (entry: Entry) => void,
+): number {
   const reader = new Reader();
   const command = new Reader();
   let commands = 0;
@@ -20,6 +24,7 @@ export function replay(state: State, entries: readonly Entry[]): number {
       commands++;
     }
     state.applied(entry.slot);
+    onApplied?.(entry);
   }
   return commands;
 }

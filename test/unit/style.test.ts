@@ -7,7 +7,7 @@ const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
 
 const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip'];
-const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'replica'];
+const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'history', 'replica'];
 const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'admin', 'runtime'];
 
 /** What each folder may import beside itself. `testing` helpers and tests are free. */
@@ -21,8 +21,9 @@ const IMPORTS: Record<string, readonly string[]> = {
   security: ['base', 'protocol', 'io'],
   config: ['base', 'protocol', 'paxos', 'security'],
   storage: ['base', 'io'],
+  history: ['base', 'protocol', 'state', 'io'],
   replica: ['base', 'protocol', 'state', 'paxos', 'io'],
-  server: ['base', 'protocol', 'state', 'replica', 'io', 'security'],
+  server: ['base', 'protocol', 'state', 'history', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
   subtree: ['base', 'protocol'],

@@ -210,6 +210,16 @@ export const own: KeySection = {
       },
     ),
     honoured(
+      'quoll.historyBytes',
+      { kind: 'size', min: 0, max: 1_073_741_824 },
+      null,
+      'Memory for the recent changes that change streams replay. 0 turns change streams off.',
+      {
+        property: 'quoll.historyBytes',
+        defaultNote: '1/32 of the memory of the machine or its cgroup, at most 32m',
+      },
+    ),
+    honoured(
       'quoll.takeOver',
       word('false', 'true', 'preload'),
       'false',

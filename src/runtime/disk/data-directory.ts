@@ -1,4 +1,5 @@
 import type { ServerConfig } from '../../config/server-config.ts';
+import { readHistory } from '../../datadir/history-file.ts';
 import { type Recovered, recover } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { State } from '../../state/state.ts';
@@ -51,7 +52,10 @@ export class DataDirectory {
   async recover(storage: Storage, stopped?: AbortSignal, written?: State): Promise<Recovered> {
     const { config, io, role } = this;
     const { clock, secrets, logger, hooks, prepare, levelSupported } = io;
+    const { historyBytes: bytes, dataDir } = config;
+    const place = { ...io, dataDir, clusterId: storage.identity.clusterId };
     const recovered = await recover({
+      history: bytes === 0 ? undefined : { bytes, saved: await readHistory(place) },
       storage,
       stopped,
       written,

@@ -1,0 +1,113 @@
+/**
+ * The history that a clean shutdown saved. It is derived state: a file that is missing, corrupt or
+ * from another log only makes earlier positions too old.
+ *
+ * ```
+ * file := crc:i32 version:i32 slot:i64 identity:buffer oldestZxid:i64 oldestCheck:i32 records
+ * ```
+ */
+import { equalBytes } from '../base/bytes.ts';
+import { Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
+import type { History } from '../history/history.ts';
+import type { Checksums } from '../io/checksums.ts';
+import { type Disk, DiskError, isDiskError } from '../io/disk.ts';
+import type { Logger } from '../io/logger.ts';
+import type { Anchor } from '../paxos/entry.ts';
+import { pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+
+const VERSION = 1;
+const CRC_BYTES = 4;
+const HEADER_BYTES_MIN = 32;
+
+export interface HistoryPlace {
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+  readonly logger: Logger;
+  readonly dataDir: string;
+  readonly clusterId: Uint8Array;
+}
+
+export interface SavedHistory {
+  /** The last slot that it covers. */
+  readonly slot: number;
+  /** Call it when the state is at `slot`. It loads nothing if the file is from another log. */
+  loadInto(history: History, applied: Anchor): void;
+}
+
+/** The state must stay at `applied` meanwhile. There is no fsync, since the file has a checksum. */
+export async function saveHistory(
+  place: HistoryPlace,
+  history: History,
+  applied: Anchor,
+): Promise<void> {
+  const { disk, checksums, logger } = place;
+  const header = new Writer();
+  header.i32(0);
+  header.i32(VERSION);
+  header.i64(applied.slot);
+  header.buffer(identityOf(place, history, applied));
+  header.i64(history.oldest.zxid);
+  header.i32(history.oldest.check);
+  const records = history.save().filter((part) => part.length > 0);
+  let crc = checksums.crc32(header.bytes, CRC_BYTES, header.at, 0);
+  for (const part of records) crc = checksums.crc32(part, 0, part.length, crc);
+  header.patchI32(0, crc);
+  const path = pathOf(place);
+  try {
+    await removeIfThere(disk, path);
+    if (records.length === 0) return;
+    const file = await disk.open(path, 'create');
+    await writeAll(file, [header.written(), ...records], 0).finally(() => file.close());
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    logger.warn({ reason: error.message }, 'cannot save the change history');
+    await removeIfThere(disk, path).catch(() => {});
+  }
+}
+
+/** Null if there is no file that could be used. */
+export async function readHistory(place: HistoryPlace): Promise<SavedHistory | null> {
+  const ignore = (reason: string): null => {
+    place.logger.info({ reason }, 'ignoring the saved change history');
+    return null;
+  };
+  let bytes: Uint8Array;
+  try {
+    bytes = await withFile(place.disk, pathOf(place), async (file) => {
+      const whole = file.allocate(await file.size());
+      return whole.subarray(0, await file.read(whole, 0));
+    });
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return isDiskError(error, 'ENOENT') ? null : ignore(error.message);
+  }
+  if (bytes.length < HEADER_BYTES_MIN) return ignore('the file is truncated');
+  const reader = new Reader(bytes);
+  const crc = place.checksums.crc32(bytes, CRC_BYTES, bytes.length, 0);
+  if (reader.i32() !== (crc | 0)) return ignore('the file is corrupt');
+  if (reader.i32() !== VERSION) return ignore('the file is from another version');
+  const slot = reader.i64();
+  const identity = reader.buffer() ?? bytes;
+  const oldest = { zxid: reader.i64(), check: reader.i32() };
+  const loadInto = (history: History, applied: Anchor): void => {
+    const own = identityOf(place, history, applied);
+    if (own.length === identity.length && equalBytes(own, 0, identity, 0, own.length)) {
+      history.load(oldest, bytes.subarray(reader.at));
+    } else ignore('the file belongs to another log');
+  };
+  return { slot, loadInto };
+}
+
+/** A rescue keeps the slot and its hash, but changes the cluster id and the zxid. */
+function identityOf({ clusterId }: HistoryPlace, history: History, { hash }: Anchor): Uint8Array {
+  const writer = new Writer();
+  writer.raw(clusterId);
+  writer.raw(hash);
+  writer.i64(history.state.zxid);
+  return writer.written();
+}
+
+function pathOf({ dataDir }: HistoryPlace): string {
+  return `${pathsOf(dataDir).own}/change-history`;
+}

@@ -1,0 +1,104 @@
+import { Writer } from '../base/writer.ts';
+import { ChangeCode, NO_CHECK, NOT_AT_END, type Position } from '../protocol/changes.ts';
+import { Err } from '../protocol/constants.ts';
+import type { Row } from '../state/tree/layout.ts';
+import type { Znodes } from '../state/tree/znodes.ts';
+import { CODE_AT, PATH_AT, type RecordView, STAT_AT, writeZnode, ZXID_AT } from './record.ts';
+
+/** A page ends with the change that passes this size. */
+const PAGE_BYTES = 131_072;
+const POSITION_BYTES = 12;
+const NO_STAT = new Uint8Array(PATH_AT - 4 - STAT_AT);
+const MORE_FOLLOWS: Position = { zxid: NOT_AT_END, check: NO_CHECK };
+
+/** The output of a subscriber's connection. */
+export interface PageOutput {
+  /** How much more it should be given now. */
+  readonly pageRoomBytes: number;
+  begin(): Writer;
+  endPage(subscription: number, error: number): void;
+}
+
+/** Encodes the pages of one subscription at a time. */
+export class PageWriter {
+  /** The size of the bodies since `open`. The client returns it as credit. */
+  bytes = 0;
+  private output: PageOutput | null = null;
+  private id = 0;
+  private withData = true;
+  private writer: Writer | null = null;
+  private pageAt = 0;
+  private readonly path = new Writer();
+
+  open(output: PageOutput, id: number, withData: boolean): void {
+    this.output = output;
+    this.id = id;
+    this.withData = withData;
+    this.bytes = 0;
+  }
+
+  change(record: RecordView): void {
+    const writer = this.begin();
+    const { at } = writer;
+    const to = this.withData ? record.dataTo : record.pathTo;
+    writer.copy(record.view, record.offset + CODE_AT, to);
+    if (!this.withData) writer.i32(-1);
+    this.bytes += writer.at - at;
+  }
+
+  revocation({ view, offset, pathTo }: RecordView): void {
+    const writer = this.begin();
+    const { at } = writer;
+    writer.i32(ChangeCode.revoked);
+    writer.copy(view, offset + ZXID_AT, offset + STAT_AT);
+    writer.raw(NO_STAT);
+    writer.copy(view, offset + PATH_AT - 4, pathTo);
+    writer.i32(-1);
+    this.bytes += writer.at - at;
+  }
+
+  existing(tree: Znodes, row: Row): void {
+    const { path } = this;
+    const writer = this.begin();
+    const { at } = writer;
+    writer.i32(ChangeCode.existing);
+    writer.i64(tree.mzxid(row));
+    writer.i32(NO_CHECK);
+    writer.i64(tree.mtime(row));
+    path.clear();
+    tree.writePath(row, path);
+    writeZnode(writer, tree, row, path.bytes, 0, path.at, this.withData);
+    this.bytes += writer.at - at;
+  }
+
+  /** Sends the last page. With a position, everything up to it has been sent. */
+  close(end: Position | null): void {
+    if (end !== null && this.writer === null) this.begin();
+    this.endPage(end ?? MORE_FOLLOWS);
+    this.output = null;
+  }
+
+  private begin(): Writer {
+    if (this.writer !== null && this.writer.at - this.pageAt < PAGE_BYTES) return this.writer;
+    this.endPage(MORE_FOLLOWS);
+    const writer = (this.output as PageOutput).begin();
+    this.writer = writer;
+    this.pageAt = writer.at;
+    writer.reserve(POSITION_BYTES);
+    writer.at += POSITION_BYTES;
+    this.bytes += POSITION_BYTES;
+    return writer;
+  }
+
+  private endPage({ zxid, check }: Position): void {
+    const { writer } = this;
+    if (writer === null) return;
+    const end = writer.at;
+    writer.at = this.pageAt;
+    writer.i64(zxid);
+    writer.i32(check);
+    writer.at = end;
+    this.writer = null;
+    this.output?.endPage(this.id, Err.ok);
+  }
+}

@@ -1,0 +1,82 @@
+import { Reader } from '../base/reader.ts';
+import { type ChangeType, changeTypeOf } from '../protocol/change-pages.ts';
+import { Scope } from '../protocol/changes.ts';
+import { decodeRecord } from '../protocol/codec.ts';
+import type { Stat } from '../protocol/records.ts';
+import type { History } from './history.ts';
+import { NO_EFFECT, type RecordView, STAT_AT } from './record.ts';
+import { Selection } from './selection.ts';
+import type { AclReader, Visibility } from './visibility.ts';
+
+export interface RecentChange {
+  readonly type: ChangeType;
+  readonly zxid: number;
+  readonly timeMs: number;
+  /** After the change; for a delete, before it. */
+  readonly stat: Stat;
+  /** Null for a delete. */
+  readonly data: Uint8Array | null;
+}
+
+export interface RecentChanges {
+  /** Newest first. */
+  readonly changes: readonly RecentChange[];
+  /** A limit was reached before the start of the history. */
+  readonly isTruncated: boolean;
+  /** The history has no changes up to this zxid. */
+  readonly oldestZxid: number;
+}
+
+/**
+ * The changes at one path that the reader may see, at most `limit` of them and `bytesMax` of data.
+ * It scans the history from its end, all of it for a path with few changes.
+ */
+export function recentChanges(
+  { history, visibility }: { readonly history: History; readonly visibility: Visibility },
+  path: string,
+  reader: AclReader,
+  { limit, bytesMax }: { readonly limit: number; readonly bytesMax: number },
+): RecentChanges {
+  const changes: RecentChange[] = [];
+  const oldestZxid = history.oldest.zxid;
+  let bytes = 0;
+  for (const record of newestFirst(history, new Selection(path, Scope.node))) {
+    if (visibility.of(record, reader) !== 'whole') continue;
+    const change = decode(record);
+    bytes += change.data?.length ?? 0;
+    if (changes.length >= limit || bytes > bytesMax) {
+      return { changes, isTruncated: true, oldestZxid };
+    }
+    changes.push(change);
+  }
+  return { changes, isTruncated: false, oldestZxid };
+}
+
+function* newestFirst(history: History, selection: Selection): Generator<RecordView> {
+  const record = history.newView();
+  let to = history.end;
+  for (const from of history.partStarts.reverse()) {
+    for (const at of addressesIn(history, from, to, selection).reverse()) {
+      yield history.read(at, record);
+    }
+    to = from;
+  }
+}
+
+function addressesIn(history: History, from: number, to: number, selection: Selection): number[] {
+  const record = history.newView();
+  const addresses: number[] = [];
+  for (let at = from; at < to; at = record.next) {
+    if (history.read(at, record).code === NO_EFFECT) continue;
+    if (selection.includes(record.bytes, record.pathFrom, record.pathTo)) addresses.push(at);
+  }
+  return addresses;
+}
+
+function decode({ bytes, code, zxid, timeMs, offset }: RecordView): RecentChange {
+  const reader = new Reader(bytes);
+  reader.at = offset + STAT_AT;
+  const stat = decodeRecord(reader, 'Stat');
+  reader.span();
+  return { type: changeTypeOf(code), zxid, timeMs, stat, data: reader.buffer() };
+}

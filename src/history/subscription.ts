@@ -1,0 +1,164 @@
+import { ChangeCode, NO_CHECK, Scope } from '../protocol/changes.ts';
+import { lastSlash } from '../protocol/paths.ts';
+import type { Row } from '../state/tree/layout.ts';
+import type { History } from './history.ts';
+import type { PageOutput, PageWriter } from './page-writer.ts';
+import { NO_EFFECT, type RecordView } from './record.ts';
+import type { Selection } from './selection.ts';
+import type { AclReader, Visibility } from './visibility.ts';
+import type { Walk } from './walk.ts';
+
+/** Looking at a record or a znode takes about as long as sending this many bytes. */
+const VISIT_COST_BYTES = 32;
+/** The cursor of a subscription that has been sent everything. */
+export const LIVE: number = Number.POSITIVE_INFINITY;
+
+/** A client's connection. */
+export interface Subscriber extends AclReader {
+  readonly replies: PageOutput;
+}
+
+/** What the subscriptions of a server share. They send one after the other. */
+export interface Shared {
+  readonly history: History;
+  readonly visibility: Visibility;
+  readonly record: RecordView;
+  readonly pages: PageWriter;
+}
+
+export interface SubscriptionOptions {
+  readonly id: number;
+  readonly subscriber: Subscriber;
+  readonly selection: Selection;
+  readonly withData: boolean;
+  readonly credit: number;
+}
+
+/**
+ * One client's place in the history. It buffers nothing: a subscriber that cannot take more only
+ * keeps the address of the next record.
+ */
+export class Subscription {
+  readonly id: number;
+  readonly subscriber: Subscriber;
+  readonly selection: Selection;
+  credit: number;
+  cursor: number;
+  /** The rest of the initial listing. */
+  walk: Walk | null;
+  /** The zxid up to which the client knows that it has everything. */
+  reportedZxid = -1;
+  private readonly shared: Shared;
+  private readonly withData: boolean;
+  private roomBytes = 0;
+  private budgetBytes = 0;
+
+  constructor(shared: Shared, options: SubscriptionOptions, cursor: number, walk: Walk | null) {
+    this.shared = shared;
+    this.id = options.id;
+    this.subscriber = options.subscriber;
+    this.selection = options.selection;
+    this.withData = options.withData;
+    this.credit = options.credit;
+    this.cursor = cursor;
+    this.walk = walk;
+  }
+
+  /** Sends the new records that it selects, while it is live. Returns the work done, in bytes. */
+  deliver(addresses: readonly number[], budgetBytes: number): number {
+    const { history, record, pages } = this.shared;
+    this.open(budgetBytes);
+    for (const at of addresses) {
+      if (!this.hasRoom) {
+        this.cursor = at;
+        break;
+      }
+      this.send(history.read(at, record));
+    }
+    // A page for hidden changes alone would show when they happen.
+    return this.close(budgetBytes, this.cursor === LIVE && pages.bytes > 0);
+  }
+
+  /** Sends records from the cursor on, then more of the listing. Returns the work done. */
+  catchUp(budgetBytes: number): number {
+    const { history, record } = this.shared;
+    this.open(budgetBytes);
+    while (this.cursor < history.end && this.hasRoom) {
+      this.cursor = history.read(this.cursor, record).next;
+      this.budgetBytes -= VISIT_COST_BYTES;
+      if (record.code === NO_EFFECT) continue;
+      if (this.selection.includes(record.bytes, record.pathFrom, record.pathTo)) this.send(record);
+    }
+    if (this.walk !== null) this.list(this.walk);
+    if (this.cursor >= history.end && this.walk === null) this.cursor = LIVE;
+    return this.close(budgetBytes, this.cursor === LIVE);
+  }
+
+  /** Tells the client why no more follows. */
+  fail(code: number): void {
+    const { replies } = this.subscriber;
+    const writer = replies.begin();
+    writer.i64(this.shared.history.oldest.zxid);
+    writer.i32(NO_CHECK);
+    replies.endPage(this.id, code);
+  }
+
+  private get hasRoom(): boolean {
+    return this.shared.pages.bytes < Math.min(this.roomBytes, this.budgetBytes);
+  }
+
+  private open(budgetBytes: number): void {
+    const { replies } = this.subscriber;
+    this.roomBytes = Math.min(this.credit, replies.pageRoomBytes);
+    this.budgetBytes = budgetBytes;
+    this.shared.pages.open(replies, this.id, this.withData);
+  }
+
+  private close(budgetBytes: number, isAtEnd: boolean): number {
+    const { history, pages } = this.shared;
+    pages.close(isAtEnd ? history : null);
+    if (isAtEnd) this.reportedZxid = history.zxid;
+    this.credit -= pages.bytes;
+    return budgetBytes - this.budgetBytes + pages.bytes;
+  }
+
+  private send(record: RecordView): void {
+    const { visibility, pages } = this.shared;
+    const sight = visibility.of(record, this.subscriber);
+    this.budgetBytes -= VISIT_COST_BYTES + record.aclBytes;
+    if (sight === 'whole') pages.change(record);
+    else if (sight === 'revoked') pages.revocation(record);
+    if (this.walk !== null) this.listParent(record);
+  }
+
+  /** A create or delete changes the parent's stat, which the listing may have sent already. */
+  private listParent({ code, bytes, pathFrom, pathTo }: RecordView): void {
+    if (code !== ChangeCode.created && code !== ChangeCode.deleted) return;
+    if (pathTo - pathFrom === this.selection.bytes.length) return;
+    const { tree } = this.shared.history.state;
+    const row = tree.find(bytes, pathFrom, lastSlash(bytes, pathFrom, pathTo));
+    if (row !== 0 && this.mayRead(row)) this.shared.pages.existing(tree, row);
+  }
+
+  /** Like getChildren, it does not show the names below a znode that may not be read. */
+  private list(walk: Walk): void {
+    const { history, pages } = this.shared;
+    const { tree } = history.state;
+    const { scope } = this.selection;
+    while (walk.next !== 0 && this.hasRoom) {
+      const { next: row, isAtTop } = walk;
+      const isVisible = this.mayRead(row) && (isAtTop || this.mayRead(tree.parent(row)));
+      if (isVisible) pages.existing(tree, row);
+      this.budgetBytes -= VISIT_COST_BYTES;
+      walk.advance(isVisible && (scope === Scope.subtree || (scope === Scope.children && isAtTop)));
+    }
+    if (walk.next !== 0 || this.cursor < history.end) return;
+    history.walks.paused.delete(walk);
+    this.walk = null;
+  }
+
+  private mayRead(row: Row): boolean {
+    const { tree, acls } = this.shared.history.state;
+    return this.subscriber.mayRead(acls.get(tree.acl(row)));
+  }
+}

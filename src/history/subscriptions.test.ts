@@ -1,0 +1,320 @@
+import { describe, expect, it } from 'vitest';
+import { Prng } from '../base/prng.ts';
+import { Reader } from '../base/reader.ts';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
+import { Writer } from '../base/writer.ts';
+import { SimClock } from '../io/memory/clock.ts';
+import { PageAssembler, type WireBatch } from '../protocol/change-pages.ts';
+import { type Position, PositionErr, Scope } from '../protocol/changes.ts';
+import { decodeRecord } from '../protocol/codec.ts';
+import { Err, Op } from '../protocol/constants.ts';
+import type { Acl } from '../state/acl.ts';
+import { copyByImage, Harness } from '../state/testing/harness.ts';
+import { History } from './history.ts';
+import { recentChanges } from './recent.ts';
+import { Selection } from './selection.ts';
+import { Subscriptions } from './subscriptions.ts';
+
+const OPEN = [{ perms: 31, scheme: 'world', id: 'anyone' }];
+const only = (ip: string) => [
+  { perms: 30, scheme: 'world', id: 'anyone' },
+  { perms: 1, scheme: 'ip', id: ip },
+];
+const MINE = only('10.0.0.1');
+const THEIRS = only('10.0.0.2');
+const text = (data: Uint8Array | null) => (data === null ? '' : ` ${Buffer.from(data)}`);
+
+/** A connection with one subscription, whose address is that of MINE. */
+class Tap {
+  readonly replies = this;
+  readonly batches: WireBatch[] = [];
+  pageRoomBytes = Number.POSITIVE_INFINITY;
+  pages = 0;
+  error = 0;
+  private readonly writer = new Writer();
+  private readonly assembler: PageAssembler;
+
+  constructor(lists: boolean) {
+    this.assembler = new PageAssembler((reader) => decodeRecord(reader, 'Stat'), lists);
+  }
+
+  get changes() {
+    return this.batches.flatMap(({ changes }) => changes);
+  }
+
+  get lines() {
+    return this.changes.map(({ type, path, data }) => `${type} ${path}${text(data)}`);
+  }
+
+  mayRead(acl: Acl) {
+    return acl.open || acl.entries.some(({ id }) => id === '10.0.0.1');
+  }
+
+  begin() {
+    this.writer.clear();
+    return this.writer;
+  }
+
+  endPage(_id: number, error: number) {
+    this.pages++;
+    this.error = error;
+    if (error === 0) this.batches.push(...this.assembler.add(new Reader(this.writer.written())));
+  }
+}
+
+function setUp(capacity = 1_048_576, harness = new Harness()) {
+  const history = new History(harness.state, capacity);
+  harness.state.observe(history);
+  harness.state.beginEntry(Uint8Array.of(1, 2, 3, 4));
+  const clock = new SimClock();
+  const hub = new Subscriptions(history, clock, {
+    add: (task) => clock.afterTurn(() => task.flush()),
+  });
+  const now = (): Position => ({ zxid: history.zxid, check: history.check });
+  const subscribe = (path: string, from: Position | null, credit = 1e9, scope = 2) => {
+    const tap = new Tap(from === null);
+    const selection = new Selection(path, scope);
+    hub.subscribe({ id: 1, subscriber: tap, selection, withData: true, credit }, from);
+    clock.settle();
+    return tap;
+  };
+  return { harness, history, clock, hub, now, subscribe, zk: harness.open() };
+}
+
+it('delivers each value of a multi, nothing of a failed one, and a session end whole', () => {
+  const { zk, now, subscribe, clock } = setUp();
+  const tap = subscribe('/a', now());
+  const set = (data: string) => ({ opcode: Op.setData, path: '/a', data });
+  zk.multi({ opcode: Op.create, path: '/a', data: '0' }, set('1'), set('2'));
+  zk.multi(set('lost'), { opcode: Op.delete, path: '/none' });
+  zk.create('/a/x', 'x', 1);
+  zk.create('/a/y', null, 1);
+  zk.close();
+  clock.settle();
+  expect(tap.lines.join()).toBe(
+    'created /a 0,dataChanged /a 1,dataChanged /a 2,created /a/x x,created /a/y,deleted /a/x,deleted /a/y',
+  );
+  expect(tap.batches.map(({ changes }) => changes.length)).toEqual([0, 3, 1, 1, 2]);
+  expect(tap.changes.slice(0, 3).map(({ stat }) => stat?.version)).toEqual([0, 1, 2]);
+});
+
+it.each([
+  ['/a', Scope.node, '/a'],
+  ['/a', Scope.children, '/a,/a/b'],
+  ['/a', Scope.subtree, '/a,/a/b,/a/b/c'],
+  ['/', Scope.node, ''],
+  ['/', Scope.children, '/a,/ab'],
+  ['/', Scope.subtree, '/a,/ab,/a/b,/a/b/c'],
+])('selects %s with scope %i, live and in a replay', (path, scope, expected) => {
+  const { zk, now, subscribe } = setUp();
+  const start = now();
+  const live = subscribe(path, start, 1e9, scope);
+  for (const one of ['/a', '/ab', '/a/b', '/a/b/c']) zk.create(one);
+  for (const tap of [subscribe(path, start, 1e9, scope), live]) {
+    expect(tap.changes.map((change) => change.path).join()).toBe(expected);
+  }
+});
+
+describe('the edge of the history', () => {
+  it('every position either replays all that follows it, or is too old', () => {
+    for (let seed = 0; seed < sampleOf(20); seed++) {
+      const prng = new Prng(seed);
+      const { zk, now, subscribe, history, hub, harness } = setUp(prng.between(4_096, 5_000));
+      zk.create('/a');
+      const positions = [now()];
+      const lines: (string | null)[] = [];
+      for (let step = 0; step < 120; step++) {
+        const data = `${step}`.padEnd(prng.magnitude(1, 5_000), '.');
+        const set = { opcode: Op.setData, path: '/a', data };
+        const fails = prng.chance(0.3);
+        zk.multi(set, { opcode: Op.check, path: fails ? '/none' : '/a' });
+        lines.push(fails ? null : `dataChanged /a ${data}`);
+        positions.push(now());
+        const saved = new History(harness.state, history.capacity * 2);
+        saved.load(history.oldest, Buffer.concat(history.save()));
+        for (const [index, position] of positions.entries()) {
+          const isKept = position.zxid >= history.oldest.zxid;
+          if (position.zxid < history.oldest.zxid - 1) continue;
+          const tap = subscribe('/a', position);
+          expect(tap.error).toBe(isKept ? 0 : PositionErr.tooOld);
+          expect(tap.lines).toEqual(isKept ? lines.slice(index).filter(Boolean) : []);
+          expect(saved.locate(position) >= 0).toBe(isKept);
+          hub.drop(tap);
+        }
+      }
+      expect(history.oldest.zxid).toBeGreaterThan(50);
+    }
+  });
+
+  it('uses nearly all of its memory for small changes', () => {
+    const { zk, history } = setUp(65_536);
+    for (let i = 0; i < 2_000; i++) zk.setData('/', 'abc');
+    expect(history.end - history.start).toBeGreaterThan(64_000);
+    expect(history.end - history.start).toBeLessThanOrEqual(65_536);
+  });
+
+  it('ends a slow subscriber without a gap, and keeps a fast and a quiet one', () => {
+    const { zk, now, subscribe, clock, hub } = setUp(8_192);
+    zk.create('/a');
+    const [slow, fast] = [subscribe('/a', now(), 500), subscribe('/a', now())];
+    const quiet = subscribe('/b', now(), 1);
+    for (let i = 0; i < 500; i++) zk.setData('/a', `${i}`);
+    zk.create('/b');
+    for (const tap of [slow, quiet]) hub.adjust(tap, 1, 1e6, false);
+    clock.settle();
+    expect([slow.error, fast.error, quiet.error]).toEqual([PositionErr.tooOld, 0, 0]);
+    expect(fast.lines).toHaveLength(500);
+    expect(slow.lines).toEqual(fast.lines.slice(0, 4));
+    expect(quiet.lines).toEqual(['created /b ']);
+  });
+
+  it('ends every subscription after a transaction that is larger than the history', () => {
+    const { zk, now, subscribe, clock } = setUp(4_096);
+    const tap = subscribe('/', now());
+    zk.create('/big', 'x'.repeat(5_000));
+    const later = subscribe('/', now());
+    zk.delete('/big');
+    clock.settle();
+    expect([tap.error, tap.lines]).toEqual([PositionErr.tooOld, []]);
+    expect([later.error, later.lines]).toEqual([0, ['deleted /big']]);
+  });
+
+  it('refuses the positions of a copy, of the future, and from before a snapshot', () => {
+    const { zk, now, subscribe, harness } = setUp();
+    zk.create('/a');
+    const position = now();
+    const { zxid } = position;
+    expect(subscribe('/', { zxid, check: 7 }).error).toBe(PositionErr.foreign);
+    expect(subscribe('/', { zxid: zxid + 1, check: 0 }).error).toBe(PositionErr.foreign);
+    const next = setUp(4_096, new Harness(copyByImage(harness.state)));
+    expect(next.subscribe('/', { zxid: zxid - 1, check: 0 }).error).toBe(PositionErr.tooOld);
+    expect(next.subscribe('/', position).error).toBe(PositionErr.tooOld);
+    expect(next.subscribe('/', { zxid, check: 0 }).error).toBe(0);
+  });
+});
+
+it('sends nothing to a full connection, and goes on when its output has left', () => {
+  const { zk, now, subscribe, clock, hub } = setUp();
+  const tap = subscribe('/', now());
+  tap.pageRoomBytes = 0;
+  zk.create('/a');
+  clock.advance(10_000);
+  expect(tap.pages).toBe(1);
+  tap.pageRoomBytes = 1;
+  hub.resume(tap);
+  clock.settle();
+  expect(tap.lines).toEqual(['created /a ']);
+});
+
+it('marks progress on a quiet path when asked and by itself, and not while nothing happens', () => {
+  const { zk, now, subscribe, clock, hub } = setUp();
+  const tap = subscribe('/quiet', now());
+  const first = zk.create('/a').zxid;
+  hub.adjust(tap, 1, 0, true);
+  clock.settle();
+  const second = zk.create('/b').zxid;
+  clock.advance(60_000);
+  expect(tap.batches.map(({ zxid }) => zxid)).toEqual([first - 1, first, second]);
+  hub.drop(tap);
+  expect([hub.count, hub.heapBytes]).toEqual([0, 0]);
+});
+
+describe('ACLs', () => {
+  it('an old value needs READ both then and now', () => {
+    const { zk, now, subscribe, hub } = setUp();
+    const start = now();
+    zk.create('/opened', 'secret', 0, THEIRS);
+    zk.setData('/opened', 'public');
+    zk.setACL('/opened', MINE);
+    zk.create('/closed', 'old', 0, OPEN);
+    zk.setACL('/closed', THEIRS);
+    zk.setData('/closed', 'new');
+    const tap = subscribe('/', start);
+    expect(tap.lines).toEqual(['aclChanged /opened public', 'revoked /closed']);
+    const limits = { limit: 10, bytesMax: 1_000 };
+    expect(recentChanges(hub, '/closed', tap, limits).changes).toEqual([]);
+    expect(recentChanges(hub, '/opened', tap, limits).changes).toHaveLength(1);
+  });
+
+  it('the last ACL of a deleted znode counts, not that of a new one at its path', () => {
+    const { zk, now, subscribe } = setUp();
+    const start = now();
+    for (const [path, last] of [
+      ['/a', THEIRS],
+      ['/b', MINE],
+    ] as const) {
+      zk.create(path, 'first', 0, OPEN);
+      zk.setACL(path, last);
+      zk.delete(path);
+      zk.create(path, 'second', 0, last === MINE ? THEIRS : OPEN);
+    }
+    zk.setACL('/', OPEN);
+    expect(subscribe('/a', start).lines).toEqual(['revoked /a', 'created /a second']);
+    expect(subscribe('/b', start).lines.join()).toBe(
+      'created /b first,aclChanged /b first,deleted /b',
+    );
+  });
+
+  it('a live subscriber gets no page for a hidden change', () => {
+    const { zk, now, subscribe, clock } = setUp();
+    const tap = subscribe('/', now());
+    zk.create('/a', 'secret', 0, THEIRS);
+    zk.delete('/a');
+    clock.settle();
+    expect([tap.pages, tap.lines]).toEqual([1, []]);
+  });
+
+  it('a listing omits a hidden znode with the names below it', () => {
+    const { zk, subscribe } = setUp();
+    for (const path of ['/a', '/a/b', '/a/b/c', '/a/d'])
+      zk.create(path, '', 0, path === '/a/b' ? THEIRS : MINE);
+    expect(subscribe('/a', null).lines).toEqual(['existing /a ', 'existing /a/d ']);
+    expect(subscribe('/a/b', null).error).toBe(Err.noAuth);
+    expect(subscribe('/none', null).batches).toMatchObject([{ type: 'listing', changes: [] }]);
+  });
+});
+
+it('a listing in many pages is the tree at its zxid, whatever is written meanwhile', () => {
+  for (let seed = 0; seed < sampleOf(300); seed++) {
+    const prng = new Prng(seed);
+    const { zk, subscribe, clock, hub, harness } = setUp();
+    const anyPath = () =>
+      `/t${Array.from({ length: prng.below(3) }, () => `/${prng.below(4)}`).join('')}`;
+    const anyWrite = () => {
+      const opcode = prng.pick([Op.create, Op.delete, Op.delete, Op.setData]);
+      return { opcode, path: anyPath(), data: `${prng.u32()}` };
+    };
+    for (let i = 0; i < 60; i++) zk.create(anyPath());
+    const tap = subscribe('/t', null, 1);
+    while (tap.batches.length === 0) {
+      for (let i = prng.below(6); i > 0; i--)
+        zk.multi(...Array.from({ length: prng.between(1, 2) }, anyWrite));
+      hub.adjust(tap, 1, prng.between(1, 600), false);
+      clock.settle();
+    }
+    const below = (path: string): string[] => [
+      path,
+      ...harness.children(path).flatMap((name) => below(`${path}/${name}`)),
+    ];
+    const paths = harness.stat('/t') === null ? [] : below('/t').sort();
+    expect(tap.batches[0]?.zxid).toBe(harness.state.zxid);
+    expect(tap.changes.map(({ path, data, stat }) => [path, text(data), stat])).toEqual(
+      paths.map((path) => [path, ` ${harness.data(path)}`, harness.stat(path)]),
+    );
+  }
+});
+
+it("reads a znode's recent changes, newest first and within limits", () => {
+  const { zk, hub } = setUp(8_192);
+  zk.create('/a');
+  for (let i = 100; i < 200; i++) for (const path of ['/a', '/']) zk.setData(path, `${i}`);
+  const read = (limit: number, bytesMax: number) => {
+    const { changes, isTruncated } = recentChanges(hub, '/a', new Tap(false), { limit, bytesMax });
+    return { values: changes.map(({ data }) => Number(text(data))), isTruncated };
+  };
+  expect(read(3, 100)).toEqual({ values: [199, 198, 197], isTruncated: true });
+  expect(read(3, 7)).toEqual({ values: [199, 198], isTruncated: true });
+  const { values, isTruncated } = read(1_000, 1_000);
+  expect([isTruncated, values.length > 30]).toEqual([false, true]);
+  expect(values).toEqual(values.map((_, i) => 199 - i));
+});

@@ -1,0 +1,229 @@
+import { BULK_BYTES_PER_TURN } from '../base/limits.ts';
+import type { Clock } from '../io/clock.ts';
+import { type Position, PositionErr } from '../protocol/changes.ts';
+import { Err } from '../protocol/constants.ts';
+import { Audiences } from './audiences.ts';
+import type { History } from './history.ts';
+import { PageWriter } from './page-writer.ts';
+import {
+  LIVE,
+  type Shared,
+  type Subscriber,
+  Subscription,
+  type SubscriptionOptions,
+} from './subscription.ts';
+import { Visibility } from './visibility.ts';
+import { Walk } from './walk.ts';
+
+const CHECK_EVERY_MS = 250;
+const PROGRESS_EVERY_CHECKS = 20;
+/** Progress is also reported when this share of the history has been overwritten. */
+const PROGRESS_SHARE = 1 / 8;
+/** Within one turn, new records are matched before they take this share of the history. */
+const UNMATCHED_SHARE = 1 / 4;
+/** Giving a subscription its turn takes about as long as sending this many bytes. */
+const TURN_COST_BYTES = 256;
+/** Approximate heap use of a subscription, without its path. */
+const SUBSCRIPTION_BYTES = 1_024;
+
+/** Runs `flush` at the end of the event loop turn. */
+export interface TurnEnd {
+  add(task: { flush(): void }): void;
+}
+
+/** A server's subscriptions. It sends their pages at the end of each turn, within a budget. */
+export class Subscriptions {
+  readonly history: History;
+  readonly visibility: Visibility;
+  count = 0;
+  heapBytes = 0;
+  /** Subscriptions that ended because the history no longer had their next change. */
+  overrun = 0;
+  private readonly shared: Shared;
+  private readonly clock: Clock;
+  private readonly turn: TurnEnd;
+  private readonly audiences = new Audiences();
+  private readonly bySubscriber = new Map<Subscriber, Map<number, Subscription>>();
+  /** Those with something to send, in the order of their turns. */
+  private readonly ready = new Set<Subscription>();
+  /** Those that wait for their connection's output to leave. */
+  private readonly blocked = new Map<Subscriber, Set<Subscription>>();
+  /** Live subscriptions have been sent the records before this address. */
+  private matchedTo = 0;
+  private budgetBytes: number = BULK_BYTES_PER_TURN;
+  private isScheduled = false;
+  private stopTimer: () => void = () => {};
+
+  constructor(history: History, clock: Clock, turn: TurnEnd) {
+    this.history = history;
+    this.clock = clock;
+    this.turn = turn;
+    this.visibility = new Visibility(history);
+    const record = history.newView();
+    this.shared = { history, visibility: this.visibility, record, pages: new PageWriter() };
+  }
+
+  countOf(subscriber: Subscriber): number {
+    return this.bySubscriber.get(subscriber)?.size ?? 0;
+  }
+
+  /** Starts after a position, or with a listing if that is null. A page reports any refusal. */
+  subscribe(options: SubscriptionOptions, from: Position | null): void {
+    const { history } = this;
+    const { tree, acls } = history.state;
+    const { subscriber, id, selection } = options;
+    this.cancel(subscriber, id);
+    const top = from === null ? tree.find(selection.bytes, 0, selection.bytes.length) : 0;
+    const walk = from === null ? new Walk(tree, top) : null;
+    let at = from === null ? history.end : history.locate(from);
+    if (top !== 0 && !subscriber.mayRead(acls.get(tree.acl(top)))) at = Err.noAuth;
+    const subscription = new Subscription(this.shared, options, at, walk);
+    if (at < 0) subscription.fail(at);
+    else this.add(subscription);
+  }
+
+  /** Does nothing for a subscription that has ended, which its client may not know yet. */
+  adjust(subscriber: Subscriber, id: number, credit: number, reportsProgress: boolean): void {
+    const subscription = this.bySubscriber.get(subscriber)?.get(id);
+    if (subscription === undefined) return;
+    subscription.credit += credit;
+    if (reportsProgress || subscription.cursor !== LIVE) this.enqueue(subscription);
+  }
+
+  cancel(subscriber: Subscriber, id: number): void {
+    const subscription = this.bySubscriber.get(subscriber)?.get(id);
+    if (subscription !== undefined) this.remove(subscription);
+  }
+
+  /** The connection has closed. */
+  drop(subscriber: Subscriber): void {
+    for (const one of this.bySubscriber.get(subscriber)?.values() ?? []) this.remove(one);
+  }
+
+  /** Some of the connection's output has left. */
+  resume(subscriber: Subscriber): void {
+    const waiting = this.blocked.size === 0 ? undefined : this.blocked.get(subscriber);
+    if (waiting === undefined || subscriber.replies.pageRoomBytes <= 0) return;
+    this.blocked.delete(subscriber);
+    for (const subscription of waiting) this.enqueue(subscription);
+  }
+
+  flush(): void {
+    this.deliverNew();
+    for (const subscription of this.ready) {
+      if (this.budgetBytes <= 0) break;
+      this.ready.delete(subscription);
+      if (subscription.cursor < this.history.start) this.endOverrun(subscription);
+      else if (this.maySend(subscription)) {
+        this.budgetBytes -= subscription.catchUp(BULK_BYTES_PER_TURN / 4) + TURN_COST_BYTES;
+        if (subscription.cursor !== LIVE) this.enqueue(subscription);
+      }
+    }
+    this.budgetBytes = BULK_BYTES_PER_TURN;
+    this.isScheduled = false;
+    if (this.ready.size > 0) this.schedule();
+  }
+
+  /** Live subscriptions leave half of the budget to those that catch up. */
+  private deliverNew(): void {
+    const { history, matchedTo } = this;
+    this.matchedTo = history.end;
+    if (matchedTo < history.start) {
+      for (const one of this.all()) if (one.cursor === LIVE) this.endOverrun(one);
+      return;
+    }
+    const reserved = this.ready.size > 0 ? BULK_BYTES_PER_TURN / 2 : 0;
+    const audiences = this.audiences.match(history, matchedTo, this.shared.record);
+    for (const { members, addresses } of audiences) {
+      for (const subscription of members) {
+        if (subscription.cursor !== LIVE) continue;
+        this.budgetBytes -= subscription.deliver(addresses, this.budgetBytes - reserved);
+        if (subscription.cursor !== LIVE) this.enqueue(subscription);
+      }
+      addresses.length = 0;
+    }
+  }
+
+  /** If not, more credit or `resume` brings the subscription back. */
+  private maySend(subscription: Subscription): boolean {
+    const { subscriber, credit } = subscription;
+    if (credit <= 0) return false;
+    if (subscriber.replies.pageRoomBytes > 0) return true;
+    this.blocked.set(subscriber, (this.blocked.get(subscriber) ?? new Set()).add(subscription));
+    return false;
+  }
+
+  private enqueue(subscription: Subscription): void {
+    // Sending may have closed the connection.
+    if (this.bySubscriber.get(subscription.subscriber)?.get(subscription.id) !== subscription)
+      return;
+    this.ready.add(subscription);
+    this.schedule();
+  }
+
+  private schedule(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    this.turn.add(this);
+  }
+
+  private endOverrun(subscription: Subscription): void {
+    this.overrun++;
+    this.remove(subscription);
+    subscription.fail(PositionErr.tooOld);
+  }
+
+  private add(subscription: Subscription): void {
+    const { subscriber, id, walk } = subscription;
+    if (this.count++ === 0) this.start();
+    this.heapBytes += heapBytesOf(subscription);
+    const own = this.bySubscriber.get(subscriber) ?? new Map<number, Subscription>();
+    this.bySubscriber.set(subscriber, own.set(id, subscription));
+    this.audiences.add(subscription);
+    if (walk !== null) this.history.walks.paused.add(walk);
+    this.enqueue(subscription);
+  }
+
+  private remove(subscription: Subscription): void {
+    const { subscriber, id, walk } = subscription;
+    const own = this.bySubscriber.get(subscriber);
+    if (own === undefined || !own.delete(id)) return;
+    this.blocked.get(subscriber)?.delete(subscription);
+    if (own.size === 0) {
+      this.bySubscriber.delete(subscriber);
+      this.blocked.delete(subscriber);
+    }
+    this.audiences.remove(subscription);
+    this.ready.delete(subscription);
+    if (walk !== null) this.history.walks.paused.delete(walk);
+    this.heapBytes -= heapBytesOf(subscription);
+    if (--this.count > 0) return;
+    this.history.onCommit = null;
+    this.stopTimer();
+  }
+
+  private start(): void {
+    const { history } = this;
+    this.matchedTo = history.end;
+    history.onCommit = () => {
+      this.schedule();
+      if (history.end - this.matchedTo > history.capacity * UNMATCHED_SHARE) this.deliverNew();
+    };
+    let reportedAt = history.end;
+    let checks = 0;
+    this.stopTimer = this.clock.every(CHECK_EVERY_MS, () => {
+      const isDue = history.end - reportedAt > history.capacity * PROGRESS_SHARE;
+      if (++checks < PROGRESS_EVERY_CHECKS && !isDue) return;
+      [reportedAt, checks] = [history.end, 0];
+      for (const one of this.all()) if (one.reportedZxid < history.zxid) this.enqueue(one);
+    });
+  }
+
+  private *all(): Generator<Subscription> {
+    for (const own of this.bySubscriber.values()) yield* own.values();
+  }
+}
+
+function heapBytesOf({ selection }: Subscription): number {
+  return SUBSCRIPTION_BYTES + 3 * selection.bytes.length;
+}

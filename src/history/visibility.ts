@@ -1,0 +1,85 @@
+import { ChangeCode } from '../protocol/changes.ts';
+import { type Acl, decodeStoredAcl } from '../state/acl.ts';
+import type { History } from './history.ts';
+import type { RecordView } from './record.ts';
+
+const DECODED_ACLS_MAX = 32;
+
+/** The identities of whoever reads the history. */
+export interface AclReader {
+  mayRead(acl: Acl): boolean;
+}
+
+/** `revoked`: only the path, of a znode that the reader could see before this setACL. */
+export type Sight = 'whole' | 'revoked' | 'none';
+
+/** Applies ACLs to records: a change needs READ both when it happened and now. */
+export class Visibility {
+  private readonly history: History;
+  private readonly other: RecordView;
+  private readonly decoded: Acl[] = [];
+  /** The delete records of znodes that had a setACL, by `keyOf`, oldest first. Built on demand. */
+  private readonly deletions = new Map<string, number>();
+  private indexedTo = 0;
+
+  constructor(history: History) {
+    this.history = history;
+    this.other = history.newView();
+  }
+
+  of(record: RecordView, reader: AclReader): Sight {
+    if (this.allowedThen(record, reader) && this.allowedNow(record, reader)) return 'whole';
+    if (record.code !== ChangeCode.aclChanged) return 'none';
+    const from = record.dataTo + record.aclBytes;
+    return this.allows(record.bytes, from, record.beforeBytes, reader) ? 'revoked' : 'none';
+  }
+
+  private allowedThen(record: RecordView, reader: AclReader): boolean {
+    const { aclBytes } = record;
+    return aclBytes === 0 || this.allows(record.bytes, record.dataTo, aclBytes, reader);
+  }
+
+  /** For a deleted znode, its last ACL counts. A new znode at its path is another one. */
+  private allowedNow(record: RecordView, reader: AclReader): boolean {
+    const { history } = this;
+    if (record.next >= history.lastAclChangeAt) return true;
+    const { tree, acls } = history.state;
+    const row = tree.find(record.bytes, record.pathFrom, record.pathTo);
+    if (row !== 0 && tree.czxid(row) === record.czxid) {
+      return reader.mayRead(acls.get(tree.acl(row)));
+    }
+    this.indexDeletions();
+    const at = this.deletions.size === 0 ? undefined : this.deletions.get(keyOf(record));
+    return at === undefined || this.allowedThen(history.read(at, this.other), reader);
+  }
+
+  private indexDeletions(): void {
+    const { history, deletions, other } = this;
+    if (this.indexedTo === history.end) return;
+    for (const [key, at] of deletions) {
+      if (at >= history.start) break;
+      deletions.delete(key);
+    }
+    for (let at = Math.max(this.indexedTo, history.start); at < history.end; at = other.next) {
+      history.read(at, other);
+      if (other.code === ChangeCode.deleted && other.aversion !== 0)
+        deletions.set(keyOf(other), at);
+    }
+    this.indexedTo = history.end;
+  }
+
+  private allows(bytes: Uint8Array, from: number, length: number, reader: AclReader): boolean {
+    if (length === 0) return true;
+    const { decoded } = this;
+    for (const acl of decoded) {
+      if (acl.isEncodedAs(bytes, from, from + length)) return reader.mayRead(acl);
+    }
+    const acl = decodeStoredAcl(bytes.subarray(from, from + length));
+    if (decoded.unshift(acl) > DECODED_ACLS_MAX) decoded.pop();
+    return reader.mayRead(acl);
+  }
+}
+
+function keyOf(record: RecordView): string {
+  return record.czxid + record.path;
+}

@@ -1,0 +1,106 @@
+import { DecodeError, type Reader } from '../base/reader.ts';
+import { ChangeCode, NOT_AT_END, type Position } from './changes.ts';
+import type { Stat } from './records.ts';
+
+export type ChangeType = keyof typeof ChangeCode;
+
+const STAT_BYTES = 68;
+const TYPES = new Map(Object.entries(ChangeCode).map(([type, code]) => [code as number, type]));
+
+export interface WireChange extends Position {
+  readonly type: ChangeType;
+  readonly timeMs: number;
+  readonly stat: Stat | null;
+  readonly path: string;
+  readonly data: Uint8Array | null;
+}
+
+/** A unit that a consumer gets whole. Its position is where a subscription resumes after it. */
+export interface WireBatch extends Position {
+  readonly type: 'listing' | 'transaction' | 'progress';
+  readonly changes: readonly WireChange[];
+}
+
+export function changeTypeOf(code: number): ChangeType {
+  const type = TYPES.get(code);
+  if (type === undefined) throw new DecodeError(`unknown change type ${code}`);
+  return type as ChangeType;
+}
+
+/** `end` is the position up to which the server has sent everything; null if more follows. */
+export function readPage(
+  reader: Reader,
+  readStat: (reader: Reader) => Stat,
+): { changes: WireChange[]; end: Position | null } {
+  const end = { zxid: reader.i64(), check: reader.i32() };
+  const changes: WireChange[] = [];
+  while (reader.remaining > 0) {
+    const type = changeTypeOf(reader.i32());
+    const zxid = reader.i64();
+    const check = reader.i32();
+    const timeMs = reader.i64();
+    if (type === 'revoked') reader.skip(STAT_BYTES);
+    const stat = type === 'revoked' ? null : readStat(reader);
+    const path = reader.ustring() ?? '';
+    changes.push({ type, zxid, check, timeMs, stat, path, data: reader.buffer() });
+  }
+  return { changes, end: end.zxid === NOT_AT_END ? null : end };
+}
+
+/** Turns the pages of one subscription into whole transactions. */
+export class PageAssembler {
+  /** The last page reached the end of the server's history. */
+  isAtEnd = false;
+  private readonly readStat: (reader: Reader) => Stat;
+  private open: WireChange[] = [];
+  private listing: Map<string, WireChange> | null;
+
+  constructor(readStat: (reader: Reader) => Stat, startsWithListing: boolean) {
+    this.readStat = readStat;
+    this.listing = startsWithListing ? new Map() : null;
+  }
+
+  /** Returns the batches that this page completes. */
+  add(reader: Reader): WireBatch[] {
+    const batches: WireBatch[] = [];
+    const { changes, end } = readPage(reader, this.readStat);
+    for (const change of changes) {
+      if (this.listing !== null) merge(this.listing, change);
+      else {
+        if (change.zxid !== this.open[0]?.zxid) this.endTransaction(batches);
+        this.open.push(change);
+      }
+    }
+    this.isAtEnd = end !== null;
+    if (end === null) return batches;
+    const { zxid, check } = end;
+    this.endTransaction(batches);
+    if (this.listing !== null) {
+      // A path sorts before the paths below it.
+      const znodes = [...this.listing.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+      batches.push({ type: 'listing', changes: znodes, zxid, check });
+      this.listing = null;
+    } else if (batches.at(-1)?.zxid !== zxid) {
+      batches.push({ type: 'progress', changes: [], zxid, check });
+    }
+    return batches;
+  }
+
+  private endTransaction(batches: WireBatch[]): void {
+    const first = this.open[0];
+    if (first === undefined) return;
+    batches.push({ type: 'transaction', changes: this.open, zxid: first.zxid, check: first.check });
+    this.open = [];
+  }
+}
+
+/**
+ * The server walks the tree while it changes, and sends those changes too. The last item for each
+ * path is therefore its state at the end of the listing.
+ */
+function merge(listing: Map<string, WireChange>, change: WireChange): void {
+  const { type, path, stat } = change;
+  if (stat === null || type === 'deleted') listing.delete(path);
+  else if (type === 'existing') listing.set(path, change);
+  else listing.set(path, { ...change, type: 'existing', zxid: stat.mzxid, timeMs: stat.mtime });
+}
