@@ -1,4 +1,5 @@
 /** Builds the error for a failed call, with its likely cause. */
+import { OP_SUBSCRIBE } from '../protocol/changes.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { operations } from '../protocol/operations.ts';
 import type { Call } from './core/call.ts';
@@ -17,7 +18,8 @@ export function detailsOf(call: Call): {
   readonly operation: string;
   readonly path: string | null;
 } {
-  const operation = operations.get(call.op)?.name ?? 'call';
+  const operation =
+    operations.get(call.op)?.name ?? (call.op === OP_SUBSCRIBE ? 'changes' : 'call');
   return { operation, path: call.path === '' ? null : call.path };
 }
 

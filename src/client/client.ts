@@ -4,6 +4,9 @@ import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
 import { CREATE_RECURSIVE_RULES, DATA_RULES, FOLLOW_RULES } from './call-rules.ts';
+import { Feeds, probe } from './changes/feed.ts';
+import { ChangeStream } from './changes/stream.ts';
+import type { ChangesOptions } from './changes/types.ts';
 import { formatAddress } from './connect-string.ts';
 import { Call, ERR_CLOSING } from './core/call.ts';
 import type { SessionState, StateChange } from './core/deliveries.ts';
@@ -40,6 +43,7 @@ export class Client extends Operations {
   private reason: ZooKeeperError | null = null;
   private closing: Promise<void> | null = null;
   private readonly escape: Escape;
+  private readonly feeds: Feeds;
 
   constructor(
     engine: Engine,
@@ -52,6 +56,7 @@ export class Client extends Operations {
     this.clock = clock;
     this.prng = prng;
     this.escape = new Escape(engine);
+    this.feeds = new Feeds(engine);
     engine.onState = (change) => this.changed(change);
     engine.start();
   }
@@ -156,6 +161,22 @@ export class Client extends Operations {
     return () => following.stop();
   }
 
+  /**
+   * Streams the changes of a subtree, with their values: `for await (const change of ...)`. The loop
+   * throws PositionError rather than skip a change, and UnimplementedError on ZooKeeper.
+   */
+  changes<const A extends As = 'bytes'>(
+    path: string,
+    options?: ChangesOptions<A>,
+  ): ChangeStream<Decoded<A>> {
+    return new ChangeStream(this.feeds, path, options);
+  }
+
+  /** Whether the current server has change streams. */
+  async supportsChanges(options?: CallOptions): Promise<boolean> {
+    return (await probe(this.engine, options)) !== null;
+  }
+
   /** Creates a znode and any missing parents. Throws NodeExistsError if the znode itself exists. */
   async createRecursive<const A extends As = 'bytes'>(
     path: string,
@@ -245,6 +266,7 @@ export class Client extends Operations {
       this.reason = errorOf({ code: change.code, operation: 'connect', path: null, note });
     }
     this.escape.look();
+    this.feeds.changed(change, this.reason);
     this.states.tell(change);
   }
 }

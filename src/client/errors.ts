@@ -1,3 +1,4 @@
+import { PositionErr } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
 import { ERR_CLOSING } from './core/call.ts';
 
@@ -100,6 +101,11 @@ export class NewConfigNoQuorumError extends ZooKeeperError {}
 export class ReconfigInProgressError extends ZooKeeperError {}
 /** `reconfigEnabled` is off. */
 export class ReconfigDisabledError extends ZooKeeperError {}
+/** A change stream cannot start or continue at its position. Start again with a listing. */
+export class PositionError extends ZooKeeperError {
+  /** `foreign`: the position is from another history, such as a copy of this ensemble. */
+  readonly reason: 'tooOld' | 'foreign' = this.code === PositionErr.tooOld ? 'tooOld' : 'foreign';
+}
 
 type ErrorClass = new (details: ErrorDetails) => ZooKeeperError;
 
@@ -132,6 +138,8 @@ const CLASSES: ReadonlyMap<number, readonly [string, ErrorClass]> = new Map<
   [Err.newConfigNoQuorum, ['NewConfigNoQuorum', NewConfigNoQuorumError]],
   [Err.reconfigInProgress, ['ReconfigInProgress', ReconfigInProgressError]],
   [Err.reconfigDisabled, ['ReconfigDisabled', ReconfigDisabledError]],
+  [PositionErr.tooOld, ['Position', PositionError]],
+  [PositionErr.foreign, ['Position', PositionError]],
 ]);
 
 function nameOf(code: number): string {

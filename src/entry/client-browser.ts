@@ -3,6 +3,8 @@
  * the caller brings the transport.
  */
 export type { ByteStream, Sendable } from '../client/byte-stream.ts';
+export { ChangeStream } from '../client/changes/stream.ts';
+export type { ChangeBatch, ChangesOptions, ZnodeChange } from '../client/changes/types.ts';
 export type { ServerChoice } from '../client/choice.ts';
 export { Client } from '../client/client.ts';
 export { parseConnectString } from '../client/connect-string.ts';
@@ -29,6 +31,7 @@ export {
   NotReadOnlyError,
   NoWatcherError,
   OperationTimeoutError,
+  PositionError,
   QuotaExceededError,
   ReconfigDisabledError,
   ReconfigInProgressError,

@@ -1,6 +1,7 @@
 import { viewOf } from '../../base/bytes.ts';
 import { CLIENT_LOSSES_MAX } from '../../base/limits.ts';
 import { Writer } from '../../base/writer.ts';
+import { OP_ADJUST_SUBSCRIPTION, OP_SUBSCRIBE } from '../../protocol/changes.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { type Call, CallList, type Failure } from './call.ts';
 import type { Delivery } from './deliveries.ts';
@@ -9,8 +10,13 @@ import type { WatchKind } from './watch-table.ts';
 
 const XID_MAX = 2_147_483_646;
 const LENGTH_BYTES = 4;
-/** These succeed when the connection ends: the server drops its watches, and a session expires. */
-const ENDS_WITH_CONNECTION: ReadonlySet<number> = new Set([Op.removeWatches, Op.closeSession]);
+/** These succeed when the connection ends, with its watches and subscriptions. A session expires. */
+const ENDS_WITH_CONNECTION: ReadonlySet<number> = new Set([
+  Op.removeWatches,
+  Op.closeSession,
+  OP_SUBSCRIBE,
+  OP_ADJUST_SUBSCRIPTION,
+]);
 
 /**
  * A client's calls in order: sent, buffered until the end of the turn, or waiting for a connection.

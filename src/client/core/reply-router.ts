@@ -1,4 +1,5 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
+import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import type { Liveness } from './liveness.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -19,6 +20,8 @@ interface Recipients {
 export class ReplyRouter {
   /** The zxid of the newest state that a reply has shown. */
   lastZxid = 0;
+  /** Gets each page of a change stream; null if it was too long. It must not use the session. */
+  onPage: (subscription: number, err: number, page: Reader | null) => void = () => {};
   private readonly recipients: Recipients;
 
   constructor(recipients: Recipients) {
@@ -31,6 +34,10 @@ export class ReplyRouter {
     const zxid = reader.i64();
     const err = reader.i32();
     if (xid > 0) return this.callReply(xid, zxid, err, isCut);
+    if (xid === XID_CHANGES) {
+      this.onPage(zxid, err, isCut ? null : reader);
+      return null;
+    }
     if (isCut) throw new DecodeError('watch event exceeds maxFrameBytes');
     if (xid === Xid.setWatches) return this.setWatchesReply(err, nowMs);
     if (xid === Xid.auth) return this.authReply(err);

@@ -57,6 +57,7 @@ export class Session {
   readonly watching: Watching;
   /** Points at the body of a call's reply while that call is delivered. */
   readonly reader: Reader = new Reader();
+  readonly replies: ReplyRouter;
   /** The servers that it may dial. */
   readonly hosts: Hosts;
 
@@ -64,7 +65,6 @@ export class Session {
   private readonly pipeline: Pipeline;
   private phase: Phase = 'waiting';
   private readonly handshake: Handshake;
-  private readonly replies: ReplyRouter;
   private dialAtMs = 0;
   private attemptUntilMs = 0;
   private attachedMs: number | null = null;

@@ -1,0 +1,253 @@
+import type { Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import { PageAssembler, type WireBatch } from '../../protocol/change-pages.ts';
+import {
+  AdjustFlag,
+  CHANGES_PATH,
+  describePositionError,
+  encodeAdjust,
+  encodeSubscribe,
+  NO_CHECK,
+  OP_ADJUST_SUBSCRIPTION,
+  OP_SUBSCRIBE,
+  type Position,
+  PositionErr,
+  parsePosition,
+  SubscribeFlag,
+} from '../../protocol/changes.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { Call, ERR_CLOSING } from '../core/call.ts';
+import type { StateChange } from '../core/deliveries.ts';
+import { absolutePath } from '../core/request.ts';
+import type { CallOptions, Engine } from '../engine.ts';
+import { errorOf, NoNodeError, ZooKeeperError } from '../errors.ts';
+import { nothing, readStat } from '../reply.ts';
+
+const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
+const NOWHERE: Position = { zxid: 0, check: NO_CHECK };
+const UNSUPPORTED =
+  'the server has no change streams: it is ZooKeeper or an older Quoll, or quoll.historyBytes is 0';
+/** After these, the next connection tries again. */
+const TRANSIENT: ReadonlySet<number> = new Set([
+  Err.connectionLoss,
+  Err.sessionExpired,
+  Err.sessionMoved,
+  Err.notReadOnly,
+  ERR_CLOSING,
+]);
+
+export interface FeedOptions {
+  readonly path: string;
+  readonly scope: number;
+  readonly withData: boolean;
+  /** The server sends this much ahead of the consumer. */
+  readonly bufferBytes: number;
+  readonly from: Position | 'now' | 'listing';
+}
+
+export interface FeedConsumer {
+  /** `start` is the position before the first batch, or null if that is a listing. */
+  onPage(batches: readonly WireBatch[], start: Position | null): void;
+  /** The feed has failed, or with undefined, the client was closed. */
+  onEnd(error: unknown): void;
+}
+
+/** The server's current position, or null if it has no change streams. */
+export async function probe(
+  engine: Engine,
+  options: CallOptions | undefined,
+  onReply: () => void = () => {},
+): Promise<Position | null> {
+  const call = new Call(Op.getData, CHANGES_PATH, (reader) => {
+    onReply();
+    const text = reader.ustring() ?? '';
+    // A real znode at that path has a zxid.
+    return readStat(reader).czxid === 0 ? parsePosition(text) : null;
+  });
+  call.isAbsolute = true;
+  try {
+    return await engine.submit(call, options);
+  } catch (error) {
+    if (error instanceof NoNodeError) return null;
+    throw error;
+  }
+}
+
+/** A client's feeds. It routes their pages, and subscribes them again on each connection. */
+export class Feeds {
+  readonly engine: Engine;
+  readonly open: Set<Feed> = new Set();
+  readonly byId: Map<number, Feed> = new Map();
+  /** Counts the changes of the session's state, so it differs for each connection. */
+  epoch = 0;
+  private lastId = 0;
+
+  constructor(engine: Engine) {
+    this.engine = engine;
+    engine.session.replies.onPage = (id, code, reader) => this.byId.get(id)?.receive(code, reader);
+  }
+
+  newId(): number {
+    this.lastId = (this.lastId % 0x7fff_ffff) + 1;
+    return this.lastId;
+  }
+
+  changed({ state }: StateChange, closeReason: ZooKeeperError | null): void {
+    this.epoch++;
+    for (const feed of this.open) {
+      if (state === 'closed') feed.end(closeReason ?? undefined);
+      else if (state === 'connected') feed.connect();
+      else feed.disconnect();
+    }
+  }
+}
+
+/** One subscription, kept across connections. It resumes after the last whole batch received. */
+export class Feed {
+  private readonly feeds: Feeds;
+  private readonly options: FeedOptions;
+  private readonly consumer: FeedConsumer;
+  private from: FeedOptions['from'];
+  private id = 0;
+  /** Null while there is no subscription. */
+  private assembler: PageAssembler | null = null;
+  private isConnecting = false;
+  /** Bytes received, and not yet returned as credit. */
+  private owedBytes = 0;
+
+  constructor(feeds: Feeds, options: FeedOptions, consumer: FeedConsumer) {
+    this.feeds = feeds;
+    this.options = options;
+    this.consumer = consumer;
+    this.from = options.from;
+    feeds.open.add(this);
+  }
+
+  /** The server had nothing more when it sent its last page. */
+  get isAtEnd(): boolean {
+    return this.assembler?.isAtEnd === true && this.owedBytes < this.options.bufferBytes;
+  }
+
+  /** The first request is queued at once, so `now` precedes the client's later calls. */
+  connect(): void {
+    if (this.isConnecting) return;
+    this.isConnecting = true;
+    void this.trySubscribe().catch((error) => this.end(error));
+  }
+
+  disconnect(): void {
+    this.feeds.byId.delete(this.id);
+    this.assembler = null;
+  }
+
+  end(error: unknown): void {
+    if (!this.feeds.open.delete(this)) return;
+    this.adjust(0, AdjustFlag.cancel);
+    this.disconnect();
+    this.consumer.onEnd(error);
+  }
+
+  /** The consumer has taken every batch, so the server may send more. */
+  drained(): void {
+    if (this.owedBytes < this.options.bufferBytes / 4) return;
+    this.adjust(this.owedBytes, 0);
+    this.owedBytes = 0;
+  }
+
+  /** A new subscription reports its progress by itself. */
+  requestProgress(): void {
+    this.adjust(0, AdjustFlag.progress);
+  }
+
+  /** `reader` is null if the page was too long. It is called while the session reads its input. */
+  receive(code: number, reader: Reader | null): void {
+    if (reader === null || code !== Err.ok) {
+      const error = this.failure(code, reader);
+      this.feeds.byId.delete(this.id);
+      queueMicrotask(() => this.end(error));
+      return;
+    }
+    const start = typeof this.from === 'string' ? null : this.from;
+    this.owedBytes += reader.remaining;
+    const batches = (this.assembler as PageAssembler).add(reader);
+    const last = batches.at(-1);
+    if (last !== undefined) this.from = { zxid: last.zxid, check: last.check };
+    this.consumer.onPage(batches, start);
+  }
+
+  private async trySubscribe(): Promise<void> {
+    const { feeds } = this;
+    const { engine } = feeds;
+    let epoch = feeds.epoch;
+    try {
+      const now = await probe(engine, NO_TIMEOUT, () => {
+        epoch = feeds.epoch;
+      });
+      if (now === null) throw errorOf(this.details(Err.unimplemented, UNSUPPORTED));
+      if (this.from === 'now') this.from = now;
+      // The position may come from a server that is ahead of this one.
+      if (this.from !== 'listing' && this.from.zxid > now.zxid) {
+        const sync = new Call(Op.sync, '/', nothing);
+        await engine.submit(sync, NO_TIMEOUT);
+      }
+      // ZooKeeper closes the connection on an unknown request, so each one is probed.
+      if (epoch === feeds.epoch && feeds.open.has(this)) await this.subscribe();
+    } catch (error) {
+      if (!(error instanceof ZooKeeperError) || !TRANSIENT.has(error.code)) throw error;
+    }
+    this.isConnecting = false;
+    if (engine.session.isClosed) this.end(undefined);
+    const hasMoved = epoch !== feeds.epoch && engine.session.state === 'connected';
+    if (hasMoved && feeds.open.has(this)) this.connect();
+  }
+
+  private async subscribe(): Promise<void> {
+    const { feeds, from } = this;
+    const { path, scope, withData } = this.options;
+    const isListing = typeof from === 'string';
+    this.id = feeds.newId();
+    this.assembler = new PageAssembler(readStat, isListing);
+    this.owedBytes = 0;
+    feeds.byId.set(this.id, this);
+    const writer = new Writer();
+    encodeSubscribe(writer, {
+      id: this.id,
+      path: absolutePath(feeds.engine.session.options.chroot, path),
+      scope,
+      flags: (isListing ? SubscribeFlag.listing : 0) | (withData ? 0 : SubscribeFlag.withoutData),
+      from: isListing ? NOWHERE : from,
+      credit: this.options.bufferBytes,
+    });
+    await this.send(OP_SUBSCRIBE, writer);
+  }
+
+  private adjust(credit: number, flags: number): void {
+    if (this.assembler === null) return;
+    const writer = new Writer(12);
+    encodeAdjust(writer, this.id, credit, flags);
+    // It fails only together with the connection or the session.
+    this.send(OP_ADJUST_SUBSCRIPTION, writer).catch(() => {});
+  }
+
+  private send(op: number, body: Writer): Promise<void> {
+    const call = new Call(op, this.options.path, nothing);
+    call.body = body.written();
+    return this.feeds.engine.enqueue(call, NO_TIMEOUT);
+  }
+
+  private failure(code: number, reader: Reader | null): Error {
+    if (reader === null) {
+      const note = 'a change exceeds maxFrameBytes; raise that option';
+      return errorOf(this.details(Err.marshallingError, note));
+    }
+    if (code !== PositionErr.tooOld && code !== PositionErr.foreign) {
+      return errorOf(this.details(code, 'a listing needs the READ permission'));
+    }
+    const note = `${describePositionError(code, reader.i64())}; start again with { initial: true }`;
+    return errorOf(this.details(code, note));
+  }
+
+  private details(code: number, note: string): Parameters<typeof errorOf>[0] {
+    return { code, operation: 'changes', path: this.options.path, note };
+  }
+}
