@@ -2,9 +2,10 @@ import { type Command, Option } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
 import { aclOption, digestOption } from '../znodes/acl.ts';
-import { get, list, showStat, watch } from '../znodes/read.ts';
+import { get, list, showStat } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
 import { dataUsage, find, tree } from '../znodes/subtree.ts';
+import { positionParser, watchChanges } from '../znodes/watch-changes.ts';
 import { create, remove, set } from '../znodes/write.ts';
 
 export function registerZnodes(program: Command, context: CommandContext): void {
@@ -43,8 +44,18 @@ function registerReads(program: Command, context: CommandContext): void {
     .description('print changes to a znode as they happen')
     .option('-r, --recursive', 'include its descendants')
     .option('--count <n>', 'exit after this many events', integerParser(1))
-    .addHelpText('after', examples('quoll watch -r /app', 'quoll watch /app/config --count 1'));
-  znodeAction(watchCommand, context, watch);
+    .option('--from <zxid>', 'first replay the changes after a zxid or position', positionParser)
+    .addOption(new Option('--initial', 'first list the existing znodes').conflicts('from'))
+    .option('--data', 'print the value with each change')
+    .addHelpText(
+      'after',
+      examples(
+        'quoll watch -r /app',
+        'quoll watch /app/config --count 1',
+        'quoll watch -r /app --from 0x100000005 --data',
+      ),
+    );
+  znodeAction(watchCommand, context, watchChanges);
 }
 
 function registerWrites(program: Command, context: CommandContext): void {
