@@ -13,7 +13,7 @@ export interface Audience {
   readonly addresses: number[];
 }
 
-/** Indexes subscriptions by path, so that a write costs nothing for those that it does not touch. */
+/** Indexes subscriptions by path, so that a write costs nothing for those on other paths. */
 export class Audiences {
   private readonly byPath = new Map<string, Audience[]>();
   /** Counts the paths by their length in bytes. Most prefixes of a path then need no lookup. */

@@ -99,7 +99,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
     return this.until('ready', options, () => this.isAccepted);
   }
 
-  /** Resolves when the loop has processed every change up to a zxid. Do not await it in the loop. */
+  /** Resolves when the loop has processed every change up to a zxid. Await it outside the loop. */
   async reached(zxid: number, options?: CallOptions): Promise<void> {
     const wanted = checkValue('reached', 'zxid', zxid, Option.integer(0));
     if ((this.queue.at(-1)?.zxid ?? this.zxid) < wanted) this.feed.requestProgress();

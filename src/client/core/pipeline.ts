@@ -10,7 +10,7 @@ import type { WatchKind } from './watch-table.ts';
 
 const XID_MAX = 2_147_483_646;
 const LENGTH_BYTES = 4;
-/** These succeed when the connection ends, with its watches and subscriptions. A session expires. */
+/** These succeed when the connection ends: its watches and subscriptions end, a session expires. */
 const ENDS_WITH_CONNECTION: ReadonlySet<number> = new Set([
   Op.removeWatches,
   Op.closeSession,
