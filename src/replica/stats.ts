@@ -13,6 +13,7 @@ export class ReplicaStats {
   sessionsExpired = 0;
   /** Followers and observers that began to take this leader's log. */
   logSyncs = 0;
+  snapshotsSent = 0;
   /** Appends that took longer than the threshold. */
   slowAppends = 0;
   /** How often this replica was without a leader. */
@@ -55,6 +56,7 @@ export class ReplicaStats {
     this.commandsApplied = 0;
     this.sessionsExpired = 0;
     this.logSyncs = 0;
+    this.snapshotsSent = 0;
     this.slowAppends = 0;
     this.elections = 0;
     this.electionMs.reset();

@@ -66,6 +66,7 @@ function emitCounters(status: ServerStatus, context: ServerContext, sink: Metric
   sink.counter('snapshot_error_count', status.storage.snapshotsFailed());
   sink.counter('commit_count', stats.commandsApplied);
   sink.counter('proposal_count', stats.commandsProposed);
+  sink.counter('snap_count', stats.snapshotsSent);
   sink.counter('diff_count', stats.logSyncs);
   sink.counter('connection_request_count', counters.connectRequests);
   sink.counter('connection_revalidate_count', counters.revalidations);

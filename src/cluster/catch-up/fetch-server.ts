@@ -31,6 +31,8 @@ export interface FetchSource {
   openNewestSnapshot(): Promise<SnapshotSource | null>;
   /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
+  /** A snapshot transfer begins. */
+  onSnapshot?(): void;
 }
 
 export interface SnapshotSource extends Anchor {
@@ -191,6 +193,7 @@ class Fetch implements FrameHandler {
       return;
     }
     const isDoubtful = this.isDoubtful(snapshot.slot);
+    this.source.onSnapshot?.();
     try {
       const writer = this.frames.begin(FrameType.snapshot);
       writer.f64(snapshot.slot);

@@ -20,6 +20,7 @@ export function fetchSource(
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     openNewestSnapshot: () => storage.openNewestSnapshot(),
     writeSnapshot,
+    onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo,
   };
 }

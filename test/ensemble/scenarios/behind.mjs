@@ -2,6 +2,7 @@
 // of theirs, and goes on.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { fourLetterWord } from '../../lib/servers.mjs';
 import { Connection } from '../../lib/wire.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
@@ -41,6 +42,11 @@ export async function run(context) {
     report.check('it took a snapshot over', [
       lives >= 3 ? null : `it has recovered ${lives} times, should be 3`,
     ]);
+    const answers = await Promise.all(
+      ensemble.ids.map((id) => fourLetterWord(ensemble.port(id), 'mntr')),
+    );
+    const isCounted = answers.some((text) => /^zk_snap_count\t[1-9]/m.test(text));
+    report.check('mntr counts the transfer', [isCounted ? null : 'zk_snap_count is 0']);
   });
 }
 
