@@ -16,6 +16,7 @@ import { registerImport } from './import.ts';
 import { registerLock } from './lock.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
+import { registerPreStop } from './pre-stop.ts';
 import { registerPreflight } from './preflight.ts';
 import { registerRecover, registerResolve } from './recover.ts';
 import { registerReplace } from './replace.ts';
@@ -36,6 +37,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerStatus,
   registerWait,
   registerSafeToStop,
+  registerPreStop,
   registerMembers,
   registerCheck,
   registerBackup,
