@@ -18,13 +18,14 @@ RUN apt-get update \
   && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 0 -m 0770 /conf /data /datalog /logs \
-  && ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll
+  && ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll \
+  && ln -s /opt/quoll/docker/entrypoint.sh /docker-entrypoint.sh
 WORKDIR /opt/quoll
 COPY --from=build /opt/quoll/node_modules node_modules
 COPY --from=build /opt/quoll/dist dist
 COPY package.json LICENSE ./
 COPY deploy/bin bin
-COPY deploy/docker/entrypoint.sh /docker-entrypoint.sh
+COPY deploy/docker/*.sh docker/
 ENV PATH=/opt/quoll/bin:$PATH ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
 # The uid of the ZooKeeper image, so that its volumes stay writable.
 USER 1000:1000

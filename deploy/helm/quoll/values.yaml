@@ -39,6 +39,7 @@ clientTls:
   # Also keeps ports.client open.
   allowPlaintext: false
 
+# To change these after the installation, follow the steps that helm upgrade prints.
 persistence:
   size: 10Gi
   # Empty selects the default class.
@@ -50,6 +51,22 @@ service:
 
 podDisruptionBudget:
   enabled: true
+
+# Keeps a deleted voter running until the others can do without it. Rollouts and rollbacks ignore
+# the disruption budget. Needs permission to create a Role and a RoleBinding.
+stopGuard:
+  enabled: true
+  # The voters' termination grace period: seven days.
+  timeoutSeconds: 604800
+
+# How long a restarted voter must be ready before the rollout continues.
+minReadySeconds: 10
+
+# The voters' service account.
+serviceAccount:
+  # An existing account. If empty, the chart creates one with these annotations.
+  name: ""
+  annotations: {}
 
 # The tree may use half of the memory limit.
 resources:

@@ -19,6 +19,27 @@ labels:
   app.kubernetes.io/managed-by: {{ $root.Release.Service }}
 {{- end }}
 
+{{/*
+The values that were added after the first chart, with their defaults. helm upgrade --reuse-values
+takes the defaults of the installed chart, which lack them.
+*/}}
+{{- define "quoll.newerValues" -}}
+{{- $defaults := dict "minReadySeconds" 10 "serviceAccount" (dict "name" "" "annotations" dict) -}}
+{{- $_ := set $defaults "stopGuard" (dict "enabled" true "timeoutSeconds" 604800) -}}
+{{- range $name, $default := $defaults -}}
+{{- if kindIs "map" $default -}}
+{{- range $key, $value := get $.Values $name | default dict }}{{ $_ := set $default $key $value }}{{ end -}}
+{{- else if hasKey $.Values $name -}}
+{{- $_ := set $defaults $name (get $.Values $name) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $defaults -}}
+{{- end }}
+
+{{- define "quoll.serviceAccount" -}}
+{{- default (include "quoll.name" .) (include "quoll.newerValues" . | fromJson).serviceAccount.name -}}
+{{- end }}
+
 {{/* Takes the root context and an ordinal. */}}
 {{- define "quoll.quorumAddress" -}}
 {{- $root := first . -}}
@@ -45,6 +66,9 @@ tls: {{ .Values.ports.tls }}
 {{- include "quoll.properties" (list (print $key ".") $value) -}}
 {{- else if regexMatch "^(server\\..*|data(Log)?Dir|(secureC|c)lientPort|admin\\.(serverPort|enableServer)|(standalone|reconfig)Enabled|dynamicConfigFile)$" $key -}}
 {{- fail (printf "config.%s is managed by the chart; use replicaCount, ports or persistence" $key) -}}
+{{- else if and (kindIs "bool" $value) (regexMatch "^(zookeeper\\.)?(skipACL|forceSync|leaderServes)$" $key) }}
+{{- /* YAML reads an unquoted yes or no as a boolean, and these keys take only those words. */}}
+{{ $key }}={{ ternary "yes" "no" $value }}
 {{- else if kindIs "slice" $value }}
 {{ $key }}={{ join "," $value }}
 {{- else if kindIs "string" $value }}

@@ -6,6 +6,15 @@
 {{- $isVoter := eq $component "voter" -}}
 {{- $role := ternary $values $values.observers $isVoter -}}
 {{- $config := include "quoll.config" $root -}}
+{{- $guard := (include "quoll.newerValues" $root | fromJson).stopGuard -}}
+{{- $isGuarded := and $isVoter $guard.enabled -}}
+{{- $extraNames := list -}}
+{{- range $values.extraEnv -}}
+{{- if has .name (list "QUOLL_CFG" "QUOLL_JOIN" "QUOLL_POD_NAME" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED") -}}
+{{- fail (printf "extraEnv: %s is managed by the chart; use config or replicaCount" .name) -}}
+{{- end -}}
+{{- $extraNames = append $extraNames .name -}}
+{{- end -}}
 {{- $secrets := dict -}}
 {{- if $values.peerEncryption.enabled -}}
 {{- $_ := set $secrets "peers" (default (print (include "quoll.name" $root) "-peers") $values.peerEncryption.existingSecret) -}}
@@ -18,9 +27,12 @@ metadata:
     {{- with $values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations: {{ toJson $values.podAnnotations }}
 spec:
-  automountServiceAccountToken: false
+  {{- if $isVoter }}
+  serviceAccountName: {{ include "quoll.serviceAccount" $root | quote }}
+  {{- end }}
+  automountServiceAccountToken: {{ $isGuarded }}
   enableServiceLinks: false
-  terminationGracePeriodSeconds: 60
+  terminationGracePeriodSeconds: {{ ternary $guard.timeoutSeconds 60 $isGuarded | int }}
   imagePullSecrets: {{ toJson $values.imagePullSecrets }}
   priorityClassName: {{ $values.priorityClassName | quote }}
   securityContext: {{ toJson $values.podSecurityContext }}
@@ -47,10 +59,18 @@ spec:
       terminationMessagePolicy: FallbackToLogsOnError
       securityContext: {{ toJson $values.securityContext }}
       resources: {{ toJson $role.resources }}
+      {{- if $isGuarded }}
+      lifecycle:
+        preStop:
+          exec:
+            command: [quoll, pre-stop, --http-port, "{{ $values.ports.http }}", --log, /proc/1/fd/2]
+      {{- end }}
       env:
         {{- with $values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if not (has "ZOO_DATA_LOG_DIR" $extraNames) }}
         - name: ZOO_DATA_LOG_DIR
           value: /data
+        {{- end }}
         {{- if $isVoter }}
         - name: QUOLL_POD_NAME
           valueFrom:
@@ -87,7 +107,10 @@ spec:
         {{- end }}
         - {name: gossip, containerPort: {{ $values.ports.gossip }}}
       {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
-      {{ $probe }}: {{ mergeOverwrite (dict "httpGet" (dict "path" $path "port" "http")) (index $values $probe) | toJson }}
+      {{- $defaults := dict "httpGet" (dict "path" $path "port" "http") }}
+      {{- /* A hung server must not get the long grace period of the stop guard. */}}
+      {{- if and $isGuarded (eq $path "/livez") }}{{ $_ := set $defaults "terminationGracePeriodSeconds" 60 }}{{ end }}
+      {{ $probe }}: {{ mergeOverwrite $defaults (index $values $probe) | toJson }}
       {{- end }}
       volumeMounts:
         - {name: data, mountPath: /data}

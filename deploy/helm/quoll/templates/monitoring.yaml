@@ -22,7 +22,19 @@ metadata:
   {{- include "quoll.metadata" (list . "") | nindent 2 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  {{- .Files.Get "monitoring/alerts.yaml" | nindent 2 }}
+  {{- .Files.Get "monitoring/alerts.yaml" | trim | nindent 2 }}
+    {{- if .Values.monitoring.podMonitor }}
+    {{- /* The rules above know only the jobs that were scraped in the last day. */}}
+    - name: quoll-release
+      rules:
+        - alert: QuollNoPods
+          expr: absent(quoll_serving{job="{{ .Release.Namespace }}/{{ include "quoll.name" . }}"})
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: No pod of {{ .Release.Namespace }}/{{ include "quoll.name" . }} is running
+            description: Run kubectl describe on the StatefulSet and its pods.
+    {{- end }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}
 ---

@@ -1,12 +1,17 @@
+{{- /*
+The key is created once, by a hook. In the release's manifest it would be stored with each revision,
+and helm rollback would put a retired key back.
+*/}}
 {{- if and .Values.peerEncryption.enabled (not .Values.peerEncryption.existingSecret) }}
-{{- $installed := lookup "v1" "Secret" .Release.Namespace (print (include "quoll.name" .) "-peers") }}
+{{- if not (lookup "v1" "Secret" .Release.Namespace (print (include "quoll.name" .) "-peers")) }}
 apiVersion: v1
 kind: Secret
 metadata:
   {{- include "quoll.metadata" (list . "-peers") | nindent 2 }}
   annotations:
-    # Helm would otherwise delete it when existingSecret is set to its name.
+    helm.sh/hook: pre-install,pre-upgrade
     helm.sh/resource-policy: keep
 data:
-  gossip.keys: {{ dig "data" "gossip.keys" (randBytes 32 | b64enc) $installed | quote }}
+  gossip.keys: {{ randBytes 32 | b64enc | quote }}
+{{- end }}
 {{- end }}

@@ -1,9 +1,4 @@
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quoll.name" .) }}
-{{- $quorum := add1 (div .spec.replicas 2) }}
-{{- if lt (int64 $.Values.replicaCount) $quorum }}
-{{- fail (printf "scaling from %v to %v voters would lose quorum; keep at least %v in this step" .spec.replicas $.Values.replicaCount $quorum) }}
-{{- end }}
-{{- end }}
+{{- include "quoll.checkUpgrade" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,7 +8,7 @@ spec:
   serviceName: {{ include "quoll.name" . }}-headless
   # No pod is ready before its peers run.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  minReadySeconds: {{ (include "quoll.newerValues" . | fromJson).minReadySeconds | int }}
   selector:
     matchLabels:
       {{- include "quoll.selector" . | nindent 6 }}
