@@ -1,12 +1,14 @@
 #!/bin/sh
-# Puts Helm (conda-forge) and Prometheus (Debian) in .tmp/deploy-tools. The Debian package is only
-# unpacked, because installing it starts a system service.
+# Puts Helm and a Kubernetes control plane (conda-forge) and Prometheus (Debian) in .tmp/deploy-tools.
+# The Debian package is only unpacked, because installing it starts a system service.
 set -eu
 tools="$(cd "$(dirname "$0")/../.." && pwd)/.tmp/deploy-tools"
 mkdir -p "$tools"
 cd "$tools"
 
-[ -x helm/bin/helm ] || micromamba create -q -y -p "$tools/helm" -c conda-forge kubernetes-helm
+[ -x kubernetes/bin/helm ] || micromamba create -q -y -p "$tools/kubernetes" -c conda-forge \
+  'kubernetes-server=1.34' 'kubernetes-client=1.34' 'kubernetes-helm=4' etcd
+command -v ip >/dev/null || { apt-get update && apt-get install -y iproute2; }
 
 if [ ! -x debian/usr/bin/promtool ]; then
   apt-get download prometheus || { apt-get update && apt-get download prometheus; }

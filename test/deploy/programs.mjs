@@ -3,18 +3,19 @@
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { launch, outputOf } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 export const scratch = scratchDirectory('deploy');
 export const deployPath = (path) => join(projectRoot, 'deploy', path);
+export const chart = deployPath('helm/quoll');
 export const quoll = join(projectRoot, 'dist/quoll.cjs');
 export const until = (what, condition) => eventually(what, condition, 60_000, 100);
 
 const tools = join(projectRoot, '.tmp/deploy-tools');
-const folders = [deployPath('bin'), `${tools}/helm/bin`, `${tools}/debian/usr/bin`];
+const folders = [deployPath('bin'), `${tools}/kubernetes/bin`, `${tools}/debian/usr/bin`];
 const baseEnv = { HOME: scratch, PATH: [...folders, process.env.PATH].join(':') };
 
 /** Resolves with standard output. A rejection has `code`, `stdout` and `stderr`. */
@@ -49,6 +50,11 @@ export function makeDirectory(...parts) {
   const path = join(scratch, ...parts);
   mkdirSync(path, { recursive: true });
   return path;
+}
+
+export function writeFile(path, text, options) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text, options);
 }
 
 export function writeJson(name, value) {

@@ -1,15 +1,15 @@
 // Tests deploy/ with local processes. Needs Linux, a build, and sh test/deploy/install.sh.
-//   node test/deploy/run.mjs [--only templates,scaling]
+//   node test/deploy/run.mjs [--only templates,alerts]
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Report } from '../disk/lib/report.mjs';
 import * as chart from './chart.mjs';
-import * as monitoring from './monitoring.mjs';
+import { alerts } from './monitoring.mjs';
 import { scratch, stopAll } from './programs.mjs';
 import * as scripts from './scripts.mjs';
 
-const parts = { ...scripts, ...chart, ...monitoring };
+const parts = { ...scripts, ...chart, alerts };
 const all = Object.keys(parts).join(',');
 const { values } = parseArgs({ options: { only: { type: 'string', default: all } } });
 const report = new Report();

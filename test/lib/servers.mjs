@@ -118,9 +118,9 @@ async function commandLine(
 const answerMs = 2000;
 
 /** Sends a four-letter word; answers the text, or null when nothing is listening yet. */
-export function fourLetterWord(port, word) {
+export function fourLetterWord(port, word, host = '127.0.0.1') {
   return new Promise((done) => {
-    const socket = connect({ host: '127.0.0.1', port }, () => socket.write(word));
+    const socket = connect({ host, port }, () => socket.write(word));
     const chunks = [];
     socket.setTimeout(answerMs, () => socket.destroy());
     socket.on('data', (chunk) => chunks.push(chunk));

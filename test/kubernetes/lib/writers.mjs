@@ -1,0 +1,62 @@
+import { connect } from '../../../dist/client.js';
+import { pauseMs } from '../../lib/waiting.mjs';
+import { until } from './control-plane.mjs';
+
+export async function withClient(pod, work) {
+  const limits = { connectTimeoutMs: 2_000, requestTimeoutMs: 4_000, closeTimeoutMs: 200 };
+  const zk = await connect(`${pod.ip}:2181`, limits);
+  try {
+    return await work(zk);
+  } finally {
+    await zk.close();
+  }
+}
+
+/** One writer per pod, so that a pod which serves a second history acknowledges writes. */
+export class Writers {
+  acknowledged = [];
+  #attempts = 0;
+  #writers = new Map();
+
+  constructor(kubelet) {
+    this.timer = setInterval(() => {
+      for (const pod of kubelet.pods) {
+        if (!pod.process || this.#writers.has(pod)) continue;
+        const write = withClient(pod, (zk) => this.#write(zk, pod)).catch(() => {});
+        this.#writers.set(
+          pod,
+          write.then(() => this.#writers.delete(pod)),
+        );
+      }
+    }, 500);
+  }
+
+  async #write(zk, pod) {
+    while (this.timer && pod.process) {
+      const name = `w${this.#attempts++}`;
+      await zk.create(`/${name}`, '');
+      this.acknowledged.push(name);
+      await pauseMs(200);
+    }
+  }
+
+  progress(count = 10) {
+    const wanted = this.acknowledged.length + count;
+    return until('writes are acknowledged', () => this.acknowledged.length >= wanted);
+  }
+
+  /** Resolves with the acknowledged writes that `pod` lacks. */
+  async lostOn(pod) {
+    const expected = [...this.acknowledged];
+    const list = (zk) => zk.sync('/').then(() => zk.getChildren('/'));
+    const read = () => withClient(pod, list).catch(() => null);
+    const names = new Set(await until(`${pod.name} answers`, read));
+    return expected.filter((name) => !names.has(name));
+  }
+
+  async stop() {
+    clearInterval(this.timer);
+    this.timer = null;
+    await Promise.all(this.#writers.values());
+  }
+}
