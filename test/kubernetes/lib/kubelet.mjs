@@ -54,7 +54,7 @@ export class Kubelet {
       const pod = new Pod(object);
       this.history.push(pod);
       this.#running.set(uid, pod);
-      pod.run((one) => this.beforeSignal(one)).then(() => this.#running.delete(uid));
+      void pod.run((one) => this.beforeSignal(one)).then(() => this.#running.delete(uid));
     }
   }
 
