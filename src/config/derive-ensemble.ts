@@ -93,6 +93,7 @@ export function deriveManners(d: Derivation): EnsembleManners {
     quorumListenOnAllIPs: d.settings.boolean('quorumListenOnAllIPs'),
     readOnlyMode: d.settings.boolean('readonlymode.enabled'),
     leaderServes: d.settings.text('leaderServes') !== 'no',
+    leaderPriority: d.settings.number('quoll.leaderPriority'),
     standaloneEnabled: d.settings.boolean('standaloneEnabled'),
     autoReplace: d.settings.boolean('quoll.autoReplace'),
     applyServerLines: applyServerLines(d),

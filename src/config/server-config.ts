@@ -153,6 +153,8 @@ export interface EnsembleManners {
   readonly readOnlyMode: boolean;
   /** False: whoever leads refuses clients. */
   readonly leaderServes: boolean;
+  /** The healthy voter with the highest one leads; 0 leads only until it can hand over. */
+  readonly leaderPriority: number;
   /** False: reconfig may leave a single voter. */
   readonly standaloneEnabled: boolean;
   /** A voter that returns with an empty data directory is replaced without `quoll replace`. */

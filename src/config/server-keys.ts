@@ -288,6 +288,11 @@ export interface ServerKeys {
   /** `no` makes the leader reject client connections. Default: yes. */
   readonly leaderServes?: 'yes' | 'no';
   /**
+   * Priority of this server as leader. The leadership moves to the healthy voter with the highest
+   * priority. A voter with priority 0 leads only until another can take over. Default: 1.
+   */
+  readonly 'quoll.leaderPriority'?: number;
+  /**
    * Empty voters needed to create a new ensemble. With `majority`, servers that lost their data can
    * create an empty ensemble while the server that has the data is unreachable. Default: all.
    */

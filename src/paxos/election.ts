@@ -38,6 +38,8 @@ export class Election {
   private ticks = 0;
   private dueTicks: number;
   private hadLeader = false;
+  /** Added to each timeout, so that other voters campaign first. */
+  private extraTicks = 0;
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
   /** The decided slot when the campaign began. Promises carry the log after it. */
@@ -48,6 +50,11 @@ export class Election {
     this.acceptor = acceptor;
     const { heartbeatTicks } = core.options;
     this.dueTicks = 1 + core.options.random(2 * heartbeatTicks);
+  }
+
+  campaignLast(): void {
+    this.extraTicks = Math.ceil(this.core.options.electionTicks / 2);
+    this.dueTicks += this.extraTicks;
   }
 
   private get mayLead(): boolean {
@@ -90,7 +97,8 @@ export class Election {
   hurry(): void {
     if (this.phase !== 'idle') return;
     this.acceptor.leader = null;
-    this.dueTicks = this.acceptor.ticksSinceLeader + 1 + this.core.options.random(2);
+    this.dueTicks =
+      this.acceptor.ticksSinceLeader + 1 + this.core.options.random(2) + this.extraTicks;
   }
 
   /**
@@ -150,7 +158,7 @@ export class Election {
   /** Sets a full, randomized timeout, so that two candidates do not keep colliding. */
   private postpone(): void {
     const { electionTicks, random } = this.core.options;
-    this.dueTicks = electionTicks + random(Math.ceil(electionTicks / 2));
+    this.dueTicks = electionTicks + random(Math.ceil(electionTicks / 2)) + this.extraTicks;
   }
 
   private standing() {

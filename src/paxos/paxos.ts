@@ -240,6 +240,11 @@ export class Paxos {
     this.settle();
   }
 
+  /** From now on, starts an election only after the other voters have had their turn. */
+  campaignLast(): void {
+    this.election.campaignLast();
+  }
+
   /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
     this.acceptor.ticksSinceLeader = 0;

@@ -23,12 +23,27 @@ const BYTES_PER_US = 1_000;
 export interface DiskSpeed {
   /** 1 is a good disk; 100 is one about to fail. */
   slowness: number;
+  /** While the disk is stalled: the operations that wait for it. */
+  stalled?: (() => void)[] | undefined;
+}
+
+/** Holds every operation from now on, until the result is called. */
+export function stall(speed: DiskSpeed): () => void {
+  speed.stalled ??= [];
+  return () => {
+    const { stalled = [] } = speed;
+    speed.stalled = undefined;
+    for (const resume of stalled) resume();
+  };
 }
 
 /** Completes each disk operation in `process`, after a random latency. */
 export function timedBy(process: SimProcess, prng: Prng, speed: DiskSpeed): Schedule {
   return (task, operation, bytes) => {
     const meanUs = (BASE_US[operation] + bytes / BYTES_PER_US) * speed.slowness;
-    process.schedule(meanUs / 2 + prng.exponential(meanUs / 2), task);
+    const begin = (): void =>
+      void process.schedule(meanUs / 2 + prng.exponential(meanUs / 2), task);
+    if (speed.stalled === undefined) begin();
+    else speed.stalled.push(begin);
   };
 }

@@ -4,6 +4,7 @@ import type { Logger } from '../../io/logger.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Candidacy } from '../leadership/candidacy.ts';
 import type { Gate, Welcome } from '../transport/gate.ts';
 import type { Greeting, Hello } from '../transport/hello.ts';
 import type { Directory } from './directory.ts';
@@ -32,6 +33,8 @@ export interface AdmissionOptions
   readonly logger: Logger;
   /** Checks the cluster id and the replica id. */
   readonly refuse: (hello: Hello) => string | null;
+  /** Travels in the reports. */
+  readonly candidacy: () => Candidacy;
 }
 
 /** The process that is connected, or was connected last, under one server id. */
@@ -77,6 +80,11 @@ export class Admission implements Gate {
   /** True while the connected process votes and may lead this server. */
   counts(id: number): boolean {
     return this.isHere(id) && this.visitors.get(id)?.isCounted === true;
+  }
+
+  /** Null until a process that counts has reported one. */
+  candidacyOf(id: number): Candidacy | null {
+    return this.counts(id) ? (this.visitors.get(id)?.report?.candidacy ?? null) : null;
   }
 
   isExcluded(id: number): boolean {
@@ -191,6 +199,7 @@ export class Admission implements Gate {
       isRolledBack: paxos.isRolledBack,
       trustedMembership: this.options.directory.trustedMembership,
       standing: paxos.standing,
+      candidacy: this.options.candidacy(),
     });
   }
 

@@ -1,6 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Standing } from '../../paxos/standing.ts';
+import type { Candidacy } from '../leadership/candidacy.ts';
 import { putBallot, takeBallot } from '../transport/fields.ts';
 
 /** What a member appends to each keepalive. Released versions send none. */
@@ -15,6 +16,7 @@ export interface PeerReport {
   /** The checksum of the sender's membership if it dials those addresses; otherwise 0. */
   readonly trustedMembership: number;
   readonly standing: Standing | null;
+  readonly candidacy: Candidacy;
 }
 
 /** What a member appends to its welcome, if it has seen the caller's replica vote before. */
@@ -31,6 +33,8 @@ export function encodeReport(writer: Writer, report: PeerReport): void {
   writer.bool(report.isRolledBack);
   writer.i32(report.trustedMembership);
   putStanding(writer, report.standing);
+  writer.i32(report.candidacy.priority);
+  writer.bool(report.candidacy.isHealthy);
 }
 
 export function decodeReport(reader: Reader): PeerReport {
@@ -41,6 +45,7 @@ export function decodeReport(reader: Reader): PeerReport {
     isRolledBack: reader.bool(),
     trustedMembership: reader.i32(),
     standing: takeStanding(reader),
+    candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
   };
 }
 

@@ -34,6 +34,8 @@ export const Purpose = {
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */
   sessions: 17,
+  /** Passes an operator's request to transfer the leadership to the leader. */
+  transfer: 20,
   /** Asks whether a voter is serving, before another one stops. */
   voterReport: 24,
 } as const;

@@ -95,6 +95,13 @@ export const ensemble: KeySection = {
     ),
     honoured('leaderServes', yesNo, 'yes', '`no` makes the leader reject client connections.'),
     honoured(
+      'quoll.leaderPriority',
+      int(0),
+      '1',
+      'Priority of this server as leader. The leadership moves to the healthy voter with the highest priority. A voter with priority 0 leads only until another can take over.',
+      { property: 'quoll.leaderPriority' },
+    ),
+    honoured(
       'quoll.bootstrap',
       word('all', 'majority'),
       'all',

@@ -53,11 +53,6 @@ export class DiskPolicy {
     return this.options.isExhausted();
   }
 
-  /** True while the disk is neither full nor stalled. */
-  get isHealthy(): boolean {
-    return this.options.hasRoom() && this.stalledChecks === 0;
-  }
-
   /** A server that cannot apply would serve increasingly stale reads and no watch events. */
   get refusesClients(): boolean {
     return this.heldUpChecks >= CHECKS_BEFORE_DISCONNECT;

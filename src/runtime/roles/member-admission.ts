@@ -7,6 +7,7 @@ import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admi
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
+import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
 import { Probes } from '../../cluster/reconciler/probe.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
@@ -33,6 +34,7 @@ export interface MemberAdmissionOptions extends PeeringOptions {
   };
   readonly connections: () => Connections;
   readonly refuse: (hello: Hello) => string | null;
+  readonly candidacy: () => Candidacy;
   /** The addresses in the log may be dialled from now on. */
   readonly onTrust: () => void;
 }
@@ -55,7 +57,7 @@ export class MemberAdmission {
 
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
-    const { role, io, membership, connections, refuse, onTrust } = options;
+    const { role, io, membership, connections, refuse, candidacy, onTrust } = options;
     const { memory, serverId } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
@@ -72,7 +74,16 @@ export class MemberAdmission {
     });
     const { directory } = this;
     const probes = new Probes(role, clock);
-    this.gate = new Admission({ clock, logger, connections, probes, directory, memory, refuse });
+    this.gate = new Admission({
+      clock,
+      logger,
+      connections,
+      probes,
+      directory,
+      memory,
+      refuse,
+      candidacy,
+    });
   }
 
   get status(): AdmissionStatus {

@@ -7,6 +7,7 @@ import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
+import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import { Observers } from '../../cluster/observers/observers.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { Reconciler } from '../../cluster/reconciler/reconciler.ts';
@@ -35,6 +36,7 @@ import type { Lineage } from '../lineage/lineage.ts';
 import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
 import { MemberAdmission } from './member-admission.ts';
+import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
@@ -69,6 +71,7 @@ export class MemberPeering implements Peering {
   private replica: Replica | null = null;
   private gossip: GossipAgent | null = null;
   private reconciler: Reconciler | null = null;
+  private leadership: MemberLeadership | null = null;
   private stops: (() => void)[] = [];
   private checksWithoutLeader = 0;
   private checksWithoutSync = 0;
@@ -87,6 +90,7 @@ export class MemberPeering implements Peering {
       ...options,
       connections: () => this.peers,
       refuse: (hello) => this.refuse(hello),
+      candidacy: () => this.leadership?.own ?? { priority: 0, isHealthy: false },
       onTrust: () => {
         this.dialMembers();
         this.gossip?.membersChanged();
@@ -144,6 +148,10 @@ export class MemberPeering implements Peering {
     return this.admission.status;
   }
 
+  get leaderTransfer(): LeaderTransfer | null {
+    return this.leadership?.transfer ?? null;
+  }
+
   get hasMembershipMismatch(): boolean {
     return this.reconciler?.hasMismatch === true;
   }
@@ -157,6 +165,7 @@ export class MemberPeering implements Peering {
     this.gossip = gossip;
     this.replica = this.target.replica = replica;
     const { role, io } = this.options;
+    this.leadership = this.startLeadership(replica);
     this.admission.start(replica, config);
     this.peers.start(replica);
     this.observers.start(replica);
@@ -185,6 +194,19 @@ export class MemberPeering implements Peering {
         this.logUnreachableVoters(replica);
       }),
     ];
+  }
+
+  private startLeadership(replica: Replica): MemberLeadership {
+    const { gate } = this.admission;
+    const notCounted = 'only a connected member may ask for a leadership transfer';
+    return new MemberLeadership({
+      ...this.options,
+      replica,
+      peers: this.peers,
+      reportedBy: (id) => gate.candidacyOf(id),
+      canElect: () => this.canElect(replica),
+      refuse: (hello) => this.refuse(hello) ?? (gate.counts(hello.serverId) ? null : notCounted),
+    });
   }
 
   /**
@@ -248,6 +270,8 @@ export class MemberPeering implements Peering {
   }
 
   disconnect(): void {
+    this.leadership?.stop();
+    this.leadership = null;
     this.reconciler?.stop();
     this.admission.stop();
     this.peers.stop();

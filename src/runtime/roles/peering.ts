@@ -1,5 +1,6 @@
 import type { Diagnosis } from '../../admin/diagnosis.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
+import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
@@ -39,6 +40,8 @@ export interface Peering {
   readonly peers: PeerPort;
   /** Absent: not a member. */
   readonly admissionStatus?: AdmissionStatus;
+  /** Absent: not a member. Null: not running. */
+  readonly leaderTransfer?: LeaderTransfer | null;
   isConnected(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others?(): readonly PeerAddress[];
@@ -59,7 +62,7 @@ export interface Peering {
   transferLeadership(replica: Replica): Promise<void>;
   /** The log has changed who belongs to the ensemble, or it is read for the first time. */
   membersChanged(): void;
-  /** Entries are decided and durable here. */
+  /** Entries are decided, and about to be applied. */
   decided(entries: readonly Entry[]): void;
   /** Which replica bears an id and is no member: for whoever is about to become one. */
   identityOf(serverId: number): Uint8Array | undefined;
