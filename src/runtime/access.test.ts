@@ -4,7 +4,7 @@ import { Reader } from '../base/reader.ts';
 import { FOUR_LETTER_WORDS } from '../config/four-letter-words.ts';
 import { configOf } from '../config/load.test-helper.ts';
 import { type Client, connect } from '../entry/client.ts';
-import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
+import { encodeRecord } from '../protocol/codec.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
 import { hasKeeperFlag, KeeperFlag, KeeperPath } from '../protocol/keeper.ts';
 import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
@@ -13,10 +13,10 @@ import type { RecordName } from '../protocol/records.ts';
 import type { RequestName } from '../protocol/traits.ts';
 import { ACCESS, accessOf } from '../security/access.ts';
 import { request } from '../server/server.test-helper.ts';
+import { ANY_STAT } from '../state/testing/commands.ts';
 import { TestRun } from './running-server.test-helper.ts';
 
 const OWNER = { acl: [{ perms: 31, scheme: 'auth', id: '' }] };
-const ANY_STAT = decodeRecord(new Reader(new Uint8Array(68).fill(0xff)), 'Stat');
 const FIELDS = {
   ...{ path: '/locked/node', data: null, version: -1, watch: false, flags: 0, ttl: 1_000 },
   acl: [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }],

@@ -4,8 +4,19 @@ import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import type { Writer } from '../base/writer.ts';
 import { load } from '../config/load.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
+import { KeeperPath } from '../protocol/keeper.ts';
+import type { MultiOp } from '../protocol/multi.ts';
 import { type SaslConfig, SaslService } from '../security/sasl/service.ts';
+import { ANY_STAT } from '../state/testing/commands.ts';
 import { AuditLog } from './audit/audit-log.ts';
+import {
+  encoded,
+  type Framing,
+  keeperConnectRequest,
+  reframe,
+  TRACE,
+  withKeeperWrites,
+} from './keeper/keeper.test-helper.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
@@ -62,6 +73,22 @@ function versioned(path: string, data: string | null, version: number): (writer:
     writer.i32(version);
   };
 }
+
+const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+const LIST = { path: '/', watch: true, filter: 1, withStat: true, withData: true };
+const KEEPER_WRITES: readonly MultiOp[] = [
+  { type: Op.createIfNotExists, request: { path: '/a', data: null, acl: OPEN, flags: 0 } },
+  { type: Op.checkStat, request: { path: '/a', version: -1, stat: ANY_STAT } },
+  { type: Op.checkNotExists, request: { path: '/b', version: -1 } },
+  { type: Op.tryRemove, request: { path: '/c', version: -1 } },
+  { type: Op.removeRecursive, request: { path: '/a', limit: 10 } },
+];
+const KEEPER_READS: readonly MultiOp[] = [
+  { type: Op.exists, request: { path: '/b', watch: true } },
+  { type: Op.filteredList, request: LIST },
+  { type: Op.listWithData, request: LIST },
+  { type: Op.listRecursive, request: { path: '/', limit: 10 } },
+];
 
 /** One valid frame of every operation: what mutation starts from. */
 const CORPUS: readonly Uint8Array[] = [
@@ -123,6 +150,16 @@ const CORPUS: readonly Uint8Array[] = [
   }),
   request(22, Op.sasl, (writer) => writer.i32(0)),
   request(23, Op.closeSession),
+  request(24, Op.getData, pathBody(KeeperPath.featureFlags, false)),
+  ...[...KEEPER_WRITES, ...KEEPER_READS].map(({ type, request: body }) => encoded(type, body)),
+  encoded(Op.multi, KEEPER_WRITES),
+  encoded(Op.multiRead, KEEPER_READS),
+];
+
+const FRAMINGS: readonly Framing[] = [
+  { version: 11 },
+  { version: 12, xid64: true, trace: TRACE },
+  { version: 12, xid64: false },
 ];
 
 const INTERESTING = [0, 1, -1, 127, 255, 0x7fffffff, -0x80000000, 10_000, 10_001, 1_048_576];
@@ -162,7 +199,7 @@ function mutate(dice: Dice, frame: Uint8Array): Uint8Array {
 /** The audit log and SASL decode requests too. */
 function securedServer(): TestServer {
   const audit = new AuditLog({ write: () => {}, flush: async () => {} }, 'quoll');
-  const server = new TestServer({}, { audit });
+  const server = withKeeperWrites(new TestServer({}, { audit }));
   const files = { jaas: 'Server { M required user_bob="pw"; };' };
   const { config } = load({ definitions: ['java.security.auth.login.config=jaas'], files });
   const sasl = new SaslService(config?.sasl as SaslConfig, server.context.secrets, null);
@@ -182,9 +219,17 @@ describe('mutated frames', () => {
         witness = server.client();
         asked = 0;
       }
-      const peer = dice.below(10) === 0 ? server.network.dial() : server.client();
+      const framing = FRAMINGS[dice.below(8)];
+      const isRaw = framing !== undefined || dice.below(10) === 0;
+      const peer = isRaw ? server.network.dial() : server.client();
+      if (framing !== undefined) {
+        const hello = keeperConnectRequest(framing);
+        peer.send(dice.below(4) === 0 ? mutate(dice, hello) : hello);
+        server.clock.settle();
+      }
       for (let i = 0; i < FRAMES_PER_CONNECTION && !peer.closed; i++, sent++) {
-        peer.send(mutate(dice, CORPUS[dice.below(CORPUS.length)] as Uint8Array));
+        const plain = CORPUS[dice.below(CORPUS.length)] as Uint8Array;
+        peer.send(mutate(dice, framing ? reframe(plain, framing, dice.below(3) - 1) : plain));
         if (dice.below(3) === 0) server.clock.settle();
       }
       server.clock.settle();

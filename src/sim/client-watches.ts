@@ -121,7 +121,7 @@ export function watchKindOf({ opcode, request, err }: Call): WatchKind | null {
   if (!isWatching) return null;
   if (opcode === Op.exists && err === Err.noNode) return 'exist';
   if (err !== Err.ok) return null;
-  return opcode === Op.getChildren || opcode === Op.getChildren2 ? 'child' : 'data';
+  return opcode === Op.exists || opcode === Op.getData ? 'data' : 'child';
 }
 
 function isAbove(watch: Watch, path: string): boolean {

@@ -8,6 +8,7 @@ import { decodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
 import { type Body, decodeReply, encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
 import type { RecordOf } from '../protocol/records.ts';
+import { traitsOf } from '../protocol/traits.ts';
 import { ClientWatches, watchKindOf } from './client-watches.ts';
 import { FrameBuffer } from './frame-buffer.ts';
 import { Ghost } from './ghost.ts';
@@ -36,7 +37,6 @@ export interface ClientOptions {
 const NO_PASSWORD = new Uint8Array(16);
 const NO_BYTES = new Uint8Array(0);
 const REPLY_HEADER_BYTES = 16;
-const READS: readonly number[] = [Op.exists, Op.getData, Op.getChildren, Op.getChildren2, Op.sync];
 
 interface Waiting {
   readonly call: Call;
@@ -318,7 +318,8 @@ export class SimClient implements StreamHandler {
     call.zxid = zxid;
     call.reply = decodeReply(frame, call.opcode).body;
     call.replyBytes = frame.subarray(REPLY_HEADER_BYTES);
-    this.arrived(READS.includes(call.opcode) ? 'read' : 'write', zxid);
+    const kind = traitsOf(call.opcode)?.kind;
+    this.arrived(kind === 'read' || kind === 'sync' ? 'read' : 'write', zxid);
     this.noteWatch(call);
     this.watches.saw(zxid);
     next.done(call);

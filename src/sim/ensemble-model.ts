@@ -14,7 +14,6 @@ import type { LoggedCommand } from './commands.ts';
  */
 export class EnsembleModel extends Model {
   private membership: Membership | null = null;
-  private level = 1;
 
   /** Null before bootstrap, and for a standalone server. */
   get members(): Membership | null {
@@ -22,7 +21,6 @@ export class EnsembleModel extends Model {
   }
 
   override apply(command: LoggedCommand): ModelOutcome {
-    this.level = Math.max(this.level, command.level ?? 0);
     if (command.kind === CommandKind.setMembership) this.membership = command.membership ?? null;
     return super.apply(command);
   }

@@ -3,6 +3,7 @@ import { AddWatchMode, CreateMode, Err, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { type Actor, createRequest, setRequest } from './actor.ts';
 import { textOf } from './commands.ts';
+import { keeperStep } from './keeper-workload.ts';
 import { LOCKS, lockOnce } from './lock.ts';
 
 /** The znodes that workloads share. There are few, so that clients contend. */
@@ -33,6 +34,7 @@ const STEPS: Readonly<Record<string, Step>> = {
   ephemeral: (actor) => actor.create(`/t/e${actor.prng.below(6)}`, '', CreateMode.ephemeral),
   sequential: (actor) => actor.create('/t/s-', '', CreateMode.ephemeralSequential),
   multi,
+  keeper: keeperStep,
   lock: lockOnce,
   watchData: (actor) => actor.get(actor.prng.pick([...REGISTERS, ...LEAVES]), true),
   watchExists: (actor) => actor.exists(actor.prng.pick(LEAVES), true),

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { CommandKind } from './command.ts';
+import { LEVEL_SUPPORTED } from './ensemble.ts';
 import { StateLoader } from './loader.ts';
 import { Verdict } from './outcome.ts';
 import { commandOf, encodePlain, type Intent, intent } from './testing/arbitraries.ts';
@@ -39,7 +40,9 @@ class Pair {
   /** Commands that were run, for a second state. */
   readonly log: Uint8Array[] = [];
 
-  constructor() {
+  constructor(level = LEVEL_SUPPORTED) {
+    const raise = { ...commandOf({ ...SOUND, kind: CommandKind.openEpoch }, this.model), level };
+    this.compare(raise, this.harness.apply(encodePlain(raise)));
     for (const opening of OPENINGS) this.run({ ...SOUND, ...opening });
     for (const path of ['/a', '/zookeeper/quota/a', '/zookeeper/quota/a/zookeeper_stats']) {
       this.run({ ...SOUND, write: { opcode: 1, path, data: '' } });
@@ -60,7 +63,7 @@ class Pair {
 
   private compare(command: PlainCommand, result: Result): void {
     const expected = this.model.apply(command);
-    expect(result, JSON.stringify(command)).toEqual(expected);
+    expect(result, fc.stringify(command)).toEqual(expected);
   }
 
   /** Moves every counter that can wrap to just below its end, on both sides. */
@@ -97,6 +100,17 @@ describe('apply against the model', () => {
     );
     // Without this the property could pass because nothing much ever happened.
     expect([...seen].sort((a, b) => b - a)).toEqual(ALL_CODES);
+  });
+
+  it.each([1, 2])('agrees at feature level %i, which lacks some of the writes', (level) => {
+    fc.assert(
+      fc.property(intents, (sequence) => {
+        const pair = new Pair(level);
+        for (const intended of sequence) pair.run(intended);
+        expect(dumpState(pair.harness.state)).toEqual(dumpModel(pair.model));
+      }),
+      { numRuns: sampleOf(100) },
+    );
   });
 
   it('agrees from counters that are about to wrap', () => {

@@ -24,6 +24,13 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     },
   },
   {
+    name: 'a recursive delete ignores its limit',
+    layer,
+    breaks: 'a recursive delete above its limit fails whole',
+    edits: [edit('state/keeper-writes.ts', 'count > c.request.limit || ', '')],
+    focus: { ...LEADERS_CHANGE, steps: ['keeper'] },
+  },
+  {
     name: 'a new epoch begins at a zxid that was there before',
     isFast: true,
     layer,

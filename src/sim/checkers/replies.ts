@@ -1,17 +1,27 @@
 import { equalBytes } from '../../base/bytes.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { encodeRecord } from '../../protocol/codec.ts';
 import { Err, Op } from '../../protocol/constants.ts';
+import { ListFilter } from '../../protocol/keeper.ts';
 import type { RecordOf } from '../../protocol/records.ts';
+import { traitsOf } from '../../protocol/traits.ts';
 import { CommandKind } from '../../state/command.ts';
 import { Verdict } from '../../state/outcome.ts';
 import type { Model } from '../../state/testing/model.ts';
+import { isEphemeral } from '../../state/testing/model-parts.ts';
 import { callKey, describe, type Evidence } from '../evidence.ts';
 import type { Call, History } from '../history.ts';
 
 /** Encodes the expected replies. */
 const writer = new Writer();
-const READS: readonly number[] = [Op.exists, Op.getData, Op.getChildren2];
+const READS: readonly number[] = [
+  Op.exists,
+  Op.getData,
+  Op.getChildren2,
+  Op.listWithData,
+  Op.listRecursive,
+];
 /** Writes that were refused before they could become commands: a full disk. */
 const REFUSALS: readonly number[] = [Err.systemError];
 
@@ -46,7 +56,9 @@ export function checkWriteReplies({ history, log }: Evidence): string[] {
   for (const call of history.answered) {
     const isWrite = !READS.includes(call.opcode) && call.opcode !== Op.sync;
     if (!isWrite || call.opcode === Op.addWatch || logged.has(callKey(call))) continue;
-    if (!REFUSALS.includes(call.err)) breaches.push(`${describe(call)} is not in the log`);
+    const isTooEarly = call.err === Err.unimplemented && traitsOf(call.opcode)?.isExtension;
+    if (!REFUSALS.includes(call.err) && !isTooEarly)
+      breaches.push(`${describe(call)} is not in the log`);
   }
   return breaches;
 }
@@ -104,6 +116,9 @@ function isRight(call: Call, model: Model): boolean {
       writer.ustring(node.data);
       encodeRecord(writer, 'Stat', stat);
       break;
+    case Op.listWithData:
+    case Op.listRecursive:
+      return isRightListing(call, model);
     default: {
       // Children come in any order.
       const { children } = call.reply as RecordOf<'GetChildren2Response'>;
@@ -111,6 +126,28 @@ function isRight(call: Call, model: Model): boolean {
       if (String([...(children ?? [])].sort()) !== String(names.sort())) return false;
       encodeRecord(writer, 'GetChildren2Response', { children, stat });
     }
+  }
+  return isEqual(call.replyBytes, writer.written());
+}
+
+/** Keeper's listings have the newest child first. */
+function isRightListing(call: Call, model: Model): boolean {
+  const { path, filter, limit } = call.request as { path: string; filter: number; limit: number };
+  const childrenOf = (parent: string): string[] => [...model.node(parent).children].reverse();
+  const paths = childrenOf(path);
+  if (call.opcode === Op.listRecursive) {
+    for (const each of paths) paths.push(...childrenOf(each));
+    encodeRecord(writer, 'GetChildrenResponse', { children: paths.slice(0, limit) });
+  } else {
+    const hiddenBy = (child: string): number =>
+      isEphemeral(model.node(child).owner) ? ListFilter.persistent : ListFilter.ephemeral;
+    const shown = paths.filter((child) => filter !== hiddenBy(child));
+    encodeRecord(writer, 'ListWithDataResponse', {
+      children: shown.map((child) => child.slice(path.length + 1)),
+      stat: model.stat(path),
+      stats: shown.map((child) => model.stat(child)),
+      data: shown.map((child) => utf8Encode(model.node(child).data ?? '')),
+    });
   }
   return isEqual(call.replyBytes, writer.written());
 }

@@ -1,20 +1,11 @@
-import { Op } from '../../protocol/constants.ts';
+import { traitsOf } from '../../protocol/traits.ts';
 import { Verdict } from '../../state/outcome.ts';
 import { describe, type Evidence } from '../evidence.ts';
 import type { Call } from '../history.ts';
 
-const OTHERS: readonly number[] = [
-  Op.exists,
-  Op.getData,
-  Op.getChildren,
-  Op.getChildren2,
-  Op.sync,
-  Op.addWatch,
-];
-
 /** True for what becomes a command of the log. */
 export function isWrite(call: Call): boolean {
-  return !OTHERS.includes(call.opcode);
+  return traitsOf(call.opcode)?.kind === 'write';
 }
 
 /**

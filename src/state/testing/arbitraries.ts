@@ -140,6 +140,30 @@ const setACL = fc
   );
 const check = fc.record({ opcode: fc.constant(Op.check), path, version });
 
+const keeperWrite: fc.Arbitrary<PlainWrite> = fc.oneof(
+  create.map((write) => ({ ...write, opcode: Op.createIfNotExists })),
+  fc.record({ opcode: fc.constantFrom(Op.checkNotExists, Op.tryRemove), path, version }),
+  fc.record({
+    opcode: fc.constant(Op.removeRecursive),
+    path,
+    limit: fc.constantFrom(-1, -1, 100, 0, 1, 2, 3),
+  }),
+  fc.record({
+    opcode: fc.constant(Op.checkStat),
+    path,
+    version,
+    stat: fc.constantFrom(
+      {},
+      { cversion: 0 },
+      { cversion: 1, numChildren: 1 },
+      { aversion: 0, ephemeralOwner: 0n, dataLength: 0 },
+      { czxid: 3, pzxid: 3 },
+      { mzxid: 3, version: 0 },
+      { ctime: 0, mtime: 0 },
+    ),
+  }),
+);
+
 const multi = fc
   .array(
     fc.oneof(
@@ -147,6 +171,7 @@ const multi = fc
       { weight: 2, arbitrary: remove },
       { weight: 3, arbitrary: setData },
       { weight: 2, arbitrary: check },
+      { weight: 4, arbitrary: keeperWrite },
       { weight: 1, arbitrary: fc.constant<PlainWrite>({ opcode: Op.setACL, path: '/a' }) },
     ),
     { maxLength: 5 },
@@ -164,6 +189,7 @@ const write: fc.Arbitrary<PlainWrite> = fc.oneof(
   { weight: 12, arbitrary: setData },
   { weight: 6, arbitrary: setACL },
   { weight: 12, arbitrary: multi },
+  { weight: 14, arbitrary: keeperWrite },
   { weight: 1, arbitrary: fc.constant<PlainWrite>({ opcode: Op.closeSession }) },
   { weight: 1, arbitrary: fc.constant<PlainWrite>({ opcode: Op.reconfig }) },
 );
@@ -257,6 +283,7 @@ export function encodePlain(command: PlainCommand): Uint8Array {
     code,
     age,
     opensEpoch,
+    level,
     ...header
   } = command;
   const body = (): Uint8Array => {
@@ -275,7 +302,7 @@ export function encodePlain(command: PlainCommand): Uint8Array {
       case CommandKind.genesis:
         return genesisBody();
       case CommandKind.openEpoch:
-        return openEpochBody(opensEpoch === true);
+        return openEpochBody(opensEpoch === true, level);
       case CommandKind.sessionAges:
         return agesBody([[command.high, command.low, command.generation, age ?? 0]]);
       default:

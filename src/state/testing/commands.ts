@@ -1,6 +1,9 @@
+import { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
+import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
+import type { Stat } from '../../protocol/records.ts';
 import { parseServerLine, type ServerLine } from '../../protocol/server-line.ts';
 import { CommandHeader, CommandKind } from '../command.ts';
 import { Identities } from '../identities.ts';
@@ -44,6 +47,9 @@ export interface Entry {
 
 export const OPEN_ENTRIES: readonly Entry[] = [{ perms: 31, scheme: 'world', id: 'anyone' }];
 
+/** -1 in every field, which checkStat does not compare. */
+export const ANY_STAT: Stat = decodeRecord(new Reader(new Uint8Array(68).fill(0xff)), 'Stat');
+
 /** One client write; what an opcode does not use is left out. */
 export interface Write {
   readonly opcode: number;
@@ -53,6 +59,9 @@ export interface Write {
   readonly flags?: number;
   readonly ttl?: number;
   readonly version?: number;
+  readonly limit?: number;
+  /** Of checkStat. A missing field matches any value. */
+  readonly stat?: Partial<Stat>;
   readonly ops?: readonly Write[];
 }
 
@@ -76,6 +85,7 @@ function writeRequest(writer: Writer, write: Write): void {
     case Op.create2:
     case Op.createContainer:
     case Op.createTTL:
+    case Op.createIfNotExists:
       writer.buffer(bytesOf(write.path));
       writer.buffer(bytesOf(write.data));
       writeAcl(writer, write.acl);
@@ -91,6 +101,15 @@ function writeRequest(writer: Writer, write: Write): void {
       writer.buffer(bytesOf(write.path));
       writeAcl(writer, write.acl);
       writer.i32(write.version ?? -1);
+      return;
+    case Op.removeRecursive:
+      writer.buffer(bytesOf(write.path));
+      writer.i32(write.limit ?? -1);
+      return;
+    case Op.checkStat:
+      writer.buffer(bytesOf(write.path));
+      writer.i32(write.version ?? -1);
+      encodeRecord(writer, 'Stat', { ...ANY_STAT, ...write.stat });
       return;
     case Op.closeSession:
       return;

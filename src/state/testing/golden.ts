@@ -20,6 +20,7 @@ const EVERY = 40;
 /** Seeded commands of every kind, including some that are refused, for a new golden log. */
 export function goldenCommands(): Uint8Array[] {
   const model = new Model();
+  model.level = LEVEL_SUPPORTED;
   const log = [
     encodeCommand({ kind: CommandKind.openEpoch, body: openEpochBody(false, LEVEL_SUPPORTED) }),
   ];

@@ -21,6 +21,8 @@ export interface PlainCommand {
   readonly age?: number;
   /** Of openEpoch. */
   readonly opensEpoch?: boolean;
+  /** Of openEpoch: the new feature level, or 0 if it is unchanged. */
+  readonly level?: number;
 }
 
 export type PlainWrite = Write & {

@@ -4,6 +4,7 @@ import { encodeRecord } from '../../protocol/codec.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { CommandFlag, CommandKind } from '../command.ts';
+import { Level } from '../ensemble.ts';
 import { Verdict } from '../outcome.ts';
 import { type Entry, GENESIS_TEXT, OPEN_ENTRIES } from './commands.ts';
 import {
@@ -36,6 +37,13 @@ import {
 } from './model-rules.ts';
 
 const NOTHING = new Uint8Array(0);
+const KEEPER_WRITES: readonly number[] = [
+  Op.checkNotExists,
+  Op.createIfNotExists,
+  Op.removeRecursive,
+  Op.checkStat,
+  Op.tryRemove,
+];
 
 /**
  * A naive model of the whole state: maps of plain objects, a deep copy for rollback, and strings
@@ -48,6 +56,7 @@ export class Model {
   sessions: Map<string, ModelSession> = new Map();
   zxid = 0;
   timeMs = 0;
+  level = 1;
   /** Null before genesis. */
   membershipVersion: number | null = null;
   /** The newest session that was opened under the id that its command asked for. */
@@ -68,6 +77,7 @@ export class Model {
 
   apply(command: PlainCommand): ModelOutcome {
     this.command = command;
+    this.level = Math.max(this.level, command.level ?? 0);
     if (command.timeMs >= 0) this.timeMs = command.timeMs;
     this.out.clear();
     this.changes = [];
@@ -255,6 +265,7 @@ export class Model {
       encodeRecord(this.out, 'GetDataResponse', { data: utf8Encode(String(node.data)), stat });
     } else {
       ensure(write.path !== null, Err.marshallingError);
+      ensure(this.hasKeeperWrites || !KEEPER_WRITES.includes(write.opcode), Err.marshallingError);
       this.committed = this.nodes;
       this.single(write, write.opcode);
     }
@@ -277,8 +288,58 @@ export class Model {
         this.check(path, version);
         return;
       default:
-        this.create(write, opcode);
+        if (KEEPER_WRITES.includes(opcode)) this.keeperWrite(write, path, version);
+        else this.create(write, opcode);
     }
+  }
+
+  private get hasKeeperWrites(): boolean {
+    return this.level >= Level.keeperWrites;
+  }
+
+  private keeperWrite(write: PlainWrite, path: string, version: number): void {
+    const except = (codes: readonly number[], operation: () => void): number => {
+      const code = this.attempt(operation);
+      ensure(code === Err.ok || codes.includes(code), code);
+      return code;
+    };
+    switch (write.opcode) {
+      case Op.checkNotExists: {
+        const code = except([Err.noNode, Err.badVersion], () => this.check(path, version));
+        ensure(code !== Err.ok, Err.nodeExists);
+        return;
+      }
+      case Op.checkStat:
+        this.check(path, version);
+        for (const [field, wanted] of Object.entries(write.stat ?? {})) {
+          const actual = this.stat(path)[field as keyof Stat];
+          ensure(Number(wanted) === -1 || wanted === actual, Err.badVersion);
+        }
+        return;
+      case Op.createIfNotExists:
+        ensure(![2, 3, 6].includes(write.flags ?? 0), Err.badArguments);
+        if (except([Err.nodeExists], () => this.create(write, write.opcode)) !== Err.ok) {
+          encodeRecord(this.out, 'CreateResponse', { path });
+        }
+        return;
+      case Op.tryRemove:
+        except([Err.noNode, Err.badVersion, Err.notEmpty], () => this.remove(path, version));
+        return;
+      default:
+        except([Err.noNode], () => this.removeRecursive(path, (write.limit ?? -1) >>> 0));
+    }
+  }
+
+  private removeRecursive(path: string, limit: number): void {
+    this.deletable(path);
+    const below = (top: string): string[] => [
+      ...[...this.node(top).children].reverse().flatMap(below),
+      top,
+    ];
+    const paths = below(path);
+    ensure(paths.length <= limit, Err.notEmpty);
+    for (const each of paths) this.require(this.node(each), Perm.delete);
+    for (const each of paths) this.removeNode(each);
   }
 
   private multi(ops: readonly PlainWrite[]): void {
@@ -290,9 +351,10 @@ export class Model {
       Op.delete,
       Op.setData,
       Op.check,
+      ...(this.hasKeeperWrites ? KEEPER_WRITES : []),
     ];
     for (const op of ops) {
-      const flags = op.flags ?? 0;
+      const flags = op.opcode === Op.createIfNotExists ? 0 : (op.flags ?? 0);
       const decodable = allowed.includes(op.opcode) && op.path !== null;
       const fits = flags <= 4 || op.opcode === Op.createTTL;
       ensure(decodable && fits && flags >= 0 && flags <= 6, Err.marshallingError);
@@ -370,6 +432,7 @@ export class Model {
 
     let owner = flags === 1 || flags === 3 ? this.sessionId() : 0n;
     if (opcode === Op.createContainer) owner = CONTAINER;
+    if (opcode === Op.createIfNotExists && flags === 4) owner = CONTAINER;
     if (opcode === Op.createTTL) owner = TTL | BigInt(ttl);
     const node = freshNode(data, this.zxid, this.timeMs, owner, acl);
     this.add(path, node);
@@ -378,18 +441,23 @@ export class Model {
       parent.pzxid = this.zxid;
     }
     this.changes.push(`created ${path}`);
-    if (opcode === Op.create) encodeRecord(this.out, 'CreateResponse', { path });
+    const hasStat = opcode !== Op.create && opcode !== Op.createIfNotExists;
+    if (!hasStat) encodeRecord(this.out, 'CreateResponse', { path });
     else encodeRecord(this.out, 'Create2Response', { path, stat: this.stat(path) });
     if (path.startsWith(`${QUOTA}/`) && path.endsWith(STATS)) this.computeUsage(path);
     this.addUsage(path, 1, sizeOf(data));
   }
 
-  private remove(path: string, version: number): void {
+  private deletable(path: string): ModelNode {
     ensure(path.includes('/') && !path.includes('\0'), Err.badArguments);
     const system = ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'];
     ensure(!system.includes(path), Err.badArguments);
     this.require(this.node(path.slice(0, path.lastIndexOf('/'))), Perm.delete);
-    const node = this.node(path);
+    return this.node(path);
+  }
+
+  private remove(path: string, version: number): void {
+    const node = this.deletable(path);
     ensure(version === -1 || version === node.version, Err.badVersion);
     ensure(node.children.size === 0, Err.notEmpty);
     this.removeNode(path);
