@@ -104,6 +104,7 @@ export const DESCRIPTORS_RESERVED = 256;
 
 /** Watches of one connection; the request that would add one more gets an error. */
 export const WATCHES_PER_CONNECTION_MAX = 1_000_000;
+export const SUBSCRIPTIONS_PER_CONNECTION_MAX = 10_000;
 
 /** Heap of all watches, however large the heap is: a Map holds at most 2^24 paths. */
 export const WATCHES_BYTES_MAX = 4_294_967_296;

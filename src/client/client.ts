@@ -162,8 +162,8 @@ export class Client extends Operations {
   }
 
   /**
-   * Streams the changes of a subtree, with their values: `for await (const change of ...)`. The loop
-   * throws PositionError rather than skip a change, and UnimplementedError on ZooKeeper.
+   * Streams the changes of a subtree, with their values. A `for await` loop over it throws
+   * PositionError rather than skip a change, and UnimplementedError on ZooKeeper.
    */
   changes<const A extends As = 'bytes'>(
     path: string,

@@ -74,6 +74,10 @@ export class History implements Effects, Position {
     return (this.marks[0] as Mark).at;
   }
 
+  get usedBytes(): number {
+    return this.end - this.start;
+  }
+
   /** Every transaction after this position is kept. */
   get oldest(): Position {
     return this.marks[0] as Mark;

@@ -149,8 +149,8 @@ describe('the edge of the history', () => {
   it('uses nearly all of its memory for small changes', () => {
     const { zk, history } = setUp(65_536);
     for (let i = 0; i < 2_000; i++) zk.setData('/', 'abc');
-    expect(history.end - history.start).toBeGreaterThan(64_000);
-    expect(history.end - history.start).toBeLessThanOrEqual(65_536);
+    expect(history.usedBytes).toBeGreaterThan(64_000);
+    expect(history.usedBytes).toBeLessThanOrEqual(65_536);
   });
 
   it('ends a slow subscriber without a gap, and keeps a fast and a quiet one', () => {

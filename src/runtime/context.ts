@@ -1,6 +1,8 @@
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
 import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import type { History } from '../history/history.ts';
+import { Subscriptions } from '../history/subscriptions.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -22,6 +24,7 @@ import type { Availability } from './roles/availability.ts';
 export function createContext(options: {
   config: ServerConfig;
   replica: Replica;
+  history?: History | null;
   secrets: Secrets;
   logger: Logger;
   audit?: AuditLog | undefined;
@@ -41,6 +44,7 @@ export function createContext(options: {
   availability: Pick<Availability, 'isReadOnly' | 'refusesClients' | 'leaderlessMs'>;
 }): ServerContext {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
+  const { history } = options;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(options.memory);
@@ -70,6 +74,7 @@ export function createContext(options: {
     childLists: new ChildLists(replica.state.tree, memory.childListBytes),
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,
+    subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
     onRequest: null,
     traffic: new Traffic(),
     counters: new Counters(),

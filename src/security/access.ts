@@ -30,7 +30,8 @@ export const ACCESS: AccessTable = {
   opcode: Object.fromEntries(
     Object.entries(TRAITS).map(([name, { access }]) => [name, access]),
   ) as AccessTable['opcode'],
-  extension: { backup: 'admin' },
+  // The ACL is checked when a change is delivered.
+  extension: { backup: 'admin', changes: 'session' },
   route: {
     'GET /livez': 'open',
     'GET /readyz': 'open',

@@ -109,6 +109,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.output.discard();
     this.frames.discard();
     this.context.connections.delete(this);
+    this.context.subscriptions?.drop(this);
     this.context.replica.detach(this, this.attachment);
     this.onClosed();
   }
@@ -176,6 +177,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.phase = 'leaving';
     this.leftMs = this.context.replica.clock.monotonicMs();
     this.pending.clear();
+    this.context.subscriptions?.drop(this);
     this.markDirty();
   }
 
@@ -210,6 +212,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.pending.isHeld)
       drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
     this.frames.resume();
+    this.context.subscriptions?.resume(this);
     return sent;
   }
 

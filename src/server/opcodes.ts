@@ -1,4 +1,5 @@
 import { OP_BACKUP } from '../protocol/backup.ts';
+import { OP_ADJUST_SUBSCRIPTION, OP_SUBSCRIBE } from '../protocol/changes.ts';
 import { Op } from '../protocol/constants.ts';
 import {
   type OperationKind,
@@ -9,6 +10,7 @@ import {
 import { type Access, accessOf } from '../security/access.ts';
 import { authenticate, whoAmI } from './auth-requests.ts';
 import { serveBackup } from './backup.ts';
+import { adjustSubscription, subscribe } from './change-requests.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
 import { keeperList } from './keeper/reads.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
@@ -61,11 +63,16 @@ function handlerOf(name: RequestName): Handler {
   };
 }
 
-const BACKUP: Operation = {
-  kind: 'local',
-  access: accessOf('extension', 'backup'),
-  handler: serveBackup,
-};
+function own(name: string, handler: Handler): Operation {
+  return { kind: 'local', access: accessOf('extension', name), handler };
+}
+
+/** Quoll's own requests, whose opcodes are far from the others. */
+const OWN: ReadonlyMap<number, Operation> = new Map([
+  [OP_BACKUP, own('backup', serveBackup)],
+  [OP_SUBSCRIBE, own('changes', subscribe)],
+  [OP_ADJUST_SUBSCRIPTION, own('changes', replyWith(adjustSubscription))],
+]);
 const UNKNOWN: Operation = { kind: 'local', access: 'denied', handler: unimplemented };
 
 const OPCODE_MIN = Math.min(...Object.values(Op));
@@ -79,7 +86,7 @@ for (const name of Object.keys(TRAITS) as RequestName[]) {
 }
 
 export function operationOf(opcode: number): Operation {
-  if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return opcode === OP_BACKUP ? BACKUP : UNKNOWN;
+  if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return OWN.get(opcode) ?? UNKNOWN;
   return BY_OPCODE[opcode - OPCODE_MIN] as Operation;
 }
 

@@ -4,6 +4,7 @@ import { utf8Decode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { WatchMode } from '../replica/watches.ts';
 import type { Caller } from './caller.ts';
+import { announceChanges } from './change-requests.ts';
 import { isKeeperPath, readKeeperNode } from './keeper/features.ts';
 import { keeperMultiRead, keeperReadCost } from './keeper/reads.ts';
 import { exceedsWatchLimit } from './watch-requests.ts';
@@ -67,6 +68,7 @@ function queryWatchable(
     case Op.exists:
       return query.exists(bytes, from, to, caller, out);
     case Op.getData: {
+      if (announceChanges(caller, bytes, from, to)) return Err.ok;
       const code = query.getData(bytes, from, to, caller, out, caller.replies);
       if (!isKeeperPath(bytes, from, to)) return code;
       return readKeeperNode(caller, bytes.subarray(from, to), code);

@@ -1,6 +1,7 @@
 import { OUTPUT_HIGH_WATER_BYTES } from '../base/limits.ts';
 import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
+import { XID_CHANGES } from '../protocol/changes.ts';
 import { Err, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { Outcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/query.ts';
@@ -22,6 +23,8 @@ const LENGTH_BYTES = 4;
 const CACHED_CHILDREN_MIN = 32;
 /** A shorter list is copied faster than it is passed to `writev`. */
 const SHARED_BYTES_MIN = 16_384;
+/** What change streams may buffer for a connection when the server has much unread output. */
+const SCARCE_PAGE_BYTES = 16_384;
 
 /** What `Replies` needs of its connection. */
 export interface ReplyOwner extends Sender {
@@ -172,6 +175,19 @@ export class Replies implements BodyWriter {
     counters.watchBytes += bytes;
     sendQueue.addEvent(this.owner, bytes);
     this.finishFrame(Xid.notification, zxid, Err.ok, true);
+  }
+
+  /** Change streams stay below the output at which the connection's requests would pause. */
+  get pageRoomBytes(): number {
+    const { pool } = this.owner.context;
+    const isScarce = pool.unreadBytes > pool.unreadBytesMax / 2;
+    return (isScarce ? SCARCE_PAGE_BYTES : OUTPUT_HIGH_WATER_BYTES / 2) - this.output.bytes;
+  }
+
+  /** Ends a page of a change stream, which `begin` has started. */
+  endPage(subscription: number, error: number): void {
+    this.owner.context.sendQueue.addBulk(this.owner);
+    this.finishFrame(XID_CHANGES, subscription, error, true);
   }
 
   /** Records the latency of the reply just ended, whose request was deferred for `waitedMs`. */

@@ -1,5 +1,6 @@
 import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Reader } from '../base/reader.ts';
+import type { Subscriptions } from '../history/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
@@ -59,6 +60,8 @@ export interface Services {
   /** Null if SASL is not configured. */
   readonly sasl: SaslService | null;
   readonly audit: AuditLog | null;
+  /** Null if the server keeps no change history. */
+  readonly subscriptions: Subscriptions | null;
   readonly secrets: Secrets;
   readonly pool: OutputPool;
   readonly sendQueue: SendQueue;

@@ -1,5 +1,7 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
+import { History } from '../history/history.ts';
+import { Subscriptions } from '../history/subscriptions.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -25,6 +27,12 @@ export const THROTTLE_OFF: ConnectionThrottleLimits = {
   globalSessionWeight: 3,
   renewSessionWeight: 2,
 };
+
+function observed({ state, clock, turn }: Replica): Subscriptions {
+  const history = new History(state, 65_536);
+  state.observe(history);
+  return new Subscriptions(history, clock, turn);
+}
 
 /** A context with small limits, everything on, and no four-letter word but `ruok`. */
 export function createServerContext(
@@ -59,6 +67,7 @@ export function createServerContext(
     sasl: null,
     openBackup: () => Promise.reject(new Error('no storage')),
     audit: null,
+    subscriptions: observed(replica),
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildLists(replica.state.tree),
     pool: new OutputPool(),

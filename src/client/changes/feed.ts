@@ -20,7 +20,7 @@ import { Call, ERR_CLOSING } from '../core/call.ts';
 import type { StateChange } from '../core/deliveries.ts';
 import { absolutePath } from '../core/request.ts';
 import type { CallOptions, Engine } from '../engine.ts';
-import { errorOf, NoNodeError, ZooKeeperError } from '../errors.ts';
+import { errorOf, NoAuthError, NoNodeError, ZooKeeperError } from '../errors.ts';
 import { nothing, readStat } from '../reply.ts';
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
@@ -68,7 +68,7 @@ export async function probe(
   try {
     return await engine.submit(call, options);
   } catch (error) {
-    if (error instanceof NoNodeError) return null;
+    if (error instanceof NoNodeError || error instanceof NoAuthError) return null;
     throw error;
   }
 }
