@@ -185,6 +185,18 @@ export interface WatchEvent {
   path: string;
 }
 
+export interface ChangeEvent {
+  type: 'created' | 'dataChanged' | 'aclChanged' | 'deleted' | 'revoked';
+  path: string;
+  zxid: string;
+  time: number;
+  /** The last change of its transaction. */
+  isLast: boolean;
+  stat: NodeStat | null;
+  /** Base64. Present if values were requested. */
+  data?: string | null | undefined;
+}
+
 export interface SessionConnection {
   address: string;
   establishedMs: number;

@@ -1,7 +1,16 @@
+import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Stream } from '../../io/network.ts';
+import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
-import { type Body, decodeReply, encodeRecordFrame, encodeRequest } from '../../protocol/frames.ts';
+import {
+  type Body,
+  beginFrame,
+  decodeReply,
+  encodeRecordFrame,
+  encodeRequest,
+  endFrame,
+} from '../../protocol/frames.ts';
 import type { RecordOf } from '../../protocol/records.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ClientAccess } from '../process-status.ts';
@@ -9,6 +18,8 @@ import { failureOf, HttpError } from './errors.ts';
 
 const TIMEOUT_MS = 10_000;
 const LENGTH_BYTES = 4;
+/** In a reply, after the xid and the zxid. */
+const ERR_AT = 12;
 
 /** Who sent an HTTP request. */
 export interface Principal {
@@ -31,6 +42,7 @@ export class LocalSession {
   readonly connection: Connection;
   readonly closed: Promise<void>;
   onEvent: (event: RecordOf<'WatcherEvent'>) => void = () => {};
+  onPage: (err: number, page: Reader) => void = () => {};
   private readonly waiters: Waiter[] = [];
   private input: Buffer = Buffer.alloc(0);
   private xid = 0;
@@ -91,13 +103,22 @@ export class LocalSession {
     const writer = new Writer();
     this.xid = (this.xid % 2 ** 30) + 1;
     encodeRequest(writer, { xid: type === Op.ping ? Xid.ping : this.xid, type, body });
-    const limit = this.connection.context.limits.frameBytesMax;
-    if (writer.at - LENGTH_BYTES > limit) {
-      throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
-    }
     const reply = decodeReply(await this.exchange(writer), type);
     if (reply.err !== Err.ok) throw failureOf(reply.err);
     return reply.body as T;
+  }
+
+  /** A request of Quoll's own, whose reply has no body. */
+  async callExtension(type: number, body: Uint8Array): Promise<void> {
+    const writer = new Writer();
+    this.xid = (this.xid % 2 ** 30) + 1;
+    const at = beginFrame(writer);
+    writer.i32(this.xid);
+    writer.i32(type);
+    writer.raw(body);
+    endFrame(writer, at);
+    const err = (await this.exchange(writer)).readInt32BE(ERR_AT);
+    if (err !== Err.ok) throw failureOf(err);
   }
 
   close(): void {
@@ -110,6 +131,10 @@ export class LocalSession {
   }
 
   private exchange(writer: Writer): Promise<Buffer> {
+    const limit = this.connection.context.limits.frameBytesMax;
+    if (writer.at - LENGTH_BYTES > limit) {
+      throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
+    }
     if (this.isClosed) return Promise.reject(failureOf(Err.connectionLoss));
     return new Promise((resolve, reject) => {
       this.waiters.push({ resolve, reject });
@@ -124,7 +149,10 @@ export class LocalSession {
       if (this.input.length < end) return;
       const payload = this.input.subarray(LENGTH_BYTES, end);
       this.input = this.input.subarray(end);
-      if (payload.readInt32BE(0) !== Xid.notification) this.waiters.shift()?.resolve(payload);
+      const xid = payload.readInt32BE(0);
+      if (xid === XID_CHANGES) {
+        this.onPage(payload.readInt32BE(ERR_AT), new Reader(payload.subarray(ERR_AT + 4)));
+      } else if (xid !== Xid.notification) this.waiters.shift()?.resolve(payload);
       else this.onEvent(decodeReply(payload, Op.notification).body as RecordOf<'WatcherEvent'>);
     }
   }

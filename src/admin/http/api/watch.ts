@@ -1,10 +1,14 @@
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import * as z from 'zod';
+import { parsePosition, Scope } from '../../../protocol/changes.ts';
 import { AddWatchMode, Op } from '../../../protocol/constants.ts';
-import type { WatchEvent } from '../api-types.ts';
+import type { ChangeEvent, WatchEvent } from '../api-types.ts';
 import type { Call } from '../call.ts';
+import { badRequest } from '../errors.ts';
+import type { LocalSession } from '../session.ts';
+import { subscribeEvents } from './change-events.ts';
 import { type Route, route } from './route.ts';
-import { pathSchema } from './schemas.ts';
+import { pathSchema, statSchema } from './schemas.ts';
 
 /** In the order of the protocol's event types, which start at 1. */
 const TYPES = ['created', 'deleted', 'dataChanged', 'childrenChanged'] as const;
@@ -12,40 +16,89 @@ const BUFFERED_BYTES_MAX = 2 ** 20;
 const HEARTBEAT_MS = 10_000;
 const HEADERS = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
+/** Starts the events of a session. */
+type Source = (session: LocalSession, send: (text: string) => void) => Promise<void>;
+
+const querySchema = z.strictObject({
+  path: pathSchema,
+  recursive: z.stringbool().default(false),
+  data: z.stringbool().optional().describe('Selects the change stream, with or without values.'),
+  from: z.string().optional().describe('An event id or a zxid. Last-Event-ID overrides it.'),
+  scope: z.enum(['node', 'children', 'subtree']).optional(),
+});
+
+const watchEvent = z.object({
+  type: z.enum(TYPES),
+  path: z.string(),
+}) satisfies z.ZodType<WatchEvent>;
+
+const changeEvent = z.object({
+  type: z.enum(['created', 'dataChanged', 'aclChanged', 'deleted', 'revoked']),
+  path: z.string(),
+  zxid: z.string(),
+  time: z.int(),
+  isLast: z.boolean(),
+  stat: statSchema.nullable(),
+  data: z.base64().nullable().optional(),
+}) satisfies z.ZodType<ChangeEvent>;
+
 export const WATCH_ROUTE: Route = route(
   {
     method: 'GET',
     path: '/watch',
     summary: 'Stream changes as server-sent events, after an event named ready',
-    query: z.strictObject({ path: pathSchema, recursive: z.stringbool().default(false) }),
-    response: z.object({ type: z.enum(TYPES), path: z.string() }) satisfies z.ZodType<WatchEvent>,
+    query: querySchema,
+    response: z.union([changeEvent, watchEvent]),
     mediaType: HEADERS['content-type'],
   },
-  (call, { path, recursive }) => watch(call, path, recursive),
+  (call, query) => stream(call, changeSource(call, query) ?? watchSource(call, query)),
 );
 
-/** The stream ends rather than skip an event. Its own session ends with it, and so the watch. */
-async function watch(call: Call, path: string, recursive: boolean): Promise<Response> {
+/** Null for a request that has none of the change stream's options. */
+function changeSource(call: Call, query: z.infer<typeof querySchema>): Source | null {
+  const text = call.request.headers.get('last-event-id') || query.from;
+  if (text === undefined && query.data === undefined && query.scope === undefined) return null;
+  const from = text === undefined ? null : parsePosition(text);
+  if (text !== undefined && from === null) {
+    throw badRequest('from and Last-Event-ID must be an event id, or a zxid such as 0x100000005');
+  }
+  const scope = Scope[query.scope ?? (query.recursive ? 'subtree' : 'node')];
+  const request = { path: query.path, scope, withData: query.data === true, from };
+  return (session, send) => subscribeEvents(call, session, request, send);
+}
+
+/** A watch cannot wait for its reader, so the stream ends rather than skip an event. */
+function watchSource({ outgoing, socket }: Call, query: z.infer<typeof querySchema>): Source {
+  return async (session, send) => {
+    send('event: ready\ndata: {}\n\n');
+    session.onEvent = ({ type, path }) => {
+      if (outgoing.writableLength > BUFFERED_BYTES_MAX) socket.destroy();
+      else send(`data: ${JSON.stringify({ type: TYPES[type - 1], path })}\n\n`);
+    };
+    const mode = query.recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+    await session.call(Op.addWatch, { path: query.path, mode });
+  };
+}
+
+/** The stream has its own session, which ends with it. */
+async function stream(call: Call, source: Source): Promise<Response> {
   const { outgoing, port, socket } = call;
   if (call.request.method === 'HEAD') return new Response(null, { headers: HEADERS });
   const session = await port.pool.open(call.principal);
-  // Events of one batch become one write. Some may arrive together with the reply to addWatch.
-  let unsent = 'event: ready\ndata: {}\n\n';
+  // Events of one batch become one write. Some may arrive before the source has started.
+  let unsent = '';
+  let isStarted = false;
   const flush = (): void => {
-    if (outgoing.writableLength > BUFFERED_BYTES_MAX) socket.destroy();
-    else if (!outgoing.writableEnded) outgoing.write(unsent);
+    if (!outgoing.writableEnded) outgoing.write(unsent);
     unsent = '';
   };
   const send = (text: string): void => {
-    if (unsent === '') queueMicrotask(flush);
+    if (isStarted && unsent === '') queueMicrotask(flush);
     unsent += text;
   };
-  session.onEvent = (event) =>
-    send(`data: ${JSON.stringify({ type: TYPES[event.type - 1], path: event.path })}\n\n`);
   const close = (): void => session.close();
   try {
-    const mode = recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
-    await session.call(Op.addWatch, { path, mode });
+    await source(session, send);
   } catch (error) {
     close();
     throw error;
@@ -53,6 +106,7 @@ async function watch(call: Call, path: string, recursive: boolean): Promise<Resp
   // From here on, the limit on sessions applies instead.
   port.inFlight.delete(call);
   outgoing.writeHead(200, HEADERS);
+  isStarted = true;
   flush();
   const intervalMs = Math.min(HEARTBEAT_MS, port.config.http.idleTimeoutMs / 2 || HEARTBEAT_MS);
   const heartbeat = setInterval(() => send(':\n\n'), intervalMs).unref();

@@ -1,0 +1,139 @@
+import type { Reader } from '../../../base/reader.ts';
+import { Writer } from '../../../base/writer.ts';
+import { readPage, type WireChange } from '../../../protocol/change-pages.ts';
+import {
+  describePositionError,
+  encodeAdjust,
+  encodeSubscribe,
+  formatPosition,
+  OP_ADJUST_SUBSCRIPTION,
+  OP_SUBSCRIBE,
+  type Position,
+  PositionErr,
+  SubscribeFlag,
+} from '../../../protocol/changes.ts';
+import { decodeRecord } from '../../../protocol/codec.ts';
+import { Err, Op } from '../../../protocol/constants.ts';
+import { zxidHex } from '../../four-letter/format.ts';
+import type { ChangeEvent } from '../api-types.ts';
+import type { Call } from '../call.ts';
+import { HttpError } from '../errors.ts';
+import type { LocalSession } from '../session.ts';
+import { statOf } from './schemas.ts';
+
+const ID = 1;
+const WINDOW_BYTES = 262_144;
+
+export interface ChangeRequest {
+  readonly path: string;
+  readonly scope: number;
+  readonly withData: boolean;
+  /** Null: from now. */
+  readonly from: Position | null;
+}
+
+/**
+ * Subscribes the session, and passes the text of server-sent events to `send`. A slow reader only
+ * holds the subscription back. Rejects if the position is not in the history.
+ */
+export async function subscribeEvents(
+  { outgoing }: Call,
+  session: LocalSession,
+  request: ChangeRequest,
+  send: (text: string) => void,
+): Promise<void> {
+  const from = await startOf(session, request.from);
+  const events = new EventText(request.withData);
+  let owedBytes = 0;
+  const returnCredit = (): void => {
+    if (outgoing.writableNeedDrain || owedBytes < WINDOW_BYTES / 2) return;
+    const body = new Writer();
+    encodeAdjust(body, ID, owedBytes, 0);
+    owedBytes = 0;
+    session.callExtension(OP_ADJUST_SUBSCRIPTION, body.written()).catch(() => {});
+  };
+  outgoing.on('drain', returnCredit);
+  session.onPage = (code, page) => {
+    if (code !== Err.ok) {
+      send(`event: failure\ndata: ${JSON.stringify(refusal(code, page.i64()))}\n\n`);
+      session.close();
+      return;
+    }
+    owedBytes += page.remaining;
+    send(events.of(page));
+    // After `send` has written.
+    queueMicrotask(returnCredit);
+  };
+  send(`event: ready\nid: ${formatPosition(from)}\ndata: {}\n\n`);
+  const { path, scope, withData } = request;
+  const body = new Writer();
+  const flags = withData ? 0 : SubscribeFlag.withoutData;
+  encodeSubscribe(body, { id: ID, path, scope, flags, from, credit: WINDOW_BYTES });
+  await session.callExtension(OP_SUBSCRIBE, body.written());
+}
+
+async function startOf(session: LocalSession, from: Position | null): Promise<Position> {
+  const history = session.connection.context.subscriptions?.history;
+  if (history === undefined) {
+    throw new HttpError(
+      501,
+      'noHistory',
+      'change streams are off, because quoll.historyBytes is 0',
+    );
+  }
+  if (from === null) return { zxid: history.zxid, check: history.check };
+  // The position may come from a server that is ahead of this one.
+  if (from.zxid > history.zxid) await session.call(Op.sync, { path: '/' });
+  const found = history.locate(from);
+  if (found < 0) throw refusal(found, history.oldest.zxid);
+  return from;
+}
+
+function refusal(code: number, oldestZxid: number): HttpError {
+  const name = code === PositionErr.tooOld ? 'positionTooOld' : 'foreignPosition';
+  return new HttpError(410, name, describePositionError(code, oldestZxid));
+}
+
+/**
+ * Only the last change of a transaction has an id, so a reader never resumes inside one. It holds
+ * back one change, until it knows whether that is the last.
+ */
+class EventText {
+  private readonly withData: boolean;
+  private held: WireChange | null = null;
+
+  constructor(withData: boolean) {
+    this.withData = withData;
+  }
+
+  of(page: Reader): string {
+    const { changes, end } = readPage(page, (reader) => decodeRecord(reader, 'Stat'));
+    let text = '';
+    for (const change of changes) {
+      if (this.held !== null) text += this.event(this.held, change.zxid !== this.held.zxid);
+      this.held = change;
+    }
+    if (end === null) return text;
+    if (this.held !== null) text += this.event(this.held, true);
+    if (this.held?.zxid !== end.zxid)
+      text += `event: progress\nid: ${formatPosition(end)}\ndata: {}\n\n`;
+    this.held = null;
+    return text;
+  }
+
+  private event(change: WireChange, isLast: boolean): string {
+    const { path, zxid, timeMs: time, stat, data } = change;
+    const type = change.type as ChangeEvent['type'];
+    const event: ChangeEvent = {
+      type,
+      path,
+      zxid: zxidHex(zxid),
+      time,
+      isLast,
+      stat: stat && statOf(stat),
+    };
+    if (this.withData) event.data = data && Buffer.from(data).toString('base64');
+    const id = isLast ? `id: ${formatPosition(change)}\n` : '';
+    return `${id}data: ${JSON.stringify(event)}\n\n`;
+  }
+}
