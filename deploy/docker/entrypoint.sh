@@ -1,15 +1,28 @@
 #!/usr/bin/env bash
-# Writes zoo.cfg and myid from the variables of the official ZooKeeper image, then runs its arguments.
+# Writes zoo.cfg and myid from the variables of the official ZooKeeper image, Bitnami's or Confluent's,
+# then runs its arguments.
 # Globbing is off because lists such as ZOO_CFG_EXTRA can contain * and [::1].
 set -ef
 
 : "${ZOO_CONF_DIR:=/conf}" "${ZOO_DATA_DIR:=/data}" "${ZOO_DATA_LOG_DIR:=/datalog}"
 export ZOO_CONF_DIR
 
-fail() {
-  echo "error: $1" >&2
-  exit 2
-}
+here=$(dirname "$(readlink -f "$0")")
+source "$here/variables.sh"
+source "$here/bitnami.sh"
+source "$here/confluent.sh"
+
+OFFICIAL_VARIABLES=(
+  ZOO_{CONF_DIR,DATA_DIR,DATA_LOG_DIR,LOG_DIR,MY_ID,SERVERS,TICK_TIME,INIT_LIMIT,SYNC_LIMIT,CFG_EXTRA}
+  ZOO_{AUTOPURGE_{SNAPRETAINCOUNT,PURGEINTERVAL},MAX_CLIENT_CNXNS,STANDALONE_ENABLED}
+  ZOO_{ADMINSERVER_ENABLED,4LW_COMMANDS_WHITELIST,DATADIR_AUTOCREATE_DISABLE}
+)
+declare -A ARCHIVE_KEYS=(
+  [URL]=url [ENDPOINT]=endpoint [REGION]=region [PATH_STYLE]=pathStyle [RETENTION]=retention
+  [INTERVAL_MS]=intervalMs [KEY_FILE]=keyFile
+)
+# Set by the translations: the image whose defaults apply, and the text of a JAAS file.
+image= jaas=
 
 # The rename keeps an interrupted start from leaving a partial file, which later starts would keep.
 write_file() {
@@ -27,7 +40,7 @@ print_list() {
 }
 
 print_config() {
-  local line
+  local line index
   for line in \
     "dataDir=$ZOO_DATA_DIR" \
     "dataLogDir=$ZOO_DATA_LOG_DIR" \
@@ -43,11 +56,23 @@ print_config() {
     "gossip.join=$QUOLL_JOIN"; do
     [[ -z ${line#*=} ]] || printf '%s\n' "$line"
   done
-  [[ -n $QUOLL_JOIN ]] || : "${ZOO_SERVERS:=server.1=localhost:2888:3888;2181}"
+  [[ -n $QUOLL_JOIN$image ]] || : "${ZOO_SERVERS:=server.1=localhost:2888:3888;2181}"
+  for index in "${!keys[@]}"; do printf '%s\n' "${keys[index]}=${values[index]}"; done
   print_list ZOO_SERVERS "$ZOO_SERVERS"
   print_list ZOO_CFG_EXTRA "$ZOO_CFG_EXTRA"
   printf '%s\n' "$QUOLL_CFG"
 }
+
+forget_service_links
+claim_variables "${OFFICIAL_VARIABLES[@]}" || true
+read_bitnami_files
+translate_bitnami
+translate_bitnami_keys
+translate_confluent
+for name in "${!ARCHIVE_KEYS[@]}"; do
+  if claim_variables "QUOLL_ARCHIVE_$name"; then copy_key "QUOLL_ARCHIVE_$name" "quoll.archive.${ARCHIVE_KEYS[$name]}"; fi
+done
+check_unknown_variables
 
 if [[ -z $ZOO_MY_ID && -n $QUOLL_POD_NAME ]]; then
   [[ $QUOLL_POD_NAME =~ -([0-9]+)$ ]] || fail "QUOLL_POD_NAME must end in a StatefulSet ordinal, but is $QUOLL_POD_NAME"
@@ -58,10 +83,13 @@ if ! [[ ${ZOO_MY_ID:-1} =~ ^[[:space:]]*([0-9]{1,10})[[:space:]]*$ ]] || ((10#${
 fi
 id=${BASH_REMATCH[1]}
 
-if [[ ! -f $ZOO_CONF_DIR/zoo.cfg ]]; then
+if [[ -f $ZOO_CONF_DIR/zoo.cfg ]]; then
+  check_existing_config "$ZOO_CONF_DIR/zoo.cfg"
+else
   config=$(print_config)
-  write_file "$ZOO_CONF_DIR/zoo.cfg" "$config"
+  ([[ $config != *[Pp]assword=* ]] || umask 077; write_file "$ZOO_CONF_DIR/zoo.cfg" "$config")
 fi
+[[ -z $jaas ]] || (umask 077; write_file "$ZOO_CONF_DIR/zoo_jaas.conf" "$jaas")
 [[ -n $QUOLL_JOIN || -f $ZOO_DATA_DIR/myid ]] || write_file "$ZOO_DATA_DIR/myid" "$id"
 
 exec "$@"

@@ -6,10 +6,11 @@ import { parseArgs } from 'node:util';
 import { Report } from '../disk/lib/report.mjs';
 import * as chart from './chart.mjs';
 import { alerts } from './monitoring.mjs';
+import * as otherImages from './other-images.mjs';
 import { scratch, stopAll } from './programs.mjs';
 import * as scripts from './scripts.mjs';
 
-const parts = { ...scripts, ...chart, alerts };
+const parts = { ...scripts, ...otherImages, ...chart, alerts };
 const all = Object.keys(parts).join(',');
 const { values } = parseArgs({ options: { only: { type: 'string', default: all } } });
 const report = new Report();

@@ -9,10 +9,11 @@ import { Site } from './lib/site.mjs';
 import { keys } from './scenarios/keys.mjs';
 import * as manifests from './scenarios/manifests.mjs';
 import { prometheus } from './scenarios/monitoring.mjs';
+import * as otherImages from './scenarios/other-images.mjs';
 import * as rollouts from './scenarios/rollouts.mjs';
 import * as values from './scenarios/values.mjs';
 
-const SCENARIOS = { ...rollouts, ...manifests, prometheus, ...values, keys };
+const SCENARIOS = { ...rollouts, ...manifests, prometheus, ...otherImages, ...values, keys };
 const LONG = ['halfUpgraded', 'deletions', 'withoutApi', 'shrinking', 'ports'];
 
 const options = parseArgs({

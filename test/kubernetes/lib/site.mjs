@@ -7,6 +7,9 @@ import { api, KUBECONFIG, kubectl, until } from './control-plane.mjs';
 import { Kubelet } from './kubelet.mjs';
 import { Writers } from './writers.mjs';
 
+/** For pods that do not come from the chart. */
+export const labels = { app: 'zookeeper' };
+
 export class Site {
   /** Each SIGTERM that left three or more voters without a quorum. */
   quorumLosses = [];
@@ -40,8 +43,16 @@ export class Site {
 
   /** Creates or updates `object`. */
   apply(object, name) {
-    const file = writeJson(`${randomUUID()}.json`, { ...object, metadata: { name } });
+    const file = writeJson(`${randomUUID()}.json`, {
+      ...object,
+      metadata: { ...object.metadata, name },
+    });
     return this.kubectl('apply', '--server-side', '-f', file);
+  }
+
+  applyHeadlessService() {
+    const spec = { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels };
+    return this.apply({ apiVersion: 'v1', kind: 'Service', spec }, 'quoll-headless');
   }
 
   helm(verb, ...args) {

@@ -1,6 +1,7 @@
 // A typical ZooKeeper StatefulSet instead of the chart: the server lines come from the replica
 // count, one replica runs standalone, a pod is ready when it answers ruok, and nothing delays a stop.
 import { releasedCommits } from '../../lib/builds.mjs';
+import { labels } from '../lib/site.mjs';
 
 const START = `
 id=$((\${HOSTNAME##*-} + 1))
@@ -13,7 +14,6 @@ echo $id > /data/myid
 } > /tmp/zoo.cfg
 exec quoll serve /tmp/zoo.cfg`;
 const PROBE = 'exec 3<>/dev/tcp/127.0.0.1/2181 && printf ruok >&3 && grep imok <&3';
-const labels = { app: 'zookeeper' };
 
 function statefulSet(podManagementPolicy, replicas, tag) {
   const container = {
@@ -38,8 +38,7 @@ function statefulSet(podManagementPolicy, replicas, tag) {
 
 /** Resolves with a function that applies a replica count and an image tag. */
 async function prepare(site, policy) {
-  const spec = { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels };
-  await site.apply({ apiVersion: 'v1', kind: 'Service', spec }, 'quoll-headless');
+  await site.applyHeadlessService();
   site.startNodes();
   // Such a StatefulSet pauses when it shrinks, and must recover without a command.
   site.kubelet.beforeSignal = async () => {};
