@@ -32,6 +32,22 @@ export const causes = {
   QuollCertificateExpiring: { quoll_client_tls_expiry_timestamp_seconds: 86400 },
 };
 
+/** The series of one job end, while another job stays healthy. */
+function allPodsGone() {
+  const expr = 'count by (job) (ALERTS{alertstate="firing",severity="critical"})';
+  return {
+    interval: '1m',
+    input_series: ['up', 'quoll_serving'].flatMap((name) => [
+      { series: `${name}{job="gone",instance="a"}`, values: '1x10 stale' },
+      { series: `${name}{job="healthy",instance="b"}`, values: '1x40' },
+    ]),
+    promql_expr_test: [
+      { expr, eval_time: '10m', exp_samples: [] },
+      { expr, eval_time: '40m', exp_samples: [{ labels: '{job="gone"}', value: 1 }] },
+    ],
+  };
+}
+
 export async function alerts() {
   const tests = rules.map(({ alert }) => ({
     interval: '1m',
@@ -47,6 +63,7 @@ export async function alerts() {
       },
     ],
   }));
+  tests.push(allPodsGone());
   await run([
     'promtool',
     'test',

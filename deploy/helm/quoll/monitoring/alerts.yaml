@@ -4,7 +4,8 @@ groups:
   - name: quoll
     rules:
       - alert: QuollUnavailable
-        expr: max by (job) (quoll_serving or on (job, instance) up * 0) == 0 and on (job) last_over_time(quoll_serving[1d])
+        # Service discovery drops pods that are not running, and even their "up" series ends.
+        expr: max by (job) (last_over_time(quoll_serving[1d])) unless on (job) quoll_serving == 1
         for: 1m
         labels: {severity: critical}
         annotations:
