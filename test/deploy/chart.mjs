@@ -1,8 +1,9 @@
 // What the chart renders. test/kubernetes installs it.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { parseAllDocuments } from 'yaml';
-import { chart, run, writeJson } from './programs.mjs';
+import { readFileSync } from 'node:fs';
+import { parse, parseAllDocuments } from 'yaml';
+import { chart, quoll, run, writeJson } from './programs.mjs';
 
 const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
 
@@ -41,6 +42,9 @@ export async function templates() {
   assert.equal(ofKind(objects, 'PodDisruptionBudget').spec.maxUnavailable, 1);
   assert.equal(ofKind(objects, 'PodMonitor').metadata.labels.a, 'b');
   assert.equal(ofKind(objects, 'PrometheusRule').spec.groups[0].name, 'quoll');
+  const { spec: ruleFile } = ofKind(objects, 'PrometheusRule');
+  assert.equal(ruleFile.groups[1].rules[0].expr, 'absent(quoll_serving{job="test/zk-quoll"})');
+  await run(['promtool', 'check', 'rules', writeJson('rules.json', ruleFile)]);
   assert.equal(JSON.parse(ofKind(objects, 'ConfigMap').data['quoll.json']).title, 'Quoll');
 
   for (const [values, message] of [
@@ -48,8 +52,63 @@ export async function templates() {
     [{ replicaCount: 0 }, /replicaCount/],
     [{ replicas: 5 }, /replicas/],
     [{ config: { reconfigEnabled: true } }, /managed by the chart/],
+    [{ extraEnv: [{ name: 'ZOO_SERVERS', value: '' }] }, /ZOO_SERVERS is managed by the chart/],
     [{ observers: { replicaCount: 1 }, peerEncryption: { enabled: false } }, /observers need/],
   ]) {
     await assert.rejects(render(values), message);
   }
+}
+
+const containerOf = (objects, kind) => ofKind(objects, kind).spec.template.spec.containers[0];
+
+/** Helm reads an unquoted yes or no as a boolean. */
+export async function yesAndNo() {
+  const sections = JSON.parse(await run([quoll, 'config', '--keys', '--json']));
+  const keys = sections
+    .flatMap((one) => one.keys)
+    .filter(({ type }) => type.words?.includes('yes'));
+  assert.notDeepEqual(keys, []);
+  for (const word of ['yes', 'no']) {
+    const config = Object.fromEntries(keys.map(({ name }) => [name, word === 'yes']));
+    const lines = containerOf(await render({ config }), 'StatefulSet')
+      .env.at(-1)
+      .value.split('\n');
+    for (const { name } of keys) assert(lines.includes(`${name}=${word}`), name);
+  }
+}
+
+/** With --reuse-values, the values that the installed chart lacks are absent. */
+export async function newerDefaults() {
+  const { stopGuard, minReadySeconds, serviceAccount, archive } = parse(
+    readFileSync(`${chart}/values.yaml`, 'utf8'),
+  );
+  const peerEncryption = { existingSecret: 'key' };
+  const absent = { stopGuard: null, minReadySeconds: null, serviceAccount: null, archive: null };
+  assert.deepEqual(
+    await render({ peerEncryption, ...absent }),
+    await render({ peerEncryption, stopGuard, minReadySeconds, serviceAccount, archive }),
+  );
+  const unguarded = await render({ stopGuard: { enabled: false }, serviceAccount: { name: 'a' } });
+  assert.equal(containerOf(unguarded, 'StatefulSet').lifecycle, undefined);
+  assert.equal(ofKind(unguarded, 'Role') ?? ofKind(unguarded, 'ServiceAccount'), undefined);
+}
+
+export async function archiveValues() {
+  const annotations = { 'eks.amazonaws.com/role-arn': 'role' };
+  const objects = await render({
+    archive: { url: 's3://b/p', region: 'r', credentialsSecret: 'aws', keySecret: 'key' },
+    serviceAccount: { annotations },
+    observers: { replicaCount: 1 },
+  });
+  const { env, envFrom } = containerOf(objects, 'StatefulSet');
+  assert.deepEqual(env.at(-1).value.match(/^quoll\.archive\..*/gm), [
+    'quoll.archive.region=r',
+    'quoll.archive.url=s3://b/p',
+    'quoll.archive.keyFile=/secrets/archive/archive.keys',
+  ]);
+  assert.deepEqual(envFrom, [{ secretRef: { name: 'aws' } }]);
+  const { metadata } = ofKind(objects, 'ServiceAccount');
+  assert.equal(metadata.annotations['eks.amazonaws.com/role-arn'], 'role');
+  assert.equal(ofKind(objects, 'StatefulSet').spec.template.spec.serviceAccountName, metadata.name);
+  assert.doesNotMatch(JSON.stringify(ofKind(objects, 'Deployment')), /archive|aws/);
 }

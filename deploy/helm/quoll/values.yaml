@@ -45,6 +45,20 @@ persistence:
   # Empty selects the default class.
   storageClass: ""
 
+# Continuous backup by the voters; see docs/operating/archive.md. Put its other keys in config.
+archive:
+  # s3://bucket/prefix, or a directory from extraVolumeMounts that all voters share.
+  url: ""
+  # For an S3-compatible store other than AWS.
+  endpoint: ""
+  region: ""
+  retention: ""
+  # A Secret with the entries AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # For web identity, set serviceAccount.annotations instead.
+  credentialsSecret: ""
+  # A Secret with the entry archive.keys, which encrypts the archive. Keep a copy outside the cluster.
+  keySecret: ""
+
 service:
   type: ClusterIP
   annotations: {}

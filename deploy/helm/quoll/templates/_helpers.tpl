@@ -26,6 +26,7 @@ takes the defaults of the installed chart, which lack them.
 {{- define "quoll.newerValues" -}}
 {{- $defaults := dict "minReadySeconds" 10 "serviceAccount" (dict "name" "" "annotations" dict) -}}
 {{- $_ := set $defaults "stopGuard" (dict "enabled" true "timeoutSeconds" 604800) -}}
+{{- $_ := set $defaults "archive" dict -}}
 {{- range $name, $default := $defaults -}}
 {{- if kindIs "map" $default -}}
 {{- range $key, $value := get $.Values $name | default dict }}{{ $_ := set $default $key $value }}{{ end -}}

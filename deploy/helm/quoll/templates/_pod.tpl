@@ -6,7 +6,9 @@
 {{- $isVoter := eq $component "voter" -}}
 {{- $role := ternary $values $values.observers $isVoter -}}
 {{- $config := include "quoll.config" $root -}}
-{{- $guard := (include "quoll.newerValues" $root | fromJson).stopGuard -}}
+{{- $newer := include "quoll.newerValues" $root | fromJson -}}
+{{- $guard := $newer.stopGuard -}}
+{{- $archive := ternary $newer.archive dict $isVoter -}}
 {{- $isGuarded := and $isVoter $guard.enabled -}}
 {{- $extraNames := list -}}
 {{- range $values.extraEnv -}}
@@ -20,6 +22,7 @@
 {{- $_ := set $secrets "peers" (default (print (include "quoll.name" $root) "-peers") $values.peerEncryption.existingSecret) -}}
 {{- end -}}
 {{- with $values.clientTls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
+{{- with $archive.keySecret }}{{ $_ := set $secrets "archive" . }}{{ end -}}
 metadata:
   labels:
     {{- include "quoll.selector" $root | nindent 4 }}
@@ -65,6 +68,10 @@ spec:
           exec:
             command: [quoll, pre-stop, --http-port, "{{ $values.ports.http }}", --log, /proc/1/fd/2]
       {{- end }}
+      {{- with $archive.credentialsSecret }}
+      envFrom:
+        - secretRef: {name: {{ quote . }}}
+      {{- end }}
       env:
         {{- with $values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (has "ZOO_DATA_LOG_DIR" $extraNames) }}
@@ -94,6 +101,12 @@ spec:
         - name: QUOLL_CFG
           value: |
             {{- $config | nindent 12 }}
+            {{- range $key, $value := pick $archive "url" "endpoint" "region" "retention" }}
+            {{- if $value }}{{ include "quoll.properties" (list "quoll.archive." (dict $key $value)) | trim | nindent 12 }}{{ end }}
+            {{- end }}
+            {{- if $archive.keySecret }}
+            quoll.archive.keyFile=/secrets/archive/archive.keys
+            {{- end }}
             {{- if not $isVoter }}
             gossip.port={{ $values.ports.gossip }}
             {{- end }}
