@@ -21,7 +21,10 @@ const libraries = {
   '@peculiar/x509': 'lib/x509',
   'reflect-metadata': 'lib/reflect-metadata',
   'node-forge': 'lib/node-forge',
+  '@aws-sdk/client-s3': 'lib/s3',
 };
+/** Of these libraries, only what the file exports is bundled, and minified. */
+const subsets = { '@aws-sdk/client-s3': 'tools/s3-entry.mjs' };
 const constants = {
   QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()),
   QUOLL_FORGE_MODULE: JSON.stringify(`./${libraries['node-forge']}.cjs`),
@@ -51,11 +54,13 @@ const hash = writeProgram(program);
 const launched = { QUOLL_PROGRAM_HASH: JSON.stringify(hash) };
 write('quoll', await bundle('src/cli/launch.ts', launched, 'cjs'), 'cjs');
 chmodSync('dist/quoll.cjs', 0o755);
-for (const [library, name] of Object.entries(libraries)) await writeWithoutMap(name, library, {});
+for (const [library, name] of Object.entries(libraries)) {
+  await writeWithoutMap(name, subsets[library] ?? library, {}, library in subsets);
+}
 moduleIds.push(...(await buildConsole()));
 writeFileSync('dist/THIRD-PARTY-NOTICES.txt', noticesOf(moduleIds));
 
-async function bundle(input, define, format = 'esm') {
+async function bundle(input, define, format = 'esm', minify = false) {
   const { output } = await build({
     input,
     platform: 'node',
@@ -66,6 +71,7 @@ async function bundle(input, define, format = 'esm') {
     write: false,
     output: {
       format,
+      ...(minify ? { minify } : {}),
       sourcemap: 'hidden',
       // The maps serve stack traces. With the sources, they would double the package's size.
       sourcemapExcludeSources: true,
@@ -86,8 +92,8 @@ function write(name, { code, map }, extension = 'js') {
   writeFileSync(`dist/${file}.map`, JSON.stringify(map));
 }
 
-async function writeWithoutMap(name, input, define) {
-  writeFileSync(`dist/${name}.cjs`, (await bundle(input, define, 'cjs')).code);
+async function writeWithoutMap(name, input, define, minify = false) {
+  writeFileSync(`dist/${name}.cjs`, (await bundle(input, define, 'cjs', minify)).code);
 }
 
 /** The command line, as a function of `require` that src/cli/launch.ts calls; the result names it. */

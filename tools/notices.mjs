@@ -9,6 +9,9 @@ function noticeOf(directory) {
     readFileSync(join(directory, name), 'utf8').replaceAll('\r\n', '\n').trim();
   const { name, version, license } = JSON.parse(read('package.json'));
   const files = readdirSync(directory).filter((file) => /^(licen[sc]e|copying|notice)/i.test(file));
+  // Some of the AWS SDK's packages leave out the licence file that the others have.
+  if (files.length === 0 && name.startsWith('@aws-sdk/') && license === 'Apache-2.0')
+    return `${name} ${version} (${license})\n\nSee the licence of @aws-sdk/client-s3.`;
   if (files.length === 0) throw new Error(`cannot bundle ${name}: it has no licence file`);
   return [`${name} ${version} (${license})`, ...files.sort().map(read)].join('\n\n');
 }

@@ -102,6 +102,7 @@ export class ProcessStatus implements ServerStatus {
   securePort: () => number | null = () => null;
   lineage: NonNullable<ServerStatus['lineage']> = { conflict: null, setAside: [] };
   lateWrites: NonNullable<ServerStatus['lateWrites']> = { isDetected: false };
+  archive: NonNullable<ServerStatus['archive']> | null = null;
   /** Null until the first instance accepts clients. */
   clients: ClientAccess | null = null;
   private readonly clock: Clock;
@@ -155,6 +156,7 @@ export class ProcessStatus implements ServerStatus {
     this.ensemble = null;
     this.gossip = null;
     this.clients = null;
+    this.archive = null;
     this.storage = unopenedStorage();
   }
 

@@ -1,3 +1,4 @@
+import type { ArchiveStatus } from '../archive/upload/archiver.ts';
 import type { Summary } from '../base/summary.ts';
 import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
@@ -178,6 +179,8 @@ export interface ServerStatus {
   /** Whether ZooKeeper's log has grown since the take-over. */
   readonly lateWrites?: { readonly isDetected: boolean };
   readonly lineage?: LineageStatus;
+  /** Null or absent if this server does not archive. */
+  readonly archive?: ArchiveStatus | null;
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
   readonly storage: StorageStatus;

@@ -68,15 +68,15 @@ export function derivePeersOnLoopback(d: Derivation, ensemble: EnsembleConfig | 
 }
 
 /** A file that is bad from the beginning ends the start: without it nothing would be encrypted. */
-export function deriveKeyFile(d: Derivation): string | null {
-  const path = d.settings.text(KEY_FILE);
+export function deriveKeyFile(d: Derivation, key: string = KEY_FILE): string | null {
+  const path = d.settings.text(key);
   if (path === undefined) return null;
   try {
     const keys = parseKeyLines(d.readFile(path));
-    if (typeof keys === 'string') report(d, 'error', KEY_FILE, `${path}: ${keys}`);
+    if (typeof keys === 'string') report(d, 'error', key, `${path}: ${keys}`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    report(d, 'error', KEY_FILE, `cannot read ${path}: ${reason}`);
+    report(d, 'error', key, `cannot read ${path}: ${reason}`);
   }
   return path;
 }

@@ -1,5 +1,6 @@
 import type { Derivation, DerivedText } from './derivation.ts';
 import { wordOf } from './derivation.ts';
+import { deriveArchive } from './derive-archive.ts';
 import { deriveEnsemble, deriveManners } from './derive-ensemble.ts';
 import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
 import { deriveHttp } from './derive-http.ts';
@@ -54,6 +55,7 @@ export function deriveConfig(
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
     ...deriveLimits(d),
     ...deriveStorage(d),
+    archive: deriveArchive(d),
     ...deriveSecurity(d, clientTls !== null),
     reconfigEnabled: settings.boolean('reconfigEnabled'),
     logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),

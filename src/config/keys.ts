@@ -1,4 +1,5 @@
 import type { ConfigKey, KeySection } from './key.ts';
+import { archive } from './keys/archive.ts';
 import { clientPort, limits, sessions } from './keys/client-port.ts';
 import { ensemble } from './keys/ensemble.ts';
 import { gossip } from './keys/gossip.ts';
@@ -14,6 +15,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
   clientPort,
   sessions,
   storage,
+  archive,
   limits,
   security,
   sasl,

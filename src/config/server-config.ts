@@ -5,6 +5,7 @@ import type { JaasFile } from '../security/jaas.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
+import type { ArchiveConfig } from './archive-location.ts';
 import type { HttpConfig } from './http-config.ts';
 
 /**
@@ -20,6 +21,8 @@ export interface ServerConfig {
   readonly gossip: GossipConfig | null;
   /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
   readonly keyFile: string | null;
+  /** Null or absent: nothing is archived. */
+  readonly archive?: ArchiveConfig | null;
   readonly http: HttpConfig;
   readonly quorumTls: QuorumTlsConfig | null;
   readonly quorumAuth: QuorumAuthConfig | null;

@@ -79,6 +79,32 @@ export interface ServerKeys {
   readonly extendedTypesEnabled?: boolean;
   /** Rejects writes that exceed a hard quota. Default: false. */
   readonly enforceQuota?: boolean;
+  /**
+   * Uploads snapshots and the log continuously to `s3://bucket/prefix`, or to an existing
+   * directory. Default: none; nothing is archived.
+   */
+  readonly 'quoll.archive.url'?: string;
+  /** The HTTP or HTTPS URL of an S3-compatible store. Default: Amazon S3. */
+  readonly 'quoll.archive.endpoint'?: string;
+  /** The bucket's region. Default: AWS_REGION, or us-east-1. */
+  readonly 'quoll.archive.region'?: string;
+  /**
+   * Puts the bucket in the path of each request instead of the host name. Default: true with an
+   * endpoint.
+   */
+  readonly 'quoll.archive.pathStyle'?: boolean;
+  /**
+   * How far back a restore can reach, such as `90m`, `12h` or `30d`. The newest state is always
+   * kept. Default: 7d.
+   */
+  readonly 'quoll.archive.retention'?: string;
+  /** How long writes are collected before they are uploaded. Default: 2000. */
+  readonly 'quoll.archive.intervalMs'?: number;
+  /**
+   * Encrypts the archive. One 32-byte base64 key per line: the first encrypts, and all decrypt.
+   * Default: none; not encrypted.
+   */
+  readonly 'quoll.archive.keyFile'?: string;
   /** Maximum connections per client address; 0 means no limit. Default: 60. */
   readonly maxClientCnxns?: number;
   /** Maximum total connections; 0 means no limit. Default: 0. */

@@ -1,6 +1,6 @@
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { descend } from '../cluster/lineage/ancestor.ts';
+import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
 import { openEntry } from '../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../state/command.ts';
 import { Identities } from '../state/identities.ts';
@@ -18,15 +18,22 @@ import type { OnProgress } from './progress.ts';
 import { seedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
-import { type ReplayBase, StoredLog } from './stored-log.ts';
+import { type ReplayBase, type ReplayLog, StoredLog } from './stored-log.ts';
 import { unusable } from './unusable.ts';
 import { zxidText } from './zookeeper/format.ts';
 
 /** `until` is inclusive; without it the whole log counts. */
 type DirectorySource = Directories & { readonly until?: LogPosition | undefined };
 
+/** A history of an archive, all of whose entries are decided. It reports its own progress. */
+export interface LogSource {
+  readonly log: ReplayLog;
+  readonly name: string;
+  readonly until?: LogPosition | undefined;
+}
+
 export interface RestoreOptions extends OfflineIo {
-  readonly from: { readonly file: string } | DirectorySource;
+  readonly from: { readonly file: string } | DirectorySource | LogSource;
   /** Null only reads and verifies the source. */
   readonly into: string | null;
   readonly onProgress?: OnProgress;
@@ -37,9 +44,11 @@ export interface Restored extends SeedContent {
   readonly zxid: number;
   readonly timeMs: number;
   readonly expiredSessions: number;
+  /** Corrupt files that were not needed. */
+  readonly warnings: readonly string[];
 }
 
-/** Makes a new data directory from a backup or from another data directory, which is only read. */
+/** Makes a new data directory from a backup, an archive or another data directory. */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   const { from, into, disk, onProgress } = options;
   if ('dataDir' in from) {
@@ -47,9 +56,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     await requireData(disk, from.dataDir);
   }
   const load = async (): Promise<Restored> => {
-    const { state, ancestors } = await ('file' in from
-      ? loadBackup(options, from.file)
-      : loadDirectory(options, from));
+    const { state, ancestors, warnings = [] } = await loadSource(options);
     const { zxid, timeMs } = state;
     const expiredSessions = expireSessions(state);
     state.disband();
@@ -60,6 +67,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
       zxid,
       timeMs,
       expiredSessions,
+      warnings,
       ancestors,
       seed: { kind: 'restore', epoch: 0, acceptedEpoch: 0, zxid },
     };
@@ -85,7 +93,20 @@ function expireSessions(state: State): number {
   return sessions.length;
 }
 
-type Loaded = Required<Pick<SeedContent, 'state' | 'ancestors'>>;
+interface Loaded {
+  readonly state: State;
+  readonly ancestors: readonly Ancestor[];
+  readonly warnings?: readonly string[];
+}
+
+async function loadSource(options: RestoreOptions): Promise<Loaded> {
+  const { from } = options;
+  if ('file' in from) return loadBackup(options, from.file);
+  if ('dataDir' in from) return loadDirectory(options, from);
+  const { state, end } = await replayUntil(from, 'Choose a point with "quoll archive list"');
+  const parent = { clusterId: from.log.clusterId, end, decidedSlot: end.slot, position: null };
+  return { state, ancestors: descend(parent, []), warnings: from.log.warnings };
+}
 
 function loadBackup(
   { disk, checksums, secrets, onProgress }: RestoreOptions,
@@ -120,45 +141,56 @@ async function loadDirectory(
   options: RestoreOptions,
   { dataDir, dataLogDir, until }: DirectorySource,
 ): Promise<Loaded> {
-  const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const log = await StoredLog.open(options, dataDir, dataLogDir);
+  const { base, state, end } = await replayUntil(
+    { log, name: dataDir, until },
+    'Use another server or a backup',
+    options.onProgress,
+  );
+  const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
+  const ancestors = descend(parent, await readAncestors(options, dataDir));
+  return { state, ancestors, warnings: log.warnings };
+}
+
+/** The state at `until`, with its sessions. `advice` is for a point that the log does not have. */
+export async function replayUntil(
+  { log, name, until }: LogSource,
+  advice: string,
+  onProgress?: OnProgress,
+): Promise<{ base: ReplayBase; state: State; end: Anchor }> {
+  const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const start = await loadBase(log, limit);
   const tooEarly = unusable(
-    dataDir,
+    name,
     `the retained log starts later, after zxid ${zxidText(log.bases[0]?.zxid ?? 0)}`,
-    'Use another server or a backup',
+    advice,
   );
   if (start === null) throw tooEarly;
   const { base, state } = start;
   let end: Anchor = base;
-  for await (const entries of log.entries(base)) {
-    options.onProgress?.({ step: `replaying the log of ${dataDir}`, done: 0, total: 0 });
+  // Nothing is read beyond the limit, where the log may be corrupt.
+  for await (const entries of state.zxid < limit.zxid ? log.entries(base) : []) {
+    onProgress?.({ step: `replaying the log of ${name}`, done: 0, total: 0 });
     const last = entries.findIndex((entry) => !applyUpTo(state, entry, limit));
     const { slot, hash } = (last < 0 ? entries.at(-1) : entries[last - 1]) ?? end;
     end = { slot, hash: hash.slice() };
-    if (last >= 0) break;
+    if (last >= 0 || state.zxid >= limit.zxid) break;
   }
   // The first state of a history has no time.
   if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
-  if (state.zxid === 0)
-    throw unusable(
-      dataDir,
-      'the log has no transaction to restore',
-      'Use another server or a backup',
-    );
+  if (state.zxid === 0) throw unusable(name, 'the log has no transaction to restore', advice);
   if (Number.isFinite(limit.zxid) && state.zxid !== limit.zxid) {
     const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(state.zxid)}`;
-    throw unusable(dataDir, what, 'Look up the zxid with "quoll log"');
+    throw unusable(name, what, 'Look up the zxid with "quoll log"');
   }
-  const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
-  return { state, ancestors: descend(parent, await readAncestors(options, dataDir)) };
+  return { base, state, end };
 }
 
 type Limit = Pick<State, 'zxid' | 'timeMs'>;
 
 /** The newest snapshot within the limit. Its time is known only after it has been loaded. */
 async function loadBase(
-  log: StoredLog,
+  log: ReplayLog,
   limit: Limit,
 ): Promise<{ base: ReplayBase; state: State } | null> {
   let candidates = log.bases.filter(({ zxid }) => zxid <= limit.zxid).reverse();

@@ -31,8 +31,21 @@ export interface ReplayBase extends Anchor {
   readonly file: string | null;
 }
 
+/** Snapshots and the log after them: those of a data directory, or of an archive. */
+export interface ReplayLog {
+  readonly clusterId: Uint8Array;
+  /** Oldest first. */
+  readonly bases: readonly ReplayBase[];
+  /** What was skipped so far. */
+  readonly warnings: readonly string[];
+  /** Loads the first intact one of `candidates`. */
+  load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }>;
+  /** The entries after a loaded base, in batches. */
+  entries(base: Anchor): AsyncIterable<LogEntry[]>;
+}
+
 /** Reads Quoll's snapshots and log without locking or writing, so the server may be running. */
-export class StoredLog {
+export class StoredLog implements ReplayLog {
   /** Oldest first. */
   readonly bases: ReplayBase[] = [];
   readonly warnings: string[] = [];

@@ -26,6 +26,7 @@ import {
 } from '../io/node/process-facts.ts';
 import { resolver } from '../io/node/resolver.ts';
 import { rewriteFile } from '../io/node/rewrite-file.ts';
+import { S3Store } from '../io/node/s3-store.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
@@ -89,6 +90,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     gssapi,
     checksums: new NodeChecksums(),
     gunzip: nodeGunzip,
+    openS3: (location) => new S3Store(location),
     probeWriters,
     rewriteFile,
     readServerLines: async (path) => serverLinesIn(await readFileAsync(path)),

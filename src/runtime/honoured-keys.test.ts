@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync 
 import { Server } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
 import type { Writer } from '../base/writer.ts';
+import { archive } from '../config/keys/archive.ts';
 import { sasl } from '../config/keys/sasl.ts';
 import { CONFIG_KEYS } from '../config/keys.ts';
 import { Err, Op } from '../protocol/constants.ts';
@@ -515,6 +516,7 @@ const CASES: readonly Case[] = [
 
 /** Keys that only several servers together can show. */
 const ENSEMBLE_KEYS = [
+  'quoll.leaderPriority',
   'group.<id>',
   'weight.<id>',
   'standaloneEnabled',
@@ -554,6 +556,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
       .map(({ name }) => [name, 'src/server/sasl-exchange.test.ts']),
   ),
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
+  ...Object.fromEntries(archive.keys.map(({ name }) => [name, 'src/cli/archive.test.ts'])),
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
   'quoll.firstInstall': 'src/sim/scenarios/take-over-guards.test.ts',

@@ -1,6 +1,7 @@
 import type { HttpControl } from '../admin/http/host.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
+import type { Tuning } from '../archive/tuning.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
 import type { PeerSecurity } from '../cluster/security/peer-security.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
@@ -14,6 +15,7 @@ import type { Gssapi } from '../io/gssapi.ts';
 import type { Gunzip } from '../io/gunzip.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
+import type { ObjectStore, S3Location } from '../io/object-store.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
@@ -35,6 +37,12 @@ export interface Io {
   readonly secrets: Secrets;
   /** Keys that servers share, once they are read; absent: nothing between them is sealed. */
   readonly keyFile?: KeyFile;
+  /** Absent: the archive can only be a directory. */
+  readonly openS3?: (location: S3Location) => ObjectStore;
+  /** Set during startup if the archive is encrypted. */
+  readonly archiveKeys?: KeyFile;
+  /** Absent: the usual sizes and periods. */
+  readonly archiveTuning?: Tuning;
   /** Absent: Kerberos is unavailable. */
   readonly gssapi?: Gssapi;
   /** SASL for clients, once its credentials are loaded. */

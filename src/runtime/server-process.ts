@@ -4,6 +4,7 @@ import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
+import { withArchiveKeys } from './archive/open.ts';
 import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
 import { LineageCommands } from './lineage/lineage-commands.ts';
@@ -90,7 +91,7 @@ export class ServerProcess implements RunningServer {
       this.io.audit?.start();
     } catch (error) {
       this.status.stop();
-      this.io.keyFile?.stop();
+      this.stopKeyFiles();
       await this.closePorts();
       throw error;
     }
@@ -102,8 +103,13 @@ export class ServerProcess implements RunningServer {
   }
 
   async reload(): Promise<void> {
-    const { keyFile, security, http } = this.io;
-    await Promise.all([keyFile?.reload(), security?.reload(), http?.reload()]);
+    const { keyFile, archiveKeys, security, http } = this.io;
+    await Promise.all([
+      keyFile?.reload(),
+      archiveKeys?.reload(),
+      security?.reload(),
+      http?.reload(),
+    ]);
   }
 
   expireSession(high: number, low: number): Expiring {
@@ -121,7 +127,7 @@ export class ServerProcess implements RunningServer {
     this.ending.abort();
     this.status.enter('stopping');
     const failure = await this.shutDown().then(() => null, errorOf);
-    this.io.keyFile?.stop();
+    this.stopKeyFiles();
     await this.io.audit?.stop();
     // The instance may have failed before the shutdown began.
     this.end(this.runner?.instance?.failure ?? failure);
@@ -132,10 +138,16 @@ export class ServerProcess implements RunningServer {
     const { secrets, gssapi } = this.io;
     if (sasl !== null)
       this.io = { ...this.io, sasl: await SaslService.open(sasl, secrets, gssapi) };
+    this.io = await withArchiveKeys(this.config, this.io);
     if (path === null) return;
     const keyFile = new KeyFile({ ...this.io, path });
     await keyFile.begin();
     this.io = { ...this.io, keyFile };
+  }
+
+  private stopKeyFiles(): void {
+    this.io.keyFile?.stop();
+    this.io.archiveKeys?.stop();
   }
 
   private async startRole(io: Io): Promise<void> {

@@ -34,7 +34,7 @@ export interface Surroundings {
 }
 
 /** What all servers of a run have in common besides their files. */
-export interface ServerSetup {
+export interface ServerSetup extends Pick<Io, 'openS3' | 'archiveTuning'> {
   readonly messageSizes: MessageSizes;
   readonly http?: HttpControl;
   readonly probeWriters?: ProbeWriters;

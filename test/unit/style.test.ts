@@ -8,7 +8,7 @@ const FUNCTION_LINES_MAX = 70;
 
 const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip'];
 const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'history', 'replica'];
-const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'admin', 'runtime'];
+const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'admin', 'runtime'];
 
 /** What each folder may import beside itself. `testing` helpers and tests are free. */
 const IMPORTS: Record<string, readonly string[]> = {
@@ -26,8 +26,9 @@ const IMPORTS: Record<string, readonly string[]> = {
   server: ['base', 'protocol', 'state', 'history', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
+  archive: [...ENGINE, 'cluster', 'datadir'],
   subtree: ['base', 'protocol'],
-  admin: [...ENGINE, 'server', 'cluster', 'datadir', 'subtree'],
+  admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree'],
   runtime: SERVER,
   console: ['admin'],
   client: ['base', 'protocol', 'io'],

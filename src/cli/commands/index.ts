@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
+import { registerArchive } from './archive.ts';
 import { registerBackup } from './backup.ts';
 import { registerBench } from './bench.ts';
 import { registerCancelTakeOver } from './cancel-take-over.ts';
@@ -42,6 +43,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerCheck,
   registerBackup,
   registerRestore,
+  registerArchive,
   registerRecover,
   registerRescue,
   registerResolve,

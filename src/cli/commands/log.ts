@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
+import { visitArchive } from '../../archive/visit.ts';
 import { visitQuollLog } from '../../datadir/log/quoll-records.ts';
 import {
   firstZxidOf,
@@ -13,6 +14,12 @@ import { StoredLog } from '../../datadir/stored-log.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
 import { isFormatted } from '../../storage/superblock.ts';
+import {
+  type ArchiveArguments,
+  addArchiveOptions,
+  isArchiveSource,
+  withArchive,
+} from '../archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { parseLogPosition, parseZxid } from '../log-position.ts';
@@ -34,19 +41,20 @@ A position is a zxid, an ISO 8601 time (local unless it has a zone), or an age s
 Examples:
   quoll log /var/lib/quoll --path /app/config        who changed or deleted this znode, and when
   quoll log zoo.cfg --since 15m --json
+  quoll log s3://backups/quoll --since 3d --path /app
   quoll log /var/lib/zookeeper --session 0x100001194de0000
 
 Exit codes: 0 success, 1 output failed, 2 invalid arguments, 3 no log or a corrupt log.`;
 
-interface LogArguments extends LogFilter, RecordFormat {
+interface LogArguments extends LogFilter, RecordFormat, ArchiveArguments {
   readonly dataLogDir?: string;
 }
 
 export function registerLog(program: Command, context: CommandContext): void {
-  program
+  const command = program
     .command('log')
     .description("print Quoll's or ZooKeeper's transaction log")
-    .argument('<source>', 'a dataDir, a zoo.cfg, or one log file of ZooKeeper')
+    .argument('<source>', "a dataDir, a zoo.cfg, an archive's URL, or one log file of ZooKeeper")
     .option('--data-log-dir <dir>', 'the dataLogDir, when the log is kept elsewhere')
     .option('--path <path>', 'only this znode and its descendants', parsePath)
     .option('--session <id>', 'only this session', parseSession)
@@ -54,7 +62,8 @@ export function registerLog(program: Command, context: CommandContext): void {
     .option('--since <position>', 'start at this zxid or time', parseLogPosition)
     .option('--until <position>', 'end at this zxid or time, inclusive', parseLogPosition)
     .option('--data', 'include the data that was written')
-    .option('--json', 'print one JSON object per line')
+    .option('--json', 'print one JSON object per line');
+  addArchiveOptions(command)
     .addHelpText('after', HELP)
     .action((source: string, options: LogArguments) =>
       withProgress((onProgress) => runLog(source, options, context, onProgress)),
@@ -79,7 +88,7 @@ async function runLog(
     lines = '';
   };
   try {
-    await visit(source, options.dataLogDir, {
+    await visit(source, options, {
       fromZxid: firstZxidOf(options),
       // A pager or filter at the end of a pipe writes to the same terminal.
       onProgress: output.isTerminal ? onProgress : () => {},
@@ -104,17 +113,18 @@ async function runLog(
   }
 }
 
-async function visit(
-  source: string,
-  logDirectory: string | undefined,
-  visitor: RecordVisitor,
-): Promise<void> {
+async function visit(source: string, options: LogArguments, visitor: RecordVisitor): Promise<void> {
+  if (isArchiveSource(source, options)) {
+    return withArchive(source, options, visitor.onProgress, (archive) =>
+      visitArchive(archive, archive.choose(options.history), options, visitor),
+    );
+  }
   const io = offlineIo();
   const { disk } = io;
   if (!isDirectory(source) && /^log\.[0-9a-f]+\b/.test(basename(source))) {
     return visitZooKeeperLog(disk, [{ path: source, zxid: 0 }], visitor);
   }
-  const { dataDir, dataLogDir } = sourceDirectories(source, logDirectory);
+  const { dataDir, dataLogDir } = sourceDirectories(source, options.dataLogDir);
   if (await isFormatted(disk, `${dataDir}/quoll`))
     return visitQuollLog(await StoredLog.open(io, dataDir, dataLogDir), visitor);
   const { logs: directory } = await locateDirectories(disk, dataDir, dataLogDir);

@@ -6,6 +6,12 @@ import type { Command } from 'commander';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import {
+  type ArchiveArguments,
+  addArchiveOptions,
+  isArchiveSource,
+  withArchive,
+} from '../archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -13,7 +19,7 @@ import { parseLogPosition } from '../log-position.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { withTemporaryDirectory } from '../temporary-directory.ts';
-import { columns } from '../terminal.ts';
+import { columns, printWarning } from '../terminal.ts';
 
 const HELP = `
 Creates a data directory for a standalone server or a member. For an ensemble, stop all old servers,
@@ -23,11 +29,13 @@ All sessions expire, and their ephemeral znodes are deleted. The source is never
 Examples:
   quoll restore monday.qsnap --into /var/lib/quoll
   gunzip < monday.qsnap.gz | quoll restore - --dry-run                  verify a backup
+  quoll restore s3://backups/quoll --until 15m --into /var/lib/quoll
   quoll restore /var/lib/quoll --until 0x200000a41 --into /var/lib/quoll-new
 
-Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or incomplete, or target not empty.`;
+Exit codes: 0 success, 1 archive unreachable, 2 invalid arguments, 3 source corrupt or incomplete,
+or target not empty.`;
 
-interface RestoreArguments {
+interface RestoreArguments extends ArchiveArguments {
   readonly into?: string;
   readonly until?: LogPosition;
   readonly dataLogDir?: string;
@@ -35,20 +43,26 @@ interface RestoreArguments {
 }
 
 export function registerRestore(program: Command, { terminal }: CommandContext): void {
-  program
+  const command = program
     .command('restore')
     .description('create a data directory from a backup, or from an earlier point in a log')
-    .argument('<source>', "a backup file, - for standard input, or a Quoll server's dataDir")
+    .argument(
+      '<source>',
+      "a backup file, - for standard input, an archive's URL, or a Quoll server's dataDir",
+    )
     .option('--into <dir>', 'the new dataDir: must not contain data')
-    .option('--until <zxid|time>', 'the last transaction to keep from a dataDir', parseLogPosition)
+    .option('--until <zxid|time>', 'the last transaction to keep from a log', parseLogPosition)
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
-    .option('--dry-run', 'read and verify everything, but write nothing')
+    .option('--dry-run', 'read and verify everything, but write nothing');
+  addArchiveOptions(command)
     .addHelpText('after', HELP)
     .action(async (source: string, options: RestoreArguments) => {
       const into = options.dryRun ? null : options.into;
       if (into === undefined || into === '')
         throw new InvocationError('specify --into <dir> or --dry-run');
-      const { zxid, timeMs, state, expiredSessions } = await runRestore(source, into, options);
+      const restored = await runRestore(source, into, options);
+      const { zxid, timeMs, state, expiredSessions, warnings } = restored;
+      for (const warning of warnings) printWarning(terminal, warning);
       // The first state of a history has no time.
       const time = timeMs === 0 ? '' : `, ${new Date(timeMs).toISOString()}`;
       terminal.out(
@@ -69,8 +83,17 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
 async function runRestore(
   source: string,
   into: string | null,
-  { until, dataLogDir }: RestoreArguments,
+  options: RestoreArguments,
 ): Promise<Restored> {
+  const { until, dataLogDir } = options;
+  if (isArchiveSource(source, options)) {
+    return withProgress((onProgress) =>
+      withArchive(source, options, onProgress, (archive) => {
+        const from = archive.source(archive.choose(options.history), until, onProgress);
+        return restore({ ...offlineIo(), from, into, onProgress });
+      }),
+    );
+  }
   const run = (from: RestoreOptions['from']): Promise<Restored> =>
     withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress }));
   if (source !== '-' && isDirectory(source)) {

@@ -14,7 +14,22 @@ export interface KeyFileOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly path: string;
+  /** Absent: the keys are those between servers. */
+  readonly purpose?: KeyPurpose;
 }
+
+/** The configuration key that names a file, and its log messages. */
+export interface KeyPurpose {
+  readonly key: string;
+  readonly reloaded: string;
+  readonly plain: string;
+}
+
+const PEER_KEYS: KeyPurpose = {
+  key: 'gossip.keyFile',
+  reloaded: 'peer encryption keys reloaded',
+  plain: 'key file contains "plain": peers without a key are accepted',
+};
 
 type Listener = (keys: readonly Uint8Array[]) => void;
 
@@ -23,6 +38,7 @@ export class KeyFile {
   /** The first key encrypts, and all keys decrypt. An empty key means no encryption. */
   keys: readonly Uint8Array[] = [];
   private readonly options: KeyFileOptions;
+  private readonly purpose: KeyPurpose;
   private readonly listeners = new Set<Listener>();
   private text: string | null = null;
   /** What was wrong with the file when it was last read. */
@@ -32,6 +48,7 @@ export class KeyFile {
 
   constructor(options: KeyFileOptions) {
     this.options = options;
+    this.purpose = options.purpose ?? PEER_KEYS;
   }
 
   /** Throws if no keys can be read at startup, so that nothing is sent unencrypted. */
@@ -39,7 +56,7 @@ export class KeyFile {
     const { path, clock } = this.options;
     const text = await this.read();
     const keys = parseKeyLines(text);
-    if (typeof keys === 'string') throw new Error(`gossip.keyFile: ${path}: ${keys}`);
+    if (typeof keys === 'string') throw new Error(`${this.purpose.key}: ${path}: ${keys}`);
     this.text = text;
     this.keys = keys;
     this.warn(keys);
@@ -80,15 +97,14 @@ export class KeyFile {
     if (text === this.text) return;
     this.text = text;
     this.keys = keys;
-    logger.info({ keys: keys.length }, 'peer encryption keys reloaded');
+    logger.info({ keys: keys.length }, this.purpose.reloaded);
     this.warn(keys);
     for (const listener of [...this.listeners]) listener(keys);
   }
 
   private warn(keys: readonly Uint8Array[]): void {
     if (keys.every(({ length }) => length > 0)) return;
-    const message = 'key file contains "plain": peers without a key are accepted';
-    this.options.logger.warn({ path: this.options.path }, message);
+    this.options.logger.warn({ path: this.options.path }, this.purpose.plain);
   }
 
   private logFailure(trouble: string): void {

@@ -8,7 +8,7 @@ import { Identities } from '../../state/identities.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
-import type { StoredLog } from '../stored-log.ts';
+import type { ReplayLog } from '../stored-log.ts';
 import { longText, zxidText } from '../zookeeper/format.ts';
 import {
   dataOf,
@@ -35,7 +35,7 @@ interface Request {
 }
 
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
-export async function visitQuollLog(log: StoredLog, visitor: RecordVisitor): Promise<void> {
+export async function visitQuollLog(log: ReplayLog, visitor: RecordVisitor): Promise<void> {
   visitor.onProgress({ step: 'loading a snapshot', done: 0, total: 0 });
   const earlier = log.bases.filter(({ zxid }) => zxid < visitor.fromZxid).reverse();
   const { base, state } = await log.load([...earlier, ...log.bases.slice(earlier.length)]);

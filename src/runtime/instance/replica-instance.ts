@@ -1,4 +1,5 @@
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
@@ -8,6 +9,7 @@ import { Snapshotter } from '../../replica/snapshotter.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { ClientPort } from '../../server/server.ts';
 import type { ScrubbedDamage, SnapshotHandle } from '../../storage/types.ts';
+import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { handleCorruption } from '../disk/corruption.ts';
@@ -48,6 +50,7 @@ export class ReplicaInstance {
   private readonly peering: Peering;
   private readonly availability: Availability;
   private readonly drain: Drain;
+  private archiver: Archiver | null = null;
   private stopSweep: () => void = () => {};
   private stopAnswering: () => void = () => {};
   private lastSlot: number;
@@ -164,6 +167,7 @@ export class ReplicaInstance {
     this.availability.start((which) => this.clientPort.drop(which));
     this.options.storage.scrub((damage) => this.onCorruption(damage));
     this.reaper.start();
+    this.startArchiver();
     this.stopSweep = startSessionSweep(this.replica, io.clock, config.tickTimeMs);
   }
 
@@ -201,9 +205,11 @@ export class ReplicaInstance {
     const left = this.gossip?.leave();
     // Entries that peers sent before the links were cut may still be on their way to the disk.
     const isWritten = isDrained && (await this.drain.diskWrites());
+    const archived = this.archiver?.flush().finally(() => this.archiver?.stop());
     if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
     this.clientPort.close();
     await left;
+    await archived;
     if (isWritten && (await this.drain.diskWrites())) await storage.close();
   }
 
@@ -228,6 +234,7 @@ export class ReplicaInstance {
     if (this.ended) return;
     this.ended = true;
     this.stopTimers();
+    this.archiver?.stop();
     this.peering.stop();
     this.options.listener.detach();
     this.clientPort.close();
@@ -284,6 +291,7 @@ export class ReplicaInstance {
    */
   private async stopForRestart(): Promise<void> {
     this.stopTimers();
+    this.archiver?.stop();
     this.clientPort.quiesce();
     this.options.listener.detach();
     this.clientPort.close();
@@ -306,9 +314,25 @@ export class ReplicaInstance {
     });
   }
 
+  private startArchiver(): void {
+    this.archiver = createArchiver(this.options, {
+      replica: this.replica,
+      peering: this.peering,
+      appliedHash: () => this.lastHash,
+      requestSnapshot: (isRepair) => {
+        if (isRepair) this.snapshotter.requestRepair();
+        else this.snapshotter.request();
+        this.snapshotIfDue();
+      },
+    });
+    this.options.status.archive = this.archiver;
+    this.archiver?.start();
+  }
+
   private applied(entry: Entry): void {
     this.lastSlot = entry.slot;
     this.lastHash = entry.hash;
+    this.archiver?.applied(entry.slot, entry.hash);
     this.gossip?.announce(entry);
     if (entry.kind === EntryKind.configuration) {
       this.peering.membersChanged();

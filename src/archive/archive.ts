@@ -1,0 +1,108 @@
+import type { LogPosition } from '../datadir/log/record.ts';
+import type { OnProgress } from '../datadir/progress.ts';
+import type { LogSource } from '../datadir/restore.ts';
+import { unusable } from '../datadir/unusable.ts';
+import { StorageError } from '../storage/errors.ts';
+import { ArchivedLog } from './archived-log.ts';
+import { Catalog } from './catalog.ts';
+import { type History, hasId, historiesOf, replaces } from './history.ts';
+import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
+import type { Objects } from './objects.ts';
+import type { Range } from './ranges.ts';
+import { TUNING } from './tuning.ts';
+
+/** A running ensemble uploads at least this often, even if its uploader fails while it is idle. */
+export const SILENCE_MS: number = 3 * TUNING.markMs;
+
+/** What an archive held when it was listed. */
+export class Archive {
+  readonly objects: Objects;
+  /** The one with the latest upload comes last. */
+  readonly histories: readonly History[];
+
+  private constructor(objects: Objects, histories: readonly History[]) {
+    this.objects = objects;
+    this.histories = histories;
+  }
+
+  /** Rejects with an `ObjectStoreError` if the store is unreachable. */
+  static async read(objects: Objects): Promise<Archive> {
+    const { store } = objects;
+    if ((await listNames(store, NEXT_ROOT)).some(isClusterId)) {
+      const what = 'the archive was written by a later version of Quoll';
+      throw new StorageError('version', store.name, -1, -1, what, 'Use that version');
+    }
+    const histories: History[] = [];
+    for (const cluster of (await listNames(store, ROOT)).filter(isClusterId)) {
+      const catalog = await Catalog.read(objects, cluster);
+      catalog.joinAcrossLosses();
+      histories.push(...historiesOf(catalog, await listOrigins(store, cluster)));
+    }
+    return new Archive(
+      objects,
+      histories.sort((a, b) => a.writtenMs - b.writtenMs),
+    );
+  }
+
+  get name(): string {
+    return this.objects.store.name;
+  }
+
+  /** Of all histories; 0 if there is none. */
+  get highestEpoch(): number {
+    return Math.max(0, ...this.histories.map(({ highestEpoch }) => highestEpoch));
+  }
+
+  /** The histories that no other has replaced. */
+  get candidates(): History[] {
+    return this.histories.filter((history) => this.successorOf(history) === undefined);
+  }
+
+  successorOf(history: History): History | undefined {
+    return this.histories.find((other) => replaces(other, history));
+  }
+
+  /** Whether its ensemble seems to be running. This compares the clocks of two machines. */
+  isExtended(history: History, nowMs: number): boolean {
+    return nowMs - history.writtenMs < SILENCE_MS;
+  }
+
+  /** The history with this id, or the only candidate. Throws if that is not exactly one. */
+  choose(id?: string): History {
+    const found = id === undefined ? this.candidates : this.histories.filter((h) => hasId(h, id));
+    if (found.length === 1) return found[0] as History;
+    if (this.histories.length === 0)
+      throw unusable(this.name, 'the archive is empty', 'Check the URL and the endpoint');
+    const ids = (found.length > 0 ? found : this.histories).map((history) => history.id).join(', ');
+    const what =
+      found.length > 0
+        ? `the archive has several histories: ${ids}`
+        : `the archive has no history ${id}, only ${ids}`;
+    throw unusable(this.name, what, 'Compare them with "quoll archive list", and use --history');
+  }
+
+  /** The `from` of `restore`, for the state at `until` or at the end of the history. */
+  source(history: History, until?: LogPosition, onProgress: OnProgress = () => {}): LogSource {
+    const ranges = this.requireRanges(history);
+    const [first] = ranges[0]?.bases ?? [];
+    // `restore` learns a snapshot's time by loading it. The names save those downloads.
+    const limitMs = until !== undefined && 'timeMs' in until ? until.timeMs : Infinity;
+    const usable = ranges.map((range) => ({
+      ...range,
+      bases: range.bases.filter((base) => base === first || base.timeMs <= limitMs),
+    }));
+    const log = new ArchivedLog(this.objects, history, usable, onProgress);
+    log.warnings.push(...history.losses);
+    return { log, name: this.name, until };
+  }
+
+  requireRanges({ id, ranges, losses }: History): readonly Range[] {
+    if (ranges.length > 0) return ranges;
+    const what = [`history ${id} has no complete snapshot`, ...losses].join('; ');
+    throw unusable(this.name, what, 'If its ensemble is running, wait for the upload');
+  }
+}
+
+function isClusterId(name: string): boolean {
+  return /^[0-9a-f]{32}$/.test(name);
+}

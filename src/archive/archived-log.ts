@@ -1,0 +1,140 @@
+import { equalBytes } from '../base/bytes.ts';
+import { DecodeError } from '../base/reader.ts';
+import type { OnProgress } from '../datadir/progress.ts';
+import { seedOf } from '../datadir/recover.ts';
+import { SnapshotLoader } from '../datadir/snapshot-loader.ts';
+import type { ReplayBase, ReplayLog } from '../datadir/stored-log.ts';
+import { zxidText } from '../datadir/zookeeper/format.ts';
+import { State } from '../state/state.ts';
+import { StorageError } from '../storage/errors.ts';
+import { GENESIS_HASH } from '../storage/record.ts';
+import { readSnapshotInfo } from '../storage/snapshot-file.ts';
+import { readSlices } from '../storage/snapshot-reader.ts';
+import type { Anchor, LogEntry } from '../storage/types.ts';
+import type { History } from './history.ts';
+import type { Digest, LogContent } from './log-object.ts';
+import { streamLogs } from './log-stream.ts';
+import { type IndexObject, pointOf, samePoint } from './names.ts';
+import type { Objects } from './objects.ts';
+import { type Base, breakText, type Range, type RestorePoint } from './ranges.ts';
+import { ArchivedSnapshot } from './snapshot-parts.ts';
+
+/** A history, or some of its ranges, as a log that can be replayed like a data directory's. */
+export class ArchivedLog implements ReplayLog {
+  readonly clusterId: Uint8Array;
+  /** Their hashes are known only once they are loaded. */
+  readonly bases: (ReplayBase & Base)[];
+  readonly warnings: string[] = [];
+  private readonly objects: Objects;
+  private readonly history: History;
+  private readonly ranges: readonly Range[];
+  private readonly onProgress: OnProgress;
+
+  constructor(
+    objects: Objects,
+    history: History,
+    ranges: readonly Range[],
+    onProgress: OnProgress,
+  ) {
+    this.objects = objects;
+    this.history = history;
+    this.ranges = ranges;
+    this.onProgress = onProgress;
+    const pairs = history.cluster.match(/../g) ?? [];
+    this.clusterId = Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
+    this.bases = ranges
+      .flatMap(({ bases }) => bases)
+      .map((base) => ({ ...base, hash: GENESIS_HASH, file: base.snapshot?.key ?? null }));
+  }
+
+  async load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }> {
+    const { secrets } = this.objects.io;
+    for (const candidate of candidates) {
+      const snapshot = this.bases.find(({ file }) => file === candidate.file)?.snapshot ?? null;
+      const options = { seed: seedOf(secrets), verifyContent: false, keepsSlices: true };
+      if (snapshot === null) return { base: candidate, state: new State(options) };
+      try {
+        return await this.loadSnapshot(snapshot, new SnapshotLoader(options, secrets));
+      } catch (error) {
+        if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
+        this.warnings.push(`skipped snapshot: ${error.finding}`);
+      }
+    }
+    const what = ['no intact snapshot precedes the log', ...this.warnings].join('; ');
+    const advice = 'Choose another point or history with "quoll archive list"';
+    throw new StorageError('stale', this.objects.store.name, -1, -1, what, advice);
+  }
+
+  async *entries(base: Anchor): AsyncGenerator<LogEntry[]> {
+    for await (const { entries } of this.contents(base)) yield entries;
+  }
+
+  /** The log after `base`. Throws where a range ends before its history does. */
+  async *contents(
+    base: Anchor,
+  ): AsyncGenerator<{ entries: LogEntry[]; digest: Digest; path: string }> {
+    const range = this.ranges.find(({ end }) => end.slot >= base.slot) as Range;
+    const logs = range.logs.filter(({ to }) => to.slot > base.slot);
+    const total = logs.reduce((sum, { bytes }) => sum + bytes, 0);
+    const warn = (warning: string): void => void this.warnings.push(warning);
+    let good: RestorePoint = range.bases.findLast(({ slot }) => slot <= base.slot) ?? range.start;
+    let last = base;
+    let done = 0;
+    try {
+      const stream = streamLogs(this.objects, this.history.cluster, logs, warn);
+      for await (const { object, content } of stream) {
+        const entries = this.entriesAfter(last, object, content);
+        done += object.bytes;
+        this.onProgress({ step: `replaying the log of ${this.objects.store.name}`, done, total });
+        yield { entries, digest: content.digest, path: `${this.objects.store.name}/${object.key}` };
+        last = entries.at(-1) as LogEntry;
+        if (object.zxid > good.zxid) good = { ...object, slot: last.slot };
+      }
+      if (range.break !== null) throw this.objects.damage(range.break.key, breakText(range.break));
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
+      throw new StorageError('damage', error.file, -1, -1, error.what, lastGoodText(good));
+    }
+  }
+
+  private entriesAfter(last: Anchor, object: IndexObject, content: LogContent): LogEntry[] {
+    const skipped = last.slot - content.previous.slot;
+    const { hash } = content.entries[skipped - 1] ?? content.previous;
+    if (!equalBytes(hash, 0, last.hash, 0, hash.length))
+      throw this.objects.damage(object.key, `the entries do not continue slot ${last.slot}`);
+    return content.entries.slice(skipped);
+  }
+
+  private async loadSnapshot(
+    snapshot: IndexObject,
+    loader: SnapshotLoader,
+  ): Promise<{ base: ReplayBase; state: State }> {
+    const { objects } = this;
+    const { checksums } = objects.io;
+    const file = new ArchivedSnapshot(objects, this.history.cluster, snapshot);
+    const step = `loading the snapshot of zxid ${zxidText(snapshot.zxid)}`;
+    this.onProgress({ step, done: 0, total: snapshot.bytes });
+    const { footer, ...base } = await readSnapshotInfo(file, checksums, this.clusterId);
+    if (!samePoint(pointOf(base), snapshot.from))
+      throw objects.damage(snapshot.key, 'the snapshot does not match its name');
+    let done = 0;
+    try {
+      for await (const slice of readSlices(file, checksums, base.bytes, footer, true)) {
+        loader.accept(slice);
+        done += slice.length;
+        this.onProgress({ step, done, total: base.bytes });
+      }
+      const state = loader.finish();
+      state.applied(base.slot);
+      return { base, state };
+    } catch (error) {
+      throw error instanceof DecodeError ? objects.damage(snapshot.key, error.message) : error;
+    }
+  }
+}
+
+function lastGoodText({ zxid, timeMs }: RestorePoint): string {
+  if (zxid === 0) return 'Nothing before it can be restored';
+  const point = `zxid ${zxidText(zxid)} (${new Date(timeMs).toISOString()})`;
+  return `The last point before it that can be restored is ${point}: use --until ${zxidText(zxid)}`;
+}

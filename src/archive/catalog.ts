@@ -1,0 +1,125 @@
+import { StorageError } from '../storage/errors.ts';
+import { readLog } from './log-object.ts';
+import {
+  type IndexObject,
+  indexDirectory,
+  listNames,
+  type Point,
+  parseIndexName,
+  partsDirectory,
+  pointOf,
+  pointText,
+  samePoint,
+} from './names.ts';
+import type { Objects } from './objects.ts';
+
+const TEMPORARY = '.tmp';
+
+/** A point that nothing continues, with every object that leads to it. */
+export interface Chain {
+  readonly head: Point;
+  /** In the order of their last slots. Chains that have forked share the earlier ones. */
+  readonly objects: readonly IndexObject[];
+}
+
+/** The objects of one cluster id, as a graph of log positions. */
+export class Catalog {
+  readonly cluster: string;
+  readonly objects: IndexObject[] = [];
+  /** The keys of all snapshot parts. */
+  readonly parts: Set<string> = new Set();
+  /** Files that an interrupted write has left in a directory. */
+  readonly temporaries: IndexObject[] = [];
+  /** The points that are known to precede each point directly. */
+  private readonly parents = new Map<string, Point[]>();
+  private readonly heads = new Map<string, Point>();
+
+  private constructor(cluster: string) {
+    this.cluster = cluster;
+  }
+
+  static async read(objects: Objects, cluster: string): Promise<Catalog> {
+    const catalog = new Catalog(cluster);
+    for await (const names of objects.store.list(indexDirectory(cluster))) {
+      for (const name of names) catalog.add(name);
+    }
+    // Parts are written before their snapshot's object, so they are listed after it.
+    for (const name of await listNames(objects.store, partsDirectory(cluster)))
+      catalog.parts.add(`${partsDirectory(cluster)}/${name}`);
+    for (const { from, to } of catalog.objects) catalog.link(from, to);
+    await catalog.joinOverlaps(objects);
+    return catalog;
+  }
+
+  chains(): Chain[] {
+    return [...this.heads.values()].map((head) => ({ head, objects: this.leadingTo(head) }));
+  }
+
+  /** The objects that are proven to be on the way to `point`. */
+  leadingTo(point: Point): IndexObject[] {
+    const reached = new Set([pointText(point)]);
+    // A set's iterator also visits what is added meanwhile.
+    for (const text of reached) {
+      for (const parent of this.parents.get(text) ?? []) reached.add(pointText(parent));
+    }
+    return this.objects.filter(({ to }) => reached.has(pointText(to)));
+  }
+
+  /**
+   * Joins the two sides of a lost object if one run of a server wrote both, so that a reader
+   * reports the loss instead of two histories. No hash proves this, so nothing is deleted by it.
+   */
+  joinAcrossLosses(): void {
+    for (const head of [...this.heads.values()]) {
+      const writers = this.objects.filter(({ to }) => samePoint(to, head)).map((o) => o.writer);
+      const next = this.objects.find((o) => o.to.slot > head.slot && writers.includes(o.writer));
+      if (next === undefined || next.from.slot <= head.slot) continue;
+      if (!this.parents.has(pointText(next.from))) this.link(head, next.from);
+    }
+  }
+
+  private add(name: string): void {
+    const isTemporary = name.endsWith(TEMPORARY);
+    const stem = isTemporary ? name.slice(0, -TEMPORARY.length) : name;
+    const object = parseIndexName(this.cluster, stem);
+    if (object === null) return;
+    if (isTemporary) {
+      this.temporaries.push({ ...object, key: object.key + TEMPORARY });
+      return;
+    }
+    this.objects.push(object);
+    this.heads.set(pointText(object.to), object.to);
+  }
+
+  private link(from: Point, to: Point): void {
+    if (from.slot === to.slot) return;
+    this.heads.delete(pointText(from));
+    const text = pointText(to);
+    this.parents.set(text, [...(this.parents.get(text) ?? []), from]);
+  }
+
+  /**
+   * Two servers that upload at once cut the log at different slots. The last object of the one that
+   * stopped looks like a fork, until the hash of its last slot is found inside another object.
+   */
+  private async joinOverlaps(objects: Objects): Promise<void> {
+    for (const head of [...this.heads.values()]) {
+      for (const object of this.objects) {
+        const { kind, from, to } = object;
+        if (kind !== 'log' || from.slot >= head.slot || to.slot <= head.slot) continue;
+        if (await contains(objects, object, head)) this.link(head, to);
+      }
+    }
+  }
+}
+
+async function contains(objects: Objects, object: IndexObject, point: Point): Promise<boolean> {
+  try {
+    const entry = (await readLog(objects, object)).entries[point.slot - object.from.slot - 1];
+    return entry !== undefined && samePoint(pointOf(entry), point);
+  } catch (error) {
+    // Without proof the chains stay apart, and neither is deleted for the other.
+    if (error instanceof StorageError) return false;
+    throw error;
+  }
+}

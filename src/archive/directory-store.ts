@@ -1,0 +1,111 @@
+import { errorOf } from '../base/error-of.ts';
+import { type Disk, isDiskError } from '../io/disk.ts';
+import { type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
+import { createWhole, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+
+/** On a volume that the server uses too, the archive leaves this much free, or a quarter of it. */
+const SHARED_VOLUME_FREE_BYTES = 2_147_483_648;
+
+/**
+ * An archive in a directory, which must exist: creating it would hide a volume that is not mounted.
+ * Calls run one at a time, so a hung network file system blocks only one of the disk's threads.
+ */
+export class DirectoryStore implements ObjectStore {
+  readonly name: string;
+  private readonly disk: Disk;
+  private readonly serverDirectories: readonly string[];
+  private queue: Promise<unknown> = Promise.resolve();
+  private isClosed = false;
+
+  constructor(disk: Disk, root: string, serverDirectories: readonly string[] = []) {
+    this.disk = disk;
+    this.name = root;
+    this.serverDirectories = serverDirectories;
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    const names = key.split('/');
+    const name = names.pop() as string;
+    return this.call('write', key, async () => {
+      await this.requireSpace(bytes.length);
+      const create = (): Promise<void> =>
+        createWhole(this.disk, [this.name, ...names].join('/'), name, (file) =>
+          writeAll(file, [bytes], 0),
+        );
+      if ((await this.unlessMissing(create)) !== null) return;
+      await this.makeDirectories(names);
+      await create();
+    });
+  }
+
+  get(key: string): Promise<Uint8Array | null> {
+    const read = (): Promise<Uint8Array> =>
+      withFile(this.disk, `${this.name}/${key}`, async (file) => {
+        const bytes = file.allocate(await file.size());
+        return bytes.subarray(0, await file.read(bytes, 0));
+      });
+    return this.call('read', key, () => this.unlessMissing(read));
+  }
+
+  remove(key: string): Promise<void> {
+    return this.call('delete', key, () => removeIfThere(this.disk, `${this.name}/${key}`));
+  }
+
+  async *list(directory: string, after = ''): AsyncGenerator<string[]> {
+    const names = await this.call('list', directory, () =>
+      this.unlessMissing(() => this.disk.list(`${this.name}/${directory}`)),
+    );
+    yield (names ?? []).filter((name) => name > after).sort();
+  }
+
+  close(): void {
+    this.isClosed = true;
+  }
+
+  /** Null if a path below the root is missing. Throws if the root is. */
+  private async unlessMissing<T>(run: () => Promise<T>): Promise<T | null> {
+    try {
+      return await run();
+    } catch (error) {
+      if (!isDiskError(error, 'ENOENT')) throw error;
+      await this.disk.list(this.name);
+      return null;
+    }
+  }
+
+  private async makeDirectories(names: readonly string[]): Promise<void> {
+    let parent = this.name;
+    for (const name of names) {
+      await this.disk.makeDirectory(`${parent}/${name}`);
+      await this.disk.syncDirectory(parent);
+      parent = `${parent}/${name}`;
+    }
+  }
+
+  private async requireSpace(bytes: number): Promise<void> {
+    const { device, totalBytes, freeBytes } = await this.disk.space(this.name);
+    if (freeBytes - bytes >= Math.min(SHARED_VOLUME_FREE_BYTES, totalBytes / 4)) return;
+    for (const directory of this.serverDirectories) {
+      if ((await this.disk.space(directory)).device === device)
+        throw new Error(`its volume is nearly full, and also holds ${directory}`);
+    }
+  }
+
+  private call<T>(verb: string, key: string, run: () => Promise<T>): Promise<T> {
+    const result = this.queue.then(async () => {
+      try {
+        if (this.isClosed) throw new Error('the store is closed');
+        return await run();
+      } catch (error) {
+        const reason = isDiskError(error, 'ENOENT')
+          ? `directory ${this.name} does not exist; create or mount it`
+          : errorOf(error).message;
+        throw new ObjectStoreError(`cannot ${verb} ${this.name}/${key}: ${reason}`);
+      }
+    });
+    this.queue = result.then(ignore, ignore);
+    return result;
+  }
+}
+
+function ignore(): void {}

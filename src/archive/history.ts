@@ -1,0 +1,76 @@
+import type { Catalog, Chain } from './catalog.ts';
+import { type IndexObject, missingPart, type Origin } from './names.ts';
+import { breakText, type Range, rangesOf } from './ranges.ts';
+
+const ID_DIGITS = 8;
+
+/** The writes of one ensemble. A restore or rescue begins another, and so does a clone. */
+export interface History extends Chain {
+  /** For `--history`: the start of the cluster id, and of a hash if clones share that. */
+  readonly id: string;
+  readonly cluster: string;
+  /** Oldest first. Empty until the first snapshot is complete. */
+  readonly ranges: readonly Range[];
+  /** Objects that the listing lacks, one sentence each. */
+  readonly losses: readonly string[];
+  /** The objects that no other history has. */
+  readonly own: readonly IndexObject[];
+  /** No zxid that its servers had reached at their last upload has a higher epoch. */
+  readonly highestEpoch: number;
+  /** The last upload, by the clock of its server. A running ensemble uploads even when idle. */
+  readonly writtenMs: number;
+  /** The ensembles whose data it was restored or rescued from. */
+  readonly origins: readonly Origin[];
+}
+
+export function historiesOf(catalog: Catalog, origins: readonly Origin[]): History[] {
+  const { cluster, parts } = catalog;
+  const chains = catalog.chains();
+  const owners = new Map<IndexObject, number>();
+  for (const { objects } of chains) {
+    for (const object of objects) owners.set(object, (owners.get(object) ?? 0) + 1);
+  }
+  return chains.map((chain) => {
+    const own = chain.objects.filter((object) => owners.get(object) === 1);
+    const ranges = rangesOf(catalog, chain);
+    // A snapshot's name lasts longer than those of the log, which are merged.
+    const { hash } = own.findLast(({ kind }) => kind === 'snapshot')?.to ?? chain.head;
+    const suffix = chains.length === 1 ? '' : `-${hash.slice(0, ID_DIGITS)}`;
+    const lostLogs = ranges.flatMap((range) =>
+      range.break?.kind === 'missing' ? `${range.break.key}: ${breakText(range.break)}` : [],
+    );
+    const lostParts = chain.objects
+      .flatMap((one) => (one.kind === 'snapshot' ? (missingPart(cluster, one, parts) ?? []) : []))
+      .map((key) => `${key}: this part of a snapshot is missing`);
+    return {
+      ...chain,
+      id: cluster.slice(0, ID_DIGITS) + suffix,
+      cluster,
+      ranges,
+      losses: [...lostLogs, ...lostParts],
+      own,
+      highestEpoch: chain.objects.reduce((most, { epoch }) => Math.max(most, epoch), 0),
+      writtenMs: own.reduce((last, { writtenMs }) => Math.max(last, writtenMs), 0),
+      origins,
+    };
+  });
+}
+
+/** Also matches an id that was printed earlier, while the object that gave it exists. */
+export function hasId({ cluster, own }: History, id: string): boolean {
+  const [start = '', hash = ''] = id.split('-');
+  return start !== '' && cluster.startsWith(start) && own.some((o) => o.to.hash.startsWith(hash));
+}
+
+/**
+ * Whether `successor` was made from the data of `history` after that had stopped. A trial restore
+ * beside a running ensemble does not replace it.
+ */
+export function replaces(successor: History, history: History): boolean {
+  const since = successor.origins.filter(({ parent }) => parent === history.cluster);
+  return (
+    successor.ranges.length > 0 &&
+    since.length > 0 &&
+    since.every(({ sinceMs }) => sinceMs > history.writtenMs)
+  );
+}

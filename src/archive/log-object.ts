@@ -1,0 +1,81 @@
+import { DecodeError, Reader } from '../base/reader.ts';
+import { Writer } from '../base/writer.ts';
+import { takeBytes } from '../cluster/transport/fields.ts';
+import { chainHash } from '../storage/record.ts';
+import type { Anchor, LogEntry } from '../storage/types.ts';
+import { type IndexObject, pointOf, samePoint } from './names.ts';
+import type { Objects } from './objects.ts';
+
+const HASH_BYTES = 32;
+const HEADER_BYTES = HASH_BYTES + 16;
+const ENTRY_HEADER_BYTES = 20;
+
+/** The state's digest after a slot, as the uploading server had it. */
+export interface Digest {
+  readonly slot: number;
+  readonly digestHigh: number;
+  readonly digestLow: number;
+}
+
+export const NO_DIGEST: Digest = { slot: 0, digestHigh: 0, digestLow: 0 };
+
+export interface LogContent {
+  /** The position before the first entry. */
+  readonly previous: Anchor;
+  readonly digest: Digest;
+  readonly entries: readonly LogEntry[];
+}
+
+export function entryBytes({ body }: LogEntry): number {
+  return ENTRY_HEADER_BYTES + body.length;
+}
+
+/**
+ * `previousHash:32 digestSlot:i64 digest:8`, then for each entry
+ * `round:i64 replica:i32 kind:i32 length:i32 body`. The name gives the slots.
+ */
+export function encodeLog({ previous, digest, entries }: LogContent): Uint8Array {
+  const writer = new Writer(entries.reduce((sum, one) => sum + entryBytes(one), HEADER_BYTES));
+  writer.raw(previous.hash);
+  writer.i64(digest.slot);
+  writer.i32(digest.digestHigh | 0);
+  writer.i32(digest.digestLow | 0);
+  for (const { round, replica, kind, body } of entries) {
+    writer.i64(round);
+    writer.i32(replica | 0);
+    writer.i32(kind | 0);
+    writer.buffer(body);
+  }
+  return writer.written();
+}
+
+/** Recomputes the hash chain, and throws a `StorageError` unless it matches the object's name. */
+export function decodeLog(objects: Objects, object: IndexObject, bytes: Uint8Array): LogContent {
+  const hashOf = chainHash(objects.io.checksums);
+  const reader = new Reader(bytes);
+  try {
+    const previous = { slot: object.from.slot, hash: takeBytes(reader, HASH_BYTES) };
+    const digest = { slot: reader.i64(), digestHigh: reader.i32(), digestLow: reader.i32() };
+    const entries: LogEntry[] = [];
+    let last: Anchor = previous;
+    while (reader.remaining > 0) {
+      const slot = last.slot + 1;
+      const round = reader.i64();
+      const replica = reader.i32() >>> 0;
+      const kind = reader.i32() >>> 0;
+      const body = bytes.subarray(reader.span(), reader.at);
+      const hash = hashOf(last.hash, slot, round, kind, replica, body);
+      last = { slot, round, replica, kind, body, hash } as LogEntry;
+      entries.push(last as LogEntry);
+    }
+    if (samePoint(pointOf(previous), object.from) && samePoint(pointOf(last), object.to))
+      return { previous, digest, entries };
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+  }
+  throw objects.damage(object.key, 'the entries do not match the hash chain');
+}
+
+export async function readLog(objects: Objects, object: IndexObject): Promise<LogContent> {
+  return decodeLog(objects, object, await objects.get(object.key));
+}

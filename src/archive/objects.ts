@@ -1,0 +1,134 @@
+import { hexOf, viewOf } from '../base/bytes.ts';
+import { utf8Encode } from '../base/utf8.ts';
+import type { Checksums } from '../io/checksums.ts';
+import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../io/ciphers.ts';
+import type { ObjectStore } from '../io/object-store.ts';
+import type { Secrets } from '../io/secrets.ts';
+import { StorageError } from '../storage/errors.ts';
+
+/** `magic:4 version:4 keyId:4 salt:16`, then the content, then a CRC-32 or the cipher's tag. */
+const HEADER_BYTES = 28;
+const KEY_ID_AT = 8;
+const SALT_AT = 12;
+const CRC_BYTES = 4;
+const MAGIC = 0x51415243;
+const VERSION = 1;
+/** Every object has its own key, so the nonce can be constant. */
+const NONCE = new Uint8Array(CIPHER_NONCE_BYTES);
+const KEY_ID_PURPOSE = utf8Encode('quoll archive key id');
+const NO_KEY = new Uint8Array(0);
+
+export interface ArchiveIo {
+  readonly checksums: Checksums;
+  readonly secrets: Secrets;
+  readonly ciphers?: Ciphers | undefined;
+}
+
+/** The first key encrypts, and all decrypt. An empty key stands for no encryption. */
+export interface ArchiveKeys {
+  readonly keys: readonly Uint8Array[];
+}
+
+export const NO_ENCRYPTION: ArchiveKeys = { keys: [NO_KEY] };
+
+/** Reads and writes the objects of an archive, with their checksums or encryption. */
+export class Objects {
+  readonly store: ObjectStore;
+  readonly io: ArchiveIo;
+  private readonly ring: ArchiveKeys;
+
+  constructor(store: ObjectStore, ring: ArchiveKeys, io: ArchiveIo) {
+    this.store = store;
+    this.ring = ring;
+    this.io = io;
+  }
+
+  /** Identifies the key that encrypts now. */
+  get keyId(): string {
+    return hexOf(this.idOf(this.ring.keys[0] as Uint8Array));
+  }
+
+  put(key: string, content: Uint8Array): Promise<void> {
+    const secret = this.ring.keys[0] as Uint8Array;
+    const end = HEADER_BYTES + content.length;
+    const bytes = new Uint8Array(end + (secret.length === 0 ? CRC_BYTES : CIPHER_TAG_BYTES));
+    const view = viewOf(bytes);
+    view.setUint32(0, MAGIC);
+    view.setUint32(4, VERSION);
+    if (secret.length === 0) {
+      bytes.set(content, HEADER_BYTES);
+      view.setUint32(end, this.crcOf(key, bytes, end));
+    } else {
+      bytes.set(this.idOf(secret), KEY_ID_AT);
+      bytes.set(this.io.secrets.randomBytes(HEADER_BYTES - SALT_AT), SALT_AT);
+      const own = this.objectKey(secret, bytes);
+      const [encrypted, tag] = this.ciphers.seal(own, NONCE, utf8Encode(key), content);
+      bytes.set(encrypted, HEADER_BYTES);
+      bytes.set(tag, end);
+    }
+    return this.store.put(key, bytes);
+  }
+
+  /** Throws a `StorageError` if the object is missing or corrupt, or its key is not known. */
+  async get(key: string): Promise<Uint8Array> {
+    const bytes = await this.store.get(key);
+    if (bytes === null) throw this.damage(key, 'the object is missing');
+    const view = viewOf(bytes);
+    if (bytes.length < HEADER_BYTES + CRC_BYTES || view.getUint32(0) !== MAGIC)
+      throw this.damage(key, 'the object is corrupt');
+    if (view.getUint32(4) !== VERSION) {
+      const what = `the object is corrupt, or has a later format (${view.getUint32(4)})`;
+      throw this.damage(key, what);
+    }
+    const content = this.open(key, bytes, this.secretOf(key, bytes));
+    if (content === null) throw this.damage(key, 'the object is corrupt');
+    return content;
+  }
+
+  damage(key: string, what: string): StorageError {
+    return new StorageError('damage', `${this.store.name}/${key}`, -1, -1, what);
+  }
+
+  private open(key: string, bytes: Uint8Array, secret: Uint8Array): Uint8Array | null {
+    if (secret.length > 0) {
+      const own = this.objectKey(secret, bytes);
+      return this.ciphers.open(own, NONCE, utf8Encode(key), bytes.subarray(HEADER_BYTES));
+    }
+    const end = bytes.length - CRC_BYTES;
+    if (viewOf(bytes).getUint32(end) !== this.crcOf(key, bytes, end)) return null;
+    return new Uint8Array(bytes.buffer, bytes.byteOffset + HEADER_BYTES, end - HEADER_BYTES);
+  }
+
+  private secretOf(key: string, bytes: Uint8Array): Uint8Array {
+    const id = hexOf(bytes.subarray(KEY_ID_AT, SALT_AT));
+    const secret = this.ring.keys.find((one) => hexOf(this.idOf(one)) === id);
+    if (secret !== undefined) return secret;
+    const [what, advice] =
+      id === hexOf(this.idOf(NO_KEY))
+        ? ['the object is not encrypted', 'To accept it, add the line "plain" to the key file']
+        : [`the object is encrypted with key ${id}`, 'Specify a key file that contains this key'];
+    throw new StorageError('foreign', `${this.store.name}/${key}`, -1, -1, what, advice);
+  }
+
+  /** Covers the key too, so an object that was stored under another name is rejected. */
+  private crcOf(key: string, bytes: Uint8Array, end: number): number {
+    const { checksums } = this.io;
+    const name = utf8Encode(key);
+    return checksums.crc32(bytes, 0, end, checksums.crc32(name, 0, name.length, 0)) >>> 0;
+  }
+
+  private objectKey(secret: Uint8Array, object: Uint8Array): Uint8Array {
+    return this.ciphers.deriveKey(secret, object.subarray(0, HEADER_BYTES));
+  }
+
+  private idOf(secret: Uint8Array): Uint8Array {
+    const length = SALT_AT - KEY_ID_AT;
+    if (secret.length === 0) return new Uint8Array(length);
+    return this.ciphers.deriveKey(secret, KEY_ID_PURPOSE).subarray(0, length);
+  }
+
+  private get ciphers(): Ciphers {
+    if (this.io.ciphers === undefined) throw new Error('encryption is not available');
+    return this.io.ciphers;
+  }
+}

@@ -1,0 +1,34 @@
+import type { OnProgress } from '../datadir/progress.ts';
+import { unusable } from '../datadir/unusable.ts';
+import { type Archive, SILENCE_MS } from './archive.ts';
+import type { History } from './history.ts';
+import { originKey, partKeys } from './names.ts';
+
+/**
+ * Deletes the objects that no other history needs, and returns their number. The newest go first,
+ * so an interruption leaves a shorter history that can be removed again.
+ */
+export async function removeHistory(
+  archive: Archive,
+  history: History,
+  nowMs: number,
+  onProgress: OnProgress,
+): Promise<number> {
+  const { id, cluster, own, origins } = history;
+  if (archive.isExtended(history, nowMs)) {
+    const advice = `Stop its ensemble, and wait ${SILENCE_MS / 1_000} seconds`;
+    throw unusable(archive.name, `history ${id} is still being extended`, advice);
+  }
+  const isLast = archive.histories.every((other) => other === history || other.cluster !== cluster);
+  const keys = [
+    ...own
+      .toReversed()
+      .flatMap((one) => [...(one.kind === 'snapshot' ? partKeys(cluster, one) : []), one.key]),
+    ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
+  ];
+  for (const [done, key] of keys.entries()) {
+    onProgress({ step: `removing history ${id}`, done, total: keys.length });
+    await archive.objects.store.remove(key);
+  }
+  return keys.length;
+}

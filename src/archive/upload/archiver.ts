@@ -1,0 +1,330 @@
+import { errorOf } from '../../base/error-of.ts';
+import { sleep } from '../../io/clock.ts';
+import { Seldom } from '../../io/seldom.ts';
+import { GENESIS, type IndexObject, pointOf } from '../names.ts';
+import { Follower } from './follower.ts';
+import { LogUpload } from './log-upload.ts';
+import { loadOutageNote, removeOutageNote, saveOutageNote } from './outage-note.ts';
+import type { UploadOptions } from './source.ts';
+import { Trail } from './trail.ts';
+import { Upkeep } from './upkeep.ts';
+import { ObjectWriter } from './writer.ts';
+
+const TICK_MS = 100;
+/** How much longer than the interval the first standby waits, and each further one. */
+const GRACE_MS = 800;
+const RANK_MS = 600;
+/** A server that would leave a gap lets all the others go first. */
+const GAP_GRACE_MS = 4_000;
+const RIVAL_CHECK_MS = 10_000;
+const RETRY_MS = 1_000;
+const FAILURES_BEFORE_STANDBY = 3;
+const WARN_EVERY_MS = 60_000;
+const FLUSH_MS = 2_000;
+const FLUSH_POLL_MS = 10;
+
+export interface ArchiveStatus {
+  /** The age of the oldest applied write that this server does not know to be restorable. */
+  readonly lagMs: number;
+  readonly isUploader: boolean;
+  /** The last failure, while the archive is behind because of it. */
+  readonly error: string | null;
+  readonly failures: number;
+  readonly uploads: number;
+  readonly uploadedBytes: number;
+}
+
+/**
+ * Archives one replica's log. Servers coordinate only through the store: a standby lists it when
+ * its own writes are overdue, and takes over if they are not there. So a peer that is down, runs an
+ * older version or cannot reach the store needs no special case.
+ */
+export class Archiver implements ArchiveStatus {
+  isUploader = false;
+  failures = 0;
+  private readonly options: UploadOptions;
+  private readonly trail: Trail;
+  private readonly writer: ObjectWriter;
+  private readonly follower: Follower;
+  private readonly log: LogUpload;
+  private readonly upkeep: Upkeep;
+  private readonly warnings: Seldom;
+  private stopTimer: () => void = () => {};
+  private isRunning = false;
+  private isBusy = false;
+  private isFlushing = false;
+  private wantsCheckpoint = false;
+  private wasLeader = false;
+  /** Whether the outage note exists; null until it has been read. */
+  private hasNote: boolean | null = null;
+  private failuresInRow = 0;
+  private lastError: string | null = null;
+  private mark: IndexObject | null = null;
+  private uploadsAtLook = 0;
+  /** Monotonic times. `quietMs`: no other server has been seen to upload since then. */
+  private checkpointMs = 0;
+  private quietMs = Number.NEGATIVE_INFINITY;
+  private lookedMs: number | null = null;
+  private markedMs = Number.NEGATIVE_INFINITY;
+  private retryMs = 0;
+
+  constructor(options: UploadOptions) {
+    this.options = options;
+    this.trail = new Trail(options.source.storage);
+    this.writer = new ObjectWriter(options, this.trail);
+    this.follower = new Follower(options, this.trail, this.writer);
+    this.log = new LogUpload(options, this.trail, this.writer);
+    this.upkeep = new Upkeep(options, this.trail, this.writer, (error) => this.report(error));
+    this.warnings = new Seldom(options.clock, WARN_EVERY_MS);
+  }
+
+  get lagMs(): number {
+    const { nowMs } = this;
+    const sinceMs = this.upkeep.unprotectedSinceMs ?? nowMs;
+    return Math.round(nowMs - Math.min(sinceMs, this.trail.pendingSinceMs ?? nowMs));
+  }
+
+  get error(): string | null {
+    return this.failuresInRow > 0 || this.upkeep.unprotectedSinceMs !== null
+      ? this.lastError
+      : null;
+  }
+
+  get uploads(): number {
+    return this.writer.uploads;
+  }
+
+  get uploadedBytes(): number {
+    return this.writer.uploadedBytes;
+  }
+
+  start(): void {
+    this.isRunning = true;
+    this.checkpointMs = this.nowMs;
+    this.stopTimer = this.options.clock.every(TICK_MS, () => this.tick());
+  }
+
+  /** Call it after each slot. */
+  applied(slot: number, hash: Uint8Array): void {
+    this.trail.applied(slot, hash);
+    if (this.wantsCheckpoint) this.takeCheckpoint();
+  }
+
+  /** Uploads the last writes before a shutdown, unless the store is failing or slow. */
+  async flush(): Promise<void> {
+    const { clock } = this.options;
+    const deadlineMs = this.nowMs + FLUSH_MS;
+    this.isFlushing = true;
+    while (this.isRunning && this.failuresInRow === 0 && this.nowMs < deadlineMs) {
+      this.tick();
+      if (this.trail.pendingSinceMs === null && this.upkeep.unprotectedSinceMs === null) return;
+      await sleep(clock, FLUSH_POLL_MS);
+    }
+    const message = 'stopping before the last writes are archived';
+    if (this.isRunning && this.lagMs > 0) this.options.logger.warn({ lagMs: this.lagMs }, message);
+  }
+
+  stop(): void {
+    this.isRunning = false;
+    this.isUploader = false;
+    this.stopTimer();
+    this.upkeep.stop();
+    this.options.objects.store.close();
+  }
+
+  private get nowMs(): number {
+    return this.options.clock.monotonicMs();
+  }
+
+  private takeCheckpoint(): void {
+    this.wantsCheckpoint = false;
+    this.trail.add(this.options.source.checkpoint(), this.checkpointMs);
+    this.checkpointMs = this.nowMs;
+  }
+
+  private tick(): void {
+    if (this.options.source.isApplying()) this.wantsCheckpoint = true;
+    else this.takeCheckpoint();
+    // Maintenance would find the archive incomplete before the first mark.
+    this.upkeep.tick(this.isUploader && this.mark !== null && !this.isFlushing);
+    if (this.isBusy || this.trail.newest === null || this.nowMs < this.retryMs) return;
+    this.isBusy = true;
+    this.step()
+      .catch((error: unknown) => this.fail(errorOf(error)))
+      .finally(() => {
+        this.isBusy = false;
+      });
+  }
+
+  private async step(): Promise<void> {
+    this.hasNote ??= await loadOutageNote(this.options, this.trail);
+    const { source } = this.options;
+    const isLeader = source.isLeader();
+    const isPromoted = isLeader && !this.wasLeader;
+    this.wasLeader = isLeader;
+    if (isPromoted && this.hasPreferred) this.standBy('it leads now');
+    if (this.isUploader) await this.checkRivals();
+    else await this.watch();
+    if (this.isUploader) await this.upload();
+    if (this.isCaughtUp) await this.recover();
+  }
+
+  private get hasPreferred(): boolean {
+    return (this.options.source.preferred()?.length ?? 0) > 0;
+  }
+
+  private get isCaughtUp(): boolean {
+    return this.lookedMs !== null && this.trail.pendingSinceMs === null;
+  }
+
+  private get canContinue(): boolean {
+    const { firstSlot } = this.options.source.storage.log;
+    return (this.trail.tip?.slot ?? 0) + 1 >= firstSlot;
+  }
+
+  /** How long a standby waits for the others, beyond the time in which they should upload. */
+  private get graceMs(): number {
+    const { source, tuning } = this.options;
+    const preferred = source.preferred();
+    if (preferred === null || this.isFlushing) return 0;
+    // A slow store is no reason for all servers to upload at once.
+    const { tookMs, endedMs } = this.writer.last;
+    const slowMs = this.nowMs - endedMs < tuning.maintenanceMs ? 2 * tookMs : 0;
+    const gapMs = this.canContinue ? 0 : GAP_GRACE_MS;
+    return Math.max(GRACE_MS, slowMs) + preferred.length * RANK_MS + gapMs;
+  }
+
+  private get isOverdue(): boolean {
+    const { intervalMs, tuning } = this.options;
+    const { pendingSinceMs, tip } = this.trail;
+    const waitMs = this.isFlushing || tip === null ? 0 : intervalMs;
+    const dueMs =
+      pendingSinceMs === null
+        ? this.quietMs + 1.5 * tuning.markMs
+        : Math.max(pendingSinceMs + waitMs, this.quietMs);
+    return this.nowMs >= dueMs + this.graceMs;
+  }
+
+  private async watch(): Promise<void> {
+    const isFirst = this.lookedMs === null;
+    if (!isFirst && !this.isOverdue) return;
+    const { rival } = await this.look();
+    // After an outage every server is overdue, so the wait by rank starts again.
+    if (isFirst || rival !== null) this.quietMs = this.nowMs;
+    if (rival !== null) await this.recover();
+    if (!this.isOverdue || !this.isRunning) return;
+    this.isUploader = true;
+    this.mark = null;
+    this.markedMs = Number.NEGATIVE_INFINITY;
+    this.upkeep.checkSoon();
+    const level = this.failuresInRow === 0 && !this.isFlushing ? 'info' : 'debug';
+    this.options.logger[level](
+      { url: this.options.objects.store.name },
+      'uploading to the archive',
+    );
+  }
+
+  private async checkRivals(): Promise<void> {
+    const hasUploaded = this.uploads > this.uploadsAtLook;
+    const { lookedMs } = this;
+    if (lookedMs !== null && !(hasUploaded && this.nowMs - lookedMs >= RIVAL_CHECK_MS)) return;
+    const { rival, hasObjects } = await this.look();
+    if (!hasObjects) this.upkeep.checkSoon();
+    if (rival !== null && this.options.source.preferred()?.includes(rival.serverId))
+      this.standBy(`server ${rival.serverId} uploads`);
+  }
+
+  private async look(): ReturnType<Follower['look']> {
+    this.lookedMs = null;
+    const news = await this.follower.look();
+    this.lookedMs = this.nowMs;
+    this.uploadsAtLook = this.uploads;
+    return news;
+  }
+
+  private standBy(reason: string): void {
+    if (!this.isUploader || this.isFlushing) return;
+    this.isUploader = false;
+    this.quietMs = this.nowMs;
+    const level = this.failuresInRow === 0 ? 'info' : 'debug';
+    this.options.logger[level]({ reason }, 'leaving the archive to another server');
+  }
+
+  /** At most one log object, so that a long backlog does not keep the other checks waiting. */
+  private async upload(): Promise<void> {
+    const { trail, options } = this;
+    if (trail.tip === null && this.canContinue) trail.advance(GENESIS);
+    const waitMs = this.isFlushing || this.mark === null ? 0 : options.intervalMs;
+    const isDue = this.nowMs >= (trail.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
+    const result =
+      trail.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(trail.tip));
+    if (result === 'unavailable') await this.restartFromSnapshot();
+    if (result === 'uploaded') await this.recover();
+    // Backlogs continue at once.
+    if (result === 'uploaded') options.clock.afterTurn(() => this.isRunning && this.tick());
+    if (this.nowMs - this.markedMs >= options.tuning.markMs) await this.putMark();
+  }
+
+  private async restartFromSnapshot(): Promise<void> {
+    const { source, logger } = this.options;
+    const { tip, pendingSinceMs } = this.trail;
+    const snapshot = source.storage.snapshots.list().at(-1);
+    if (snapshot === undefined || snapshot.slot <= (tip?.slot ?? 0)) {
+      source.requestSnapshot(true);
+      this.retryMs = this.nowMs + RETRY_MS;
+      return;
+    }
+    const start = pointOf(snapshot);
+    if (tip !== null && tip.slot > 0) {
+      await this.writer.putIndex({ kind: 'gap', from: tip, to: start });
+      const slots = { fromSlot: tip.slot + 1, toSlot: start.slot };
+      logger.warn(slots, 'the log was trimmed before it was archived; continuing from a snapshot');
+    }
+    this.trail.advance(start);
+    this.upkeep.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
+  }
+
+  private async putMark(): Promise<void> {
+    const { tip } = this.trail;
+    if (tip === null || tip.slot === 0) return;
+    const previous = this.mark;
+    const { zxid = 0, timeMs = 0 } = this.trail.archived ?? {};
+    this.mark = await this.writer.putIndex({ kind: 'mark', from: tip, to: tip, zxid, timeMs });
+    this.markedMs = this.nowMs;
+    // Maintenance removes it otherwise, and reports a store that forbids deletes.
+    if (previous !== null) this.options.objects.store.remove(previous.key).catch(() => {});
+  }
+
+  private async recover(): Promise<void> {
+    if (this.failuresInRow > 0) {
+      this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
+      this.failuresInRow = 0;
+      this.upkeep.checkSoon();
+    }
+    if (this.hasNote !== true || !this.isRunning) return;
+    this.hasNote = false;
+    await removeOutageNote(this.options);
+  }
+
+  private async fail(error: Error): Promise<void> {
+    if (!this.isRunning) return;
+    this.report(error);
+    this.failuresInRow++;
+    this.retryMs = this.nowMs + RETRY_MS * Math.min(this.failuresInRow, FAILURES_BEFORE_STANDBY);
+    // A failed upload may have been stored, so look before the next.
+    this.lookedMs = null;
+    if (this.failuresInRow >= FAILURES_BEFORE_STANDBY && this.options.source.preferred() !== null)
+      this.standBy('its uploads fail');
+    if (this.failuresInRow > 1 || this.hasNote === null) return;
+    this.hasNote = true;
+    await saveOutageNote(this.options, this.trail).catch((cause) => this.report(errorOf(cause)));
+  }
+
+  private report({ message }: Error): void {
+    if (!this.isRunning) return;
+    this.failures++;
+    this.lastError = message;
+    if (this.warnings.ask() !== null)
+      this.options.logger.warn({ error: message, lagMs: this.lagMs }, 'archive request failed');
+  }
+}

@@ -1,0 +1,40 @@
+import type { Clock } from '../../io/clock.ts';
+import type { Disk } from '../../io/disk.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Anchor } from '../../storage/types.ts';
+import type { Digest } from '../log-object.ts';
+import type { Objects } from '../objects.ts';
+import type { Tuning } from '../tuning.ts';
+
+/** The state at a slot boundary. */
+export interface Checkpoint extends Anchor, Digest {
+  readonly zxid: number;
+  readonly timeMs: number;
+}
+
+/** What the uploader needs from its replica. */
+export interface UploadSource {
+  readonly storage: Storage;
+  readonly serverId: number;
+  /** The state now. Call it only between two slots. */
+  checkpoint(): Checkpoint;
+  isApplying(): boolean;
+  /** The connected members that should upload rather than this one. Null without peers. */
+  preferred(): readonly number[] | null;
+  isLeader(): boolean;
+  /** Requests a local snapshot. `isRepair`: the newest one is corrupt. */
+  requestSnapshot(isRepair: boolean): void;
+}
+
+export interface UploadOptions {
+  readonly source: UploadSource;
+  readonly objects: Objects;
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly dataDir: string;
+  readonly intervalMs: number;
+  readonly retentionMs: number;
+  readonly tuning: Tuning;
+}

@@ -1,0 +1,115 @@
+import { hexOf } from '../../base/bytes.ts';
+import { GENESIS_HASH } from '../../storage/record.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Anchor } from '../../storage/types.ts';
+import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
+import type { Checkpoint } from './source.ts';
+
+/** More slots than the objects have that a peer may have uploaded since this server last looked. */
+const HASHES_MAX = 65_536;
+const CHECKPOINTS_MAX = 1_024;
+
+interface Pending extends Checkpoint {
+  /** Monotonic time at which the first slot after the previous checkpoint may have been applied. */
+  readonly sinceMs: number;
+}
+
+/**
+ * What this replica has applied, and how much of it is in the archive. Its memory is bounded,
+ * however long the backlog: the entries stay in the log.
+ */
+export class Trail {
+  /** The last point of this replica's history that is known to be in the archive. */
+  tip: Point | null = null;
+  /** The last checkpoint. */
+  newest: Checkpoint | null = null;
+  /** The last checkpoint at or before the tip. */
+  archived: Checkpoint | null = null;
+  private readonly storage: Storage;
+  private pending: Pending[] = [];
+  /** The hashes that follow the tip, which outlast the log if the store is down for long. */
+  private readonly slots = new Float64Array(HASHES_MAX);
+  private readonly hashes = new Uint8Array(HASHES_MAX * POINT_HASH_BYTES);
+  /** The local log has only decided entries up to here. */
+  private decidedSlot = 0;
+
+  constructor(storage: Storage) {
+    this.storage = storage;
+  }
+
+  /** Null if nothing is waiting to be archived. */
+  get pendingSinceMs(): number | null {
+    return this.pending[0]?.sinceMs ?? null;
+  }
+
+  /** Runs for every slot. */
+  applied(slot: number, hash: Uint8Array): void {
+    if (this.tip !== null && slot > this.tip.slot + HASHES_MAX) return;
+    const index = slot % HASHES_MAX;
+    this.slots[index] = slot;
+    for (let i = 0; i < POINT_HASH_BYTES; i++)
+      this.hashes[index * POINT_HASH_BYTES + i] = hash[i] as number;
+  }
+
+  add(checkpoint: Checkpoint, sinceMs: number): void {
+    if (checkpoint.slot <= (this.newest?.slot ?? 0)) return;
+    this.newest = checkpoint;
+    this.pending.push({ ...checkpoint, sinceMs });
+    if (this.pending.length < CHECKPOINTS_MAX) return;
+    this.pending = this.pending.flatMap((one, i, all) =>
+      i % 2 === 0 ? [] : { ...one, sinceMs: (all[i - 1] as Pending).sinceMs },
+    );
+  }
+
+  advance(tip: Point): void {
+    if (tip.slot < (this.tip?.slot ?? 0)) return;
+    this.tip = tip;
+    this.archived = this.checkpointUpTo(tip.slot);
+    this.pending = this.pending.filter(({ slot }) => slot > tip.slot);
+  }
+
+  checkpointUpTo(slot: number): Checkpoint | null {
+    return this.pending.findLast((one) => one.slot <= slot) ?? this.archived;
+  }
+
+  /**
+   * The last slot that may be read from the local log. Entries can be applied before they are
+   * written, and until then the log may hold undecided ones in their slots.
+   */
+  async readableSlot(): Promise<number> {
+    const { log } = this.storage;
+    const checkpoint = this.checkpointUpTo(log.tail.slot);
+    if (checkpoint !== null && checkpoint.slot > this.decidedSlot) {
+      if (await this.isStored(pointOf(checkpoint))) this.decidedSlot = checkpoint.slot;
+    }
+    return this.decidedSlot;
+  }
+
+  /** Whether `point` is known to be in this replica's history. */
+  async has(point: Point): Promise<boolean> {
+    if (point.slot > (this.newest?.slot ?? 0)) return false;
+    if (point.slot === this.tip?.slot) return samePoint(point, this.tip);
+    const hash = this.hashAt(point.slot);
+    if (hash !== null) return hexOf(hash) === point.hash;
+    return point.slot <= (await this.readableSlot()) && this.isStored(point);
+  }
+
+  /** The start of a slot's hash, if it is still in memory. */
+  hashAt(slot: number): Uint8Array | null {
+    const at = (slot % HASHES_MAX) * POINT_HASH_BYTES;
+    const isKnown = slot > 0 && this.slots[slot % HASHES_MAX] === slot;
+    return isKnown ? this.hashes.subarray(at, at + POINT_HASH_BYTES) : null;
+  }
+
+  /** The position of a slot on the local disk; null if it has been trimmed. */
+  async storedAt(slot: number): Promise<Anchor | null> {
+    if (slot === 0) return { slot, hash: GENESIS_HASH };
+    const known = this.storage.snapshots.list().find((one) => one.slot === slot);
+    return known ?? (await this.storage.readLog(slot, 1))?.[0] ?? null;
+  }
+
+  private async isStored(point: Point): Promise<boolean> {
+    const stored = await this.storedAt(point.slot);
+    return stored !== null && samePoint(pointOf(stored), point);
+  }
+}

@@ -1,0 +1,126 @@
+import { errorOf } from '../../base/error-of.ts';
+import { Maintenance, type SnapshotNeed } from './maintenance.ts';
+import { SnapshotUpload, UploadCancelled } from './snapshot-upload.ts';
+import type { UploadOptions } from './source.ts';
+import type { Trail } from './trail.ts';
+import type { ObjectWriter } from './writer.ts';
+
+const RETRY_MS = 5_000;
+/** Lengthens the period for a large archive, whose listing takes many requests. */
+const PERIOD_MS_PER_OBJECT = 20;
+
+/** The uploader's work beside the log: snapshots and maintenance, one of each at a time. */
+export class Upkeep {
+  /** Monotonic time since which the tip cannot be restored for want of a snapshot. */
+  unprotectedSinceMs: number | null = null;
+  private readonly options: UploadOptions;
+  private readonly trail: Trail;
+  private readonly writer: ObjectWriter;
+  private readonly onFailure: (error: Error) => void;
+  private readonly maintenance: Maintenance;
+  private snapshot: SnapshotUpload | null = null;
+  /** Changes when an upload begins or ends, which outdates a listing in flight. */
+  private snapshotEvents = 0;
+  private isMaintaining = false;
+  private dueMs = 0;
+  private failures = 0;
+  private isStopped = false;
+
+  constructor(
+    options: UploadOptions,
+    trail: Trail,
+    writer: ObjectWriter,
+    onFailure: (error: Error) => void,
+  ) {
+    this.options = options;
+    this.trail = trail;
+    this.writer = writer;
+    this.onFailure = onFailure;
+    this.maintenance = new Maintenance(options, trail, writer);
+  }
+
+  get isUploadingSnapshot(): boolean {
+    return this.snapshot !== null;
+  }
+
+  /** A server that has stopped uploading still sees its own snapshot through. */
+  tick(isUploader: boolean): void {
+    this.snapshot?.tick();
+    const isWanted = isUploader || (this.unprotectedSinceMs !== null && this.snapshot === null);
+    if (isWanted && !this.isMaintaining && this.options.clock.monotonicMs() >= this.dueMs)
+      void this.maintain();
+  }
+
+  checkSoon(): void {
+    this.dueMs = 0;
+  }
+
+  /** After a gap, an older snapshot that is being uploaded no longer leads to the tip. */
+  restartAt(slot: number, sinceMs: number): void {
+    this.unprotectedSinceMs ??= sinceMs;
+    this.snapshot?.cancel();
+    void this.upload(slot);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.snapshot?.cancel();
+  }
+
+  private async maintain(): Promise<void> {
+    const { clock, tuning } = this.options;
+    const { tip } = this.trail;
+    if (tip === null || tip.slot === 0 || this.isStopped) return;
+    this.isMaintaining = true;
+    const periodMs = Math.max(
+      tuning.maintenanceMs,
+      this.maintenance.objectCount * PERIOD_MS_PER_OBJECT,
+    );
+    this.dueMs = clock.monotonicMs() + periodMs;
+    const events = this.snapshotEvents;
+    try {
+      await this.maintenance.run(tip, (need) => {
+        if (events === this.snapshotEvents && this.snapshot === null) this.meet(need);
+      });
+      this.failures = 0;
+    } catch (error) {
+      this.retryLater(error);
+    } finally {
+      this.isMaintaining = false;
+    }
+  }
+
+  private meet(need: SnapshotNeed | null): void {
+    const isUrgent = need?.isUrgent === true;
+    if (isUrgent && this.unprotectedSinceMs === null)
+      this.options.logger.warn({}, 'the archive is incomplete; uploading a new snapshot');
+    const nowMs = this.options.clock.monotonicMs();
+    this.unprotectedSinceMs = isUrgent ? (this.unprotectedSinceMs ?? nowMs) : null;
+    if (need !== null) void this.upload(need.minSlot);
+  }
+
+  private async upload(minSlot: number): Promise<void> {
+    if (this.isStopped) return;
+    const upload = new SnapshotUpload(this.options, this.trail, this.writer, this.onFailure);
+    this.snapshot = upload;
+    this.snapshotEvents++;
+    try {
+      await upload.run(minSlot);
+      if (this.snapshot === upload) this.unprotectedSinceMs = null;
+      this.checkSoon();
+    } catch (error) {
+      this.retryLater(error);
+    } finally {
+      if (this.snapshot === upload) this.snapshot = null;
+      this.snapshotEvents++;
+    }
+  }
+
+  /** Backs off, because a store that forbids deletes fails every time. */
+  private retryLater(error: unknown): void {
+    const { clock, tuning } = this.options;
+    const delayMs = Math.min(tuning.maintenanceMs, RETRY_MS * 2 ** this.failures++);
+    this.dueMs = clock.monotonicMs() + delayMs;
+    if (!(error instanceof UploadCancelled)) this.onFailure(errorOf(error));
+  }
+}

@@ -1,0 +1,56 @@
+import { hexOf } from '../../base/bytes.ts';
+import { type IndexObject, indexObject, type ObjectFields } from '../names.ts';
+import type { UploadOptions } from './source.ts';
+import type { Trail } from './trail.ts';
+
+const WRITER_ID_BYTES = 4;
+const EMPTY = new Uint8Array(0);
+
+type Fields = Pick<ObjectFields, 'kind' | 'from' | 'to'> & Partial<ObjectFields>;
+
+/** Names and uploads the objects of one run of a server. */
+export class ObjectWriter {
+  readonly id: string;
+  readonly cluster: string;
+  uploads = 0;
+  uploadedBytes = 0;
+  /** How long the last upload took, and when it ended. */
+  last: { tookMs: number; endedMs: number } = { tookMs: 0, endedMs: 0 };
+  private readonly options: UploadOptions;
+  private readonly trail: Trail;
+
+  constructor(options: UploadOptions, trail: Trail) {
+    this.options = options;
+    this.trail = trail;
+    this.id = hexOf(options.objects.io.secrets.randomBytes(WRITER_ID_BYTES));
+    this.cluster = hexOf(options.source.storage.identity.clusterId);
+  }
+
+  async putIndex(fields: Fields, content: Uint8Array = EMPTY): Promise<IndexObject> {
+    const { objects, clock, source } = this.options;
+    const object = indexObject(this.cluster, {
+      zxid: 0,
+      timeMs: 0,
+      epoch: Math.floor((this.trail.newest?.zxid ?? 0) / 2 ** 32),
+      writtenMs: Math.floor(clock.wallMs()),
+      writer: this.id,
+      serverId: source.serverId,
+      keyId: objects.keyId,
+      bytes: content.length,
+      partBytes: 0,
+      ...fields,
+    });
+    await this.put(object.key, content);
+    return object;
+  }
+
+  async put(key: string, content: Uint8Array = EMPTY): Promise<void> {
+    const { objects, clock } = this.options;
+    const startedMs = clock.monotonicMs();
+    await objects.put(key, content);
+    const endedMs = clock.monotonicMs();
+    this.last = { tookMs: endedMs - startedMs, endedMs };
+    this.uploads++;
+    this.uploadedBytes += content.length;
+  }
+}

@@ -1,0 +1,42 @@
+import { visitQuollLog } from '../datadir/log/quoll-records.ts';
+import type { LogFilter, LogPosition, RecordVisitor } from '../datadir/log/record.ts';
+import type { Archive } from './archive.ts';
+import { ArchivedLog } from './archived-log.ts';
+import type { History } from './history.ts';
+import { breakText, type Range, type RestorePoint } from './ranges.ts';
+
+/** Visits a history's transactions, and downloads only what the filter's positions need. */
+export async function visitArchive(
+  archive: Archive,
+  history: History,
+  filter: Pick<LogFilter, 'since' | 'until' | 'zxid'>,
+  visitor: RecordVisitor,
+): Promise<void> {
+  const exact = filter.zxid === undefined ? undefined : { zxid: filter.zxid };
+  const since = exact ?? filter.since;
+  const until = exact ?? filter.until;
+  const all = archive.requireRanges(history);
+  const isBefore = (point: RestorePoint): boolean => since !== undefined && sign(point, since) < 0;
+  const isAfter = (point: RestorePoint): boolean => until !== undefined && sign(point, until) > 0;
+  const first = Math.max(
+    0,
+    all.findLastIndex(({ start }) => isBefore(start)),
+  );
+  for (const range of all.slice(first)) {
+    const bases = range.bases.slice(Math.max(0, range.bases.findLastIndex(isBefore)));
+    const last = range.logs.findIndex(({ to, zxid, timeMs }) => isAfter({ ...to, zxid, timeMs }));
+    const logs = last < 0 ? range.logs : range.logs.slice(0, last + 1);
+    const gap = last < 0 && range.break?.kind === 'gap' ? range.break : null;
+    const part: Range = { ...range, bases, logs, break: last < 0 && !gap ? range.break : null };
+    const log = new ArchivedLog(archive.objects, history, [part], () => {});
+    // A later snapshot was chosen on purpose, so its start needs no warning.
+    const fromZxid = isBefore(bases[0] as RestorePoint) ? (bases[0]?.zxid ?? 0) + 1 : 0;
+    await visitQuollLog(log, { ...visitor, fromZxid: Math.max(visitor.fromZxid, fromZxid) });
+    if (last >= 0) return;
+    if (gap !== null) visitor.onWarning(breakText(gap));
+  }
+}
+
+function sign(point: RestorePoint, position: LogPosition): number {
+  return 'zxid' in position ? point.zxid - position.zxid : point.timeMs - position.timeMs;
+}

@@ -1,0 +1,109 @@
+import { existsSync, readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { Archive } from '../archive/archive.ts';
+import { DirectoryStore } from '../archive/directory-store.ts';
+import { NEXT_ROOT, ROOT } from '../archive/names.ts';
+import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../archive/objects.ts';
+import { errorOf } from '../base/error-of.ts';
+import { parseKeyLines } from '../base/key-lines.ts';
+import { decodeTextFile } from '../base/text-file.ts';
+import { type ArchiveLocation, isUrl, parseLocation } from '../config/archive-location.ts';
+import type { OnProgress } from '../datadir/progress.ts';
+import { NodeCiphers } from '../io/node/ciphers.ts';
+import { S3Store } from '../io/node/s3-store.ts';
+import { ObjectStoreError } from '../io/object-store.ts';
+import { CommandError, InvocationError } from './exit-code.ts';
+import { offlineIo } from './offline.ts';
+
+export interface ArchiveArguments {
+  readonly history?: string;
+  readonly endpoint?: string;
+  readonly region?: string;
+  readonly pathStyle?: boolean;
+  readonly keyFile?: string;
+}
+
+const FLAGS = {
+  history: '--history',
+  endpoint: '--endpoint',
+  region: '--region',
+  pathStyle: '--no-path-style',
+  keyFile: '--key-file',
+} as const;
+
+export function addStoreOptions(command: Command): Command {
+  return command
+    .option('--endpoint <url>', 'the S3-compatible store of the archive')
+    .option('--region <region>', "the region of the archive's bucket")
+    .option('--no-path-style', 'with --endpoint, put the bucket in the host name')
+    .option('--key-file <file>', 'the keys of an encrypted archive');
+}
+
+export function addArchiveOptions(command: Command): Command {
+  return addStoreOptions(command).option('--history <id>', 'which history of the archive');
+}
+
+/** Whether a command's source is an archive. If it is not, the archive's options are refused. */
+export function isArchiveSource(
+  source: string,
+  options: ArchiveArguments & { readonly dataLogDir?: string },
+): boolean {
+  const has = (name: string): boolean => existsSync(`${source}/${name}`);
+  if (isUrl(source) || ((has(ROOT) || has(NEXT_ROOT)) && !has('quoll'))) {
+    if (options.dataLogDir === undefined) return true;
+    throw new InvocationError('--data-log-dir needs a dataDir as the source');
+  }
+  const given = { ...options, pathStyle: pathStyleOf(options) };
+  for (const [name, flag] of Object.entries(FLAGS)) {
+    if (given[name as keyof typeof FLAGS] !== undefined)
+      throw new InvocationError(`${flag} needs an archive as the source`);
+  }
+  return false;
+}
+
+/** Lists the archive, and closes its connections when `use` has ended. */
+export async function withArchive<T>(
+  url: string,
+  options: ArchiveArguments,
+  onProgress: OnProgress,
+  use: (archive: Archive) => Promise<T>,
+): Promise<T> {
+  const io = { ...offlineIo(), ciphers: new NodeCiphers() };
+  const location = locationOf(url, options);
+  const keys = keysOf(options.keyFile);
+  const store =
+    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path);
+  try {
+    onProgress({ step: `listing ${store.name}`, done: 0, total: 0 });
+    return await use(await Archive.read(new Objects(store, keys, io)));
+  } catch (error) {
+    throw error instanceof ObjectStoreError ? new CommandError(error.message) : error;
+  } finally {
+    store.close();
+  }
+}
+
+/** Commander gives a negatable option the value true if it is absent. */
+function pathStyleOf({ pathStyle }: ArchiveArguments): false | undefined {
+  return pathStyle === false ? false : undefined;
+}
+
+function locationOf(url: string, options: ArchiveArguments): ArchiveLocation {
+  if (url === '') throw new InvocationError('specify s3://bucket/prefix or a directory');
+  const location = parseLocation({ ...options, url, pathStyle: pathStyleOf(options) });
+  if (!('message' in location)) return location;
+  const { setting, message } = location;
+  throw new InvocationError(`${setting === 'url' ? 'the URL' : FLAGS[setting]} ${message}`);
+}
+
+function keysOf(file: string | undefined): ArchiveKeys {
+  if (file === undefined) return NO_ENCRYPTION;
+  let keys: ReturnType<typeof parseKeyLines>;
+  try {
+    keys = parseKeyLines(decodeTextFile(readFileSync(file)));
+  } catch (error) {
+    keys = errorOf(error).message;
+  }
+  if (typeof keys === 'string') throw new InvocationError(`--key-file ${file}: ${keys}`);
+  return { keys };
+}

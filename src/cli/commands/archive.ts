@@ -1,0 +1,153 @@
+import type { Command } from 'commander';
+import type { Archive } from '../../archive/archive.ts';
+import type { History } from '../../archive/history.ts';
+import { breakText, type RestorePoint } from '../../archive/ranges.ts';
+import { removeHistory } from '../../archive/remove.ts';
+import { verifyHistory } from '../../archive/verify.ts';
+import { printable } from '../../base/printable.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import {
+  type ArchiveArguments,
+  addArchiveOptions,
+  addStoreOptions,
+  withArchive,
+} from '../archive-source.ts';
+import type { CommandContext } from '../command.ts';
+import { withProgress } from '../progress.ts';
+import { bytesText, columns, printFailure, printWarning, type Terminal } from '../terminal.ts';
+
+const URL_HELP = 's3://bucket/prefix, or the directory of an archive';
+const HELP = `
+Credentials come from AWS's usual sources, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+"quoll restore" and "quoll log" take the same URL and options.
+
+Examples:
+  quoll archive list s3://backups/quoll
+  quoll archive verify s3://backups/quoll --endpoint https://s3.example.com --key-file archive.keys
+
+Exit codes: 0 success, 1 store unreachable, 2 invalid arguments, 3 missing or corrupt objects.`;
+
+export function registerArchive(program: Command, { terminal }: CommandContext): void {
+  const archive = program
+    .command('archive')
+    .description('list, verify or remove the histories of a continuous backup')
+    .addHelpText('after', HELP);
+  addStoreOptions(archive.command('list'))
+    .description('show the histories, and the ranges that can be restored')
+    .argument('<url>', URL_HELP)
+    .option('--json', 'print JSON')
+    .action((url: string, options: ArchiveArguments & { json?: boolean }) =>
+      runList(url, options, terminal),
+    );
+  addArchiveOptions(archive.command('verify'))
+    .description("replay a history, and compare the state with its servers' digests")
+    .argument('<url>', URL_HELP)
+    .action((url: string, options: ArchiveArguments) => runVerify(url, options, terminal));
+  addStoreOptions(archive.command('remove'))
+    .description('delete a history that is no longer extended')
+    .argument('<url>', URL_HELP)
+    .requiredOption('--history <id>', 'the history to delete')
+    .action(async (url: string, options: ArchiveArguments) => {
+      const { id, count } = await withProgress((onProgress) =>
+        withArchive(url, options, onProgress, async (read) => {
+          const history = read.choose(options.history);
+          return {
+            id: history.id,
+            count: await removeHistory(read, history, Date.now(), onProgress),
+          };
+        }),
+      );
+      terminal.out(`Removed history ${id}: ${count} objects\n`);
+    });
+}
+
+async function runList(
+  url: string,
+  options: ArchiveArguments & { json?: boolean },
+  terminal: Terminal,
+): Promise<void> {
+  const archive = await withProgress((onProgress) =>
+    withArchive(url, options, onProgress, (read) => Promise.resolve(read)),
+  );
+  const { histories, name } = archive;
+  if (options.json) terminal.out(`${JSON.stringify(histories.map((h) => describe(archive, h)))}\n`);
+  else if (histories.length === 0) terminal.out(`${printable(name)} is empty\n`);
+  else terminal.out(histories.map((history) => historyText(archive, history)).join('\n'));
+  const losses = histories.flatMap((history) => history.losses);
+  for (const loss of losses) printFailure(terminal, loss);
+  if (losses.length > 0)
+    throw unusable(name, 'objects are missing', 'Only the listed ranges can be restored');
+}
+
+function describe(archive: Archive, history: History) {
+  const point = ({ zxid, timeMs }: RestorePoint) => ({
+    zxid: zxidText(zxid),
+    time: timeMs === 0 ? null : new Date(timeMs).toISOString(),
+  });
+  return {
+    id: history.id,
+    clusterId: history.cluster,
+    active: archive.isExtended(history, Date.now()),
+    replacedBy: archive.successorOf(history)?.id ?? null,
+    lastUpload: new Date(history.writtenMs).toISOString(),
+    bytes: history.objects.reduce((sum, { bytes }) => sum + bytes, 0),
+    keys: [...new Set(history.objects.map(({ keyId }) => (/^0+$/.test(keyId) ? 'plain' : keyId)))],
+    ranges: history.ranges.map((range) => ({
+      from: point(range.start),
+      to: point(range.end),
+      snapshots: range.bases.filter(({ snapshot }) => snapshot !== null).length,
+      gap: range.break === null ? null : breakText(range.break),
+    })),
+  };
+}
+
+function historyText(archive: Archive, history: History): string {
+  const { id, active, replacedBy, lastUpload, bytes, keys, ranges } = describe(archive, history);
+  const state =
+    replacedBy === null ? (active ? 'active' : 'inactive') : `replaced by ${replacedBy}`;
+  const text = ({ zxid, time }: { zxid: string; time: string | null }): string =>
+    time === null ? `zxid ${zxid}` : `zxid ${zxid} (${time})`;
+  return columns([
+    ['History', `${id}, ${state}`],
+    ['Last upload', lastUpload],
+    ['Size', bytesText(bytes)],
+    ['Keys', keys.join(', ')],
+    ...(ranges.length === 0 ? [['Restorable', 'nothing: no snapshot is complete']] : []),
+    ...ranges.flatMap(({ from, to, gap }) => [
+      ['Restorable', `${text(from)} to ${text(to)}`],
+      ...(gap === null ? [] : [['Gap', gap]]),
+    ]),
+  ]);
+}
+
+async function runVerify(
+  url: string,
+  options: ArchiveArguments,
+  terminal: Terminal,
+): Promise<void> {
+  const { name, history, replayed, comparisons, problems } = await withProgress((onProgress) =>
+    withArchive(url, options, onProgress, async (archive) => {
+      const chosen = archive.choose(options.history);
+      const result = await verifyHistory(archive, chosen, onProgress);
+      return { name: archive.name, history: chosen, ...result };
+    }),
+  );
+  terminal.out(
+    columns([
+      ['History', history.id],
+      ...replayed.map(({ fromZxid, toZxid, timeMs, znodes }) => [
+        'Replayed',
+        `zxid ${zxidText(fromZxid)} to ${zxidText(toZxid)} (${new Date(timeMs).toISOString()}), ${znodes} znodes`,
+      ]),
+      ['Digests', `${comparisons} compared`],
+    ]),
+  );
+  for (const range of history.ranges) {
+    if (range.break?.kind === 'gap') printWarning(terminal, breakText(range.break));
+  }
+  for (const problem of problems) printFailure(terminal, problem);
+  if (problems.size > 0)
+    throw unusable(name, 'verification failed', 'Only the replayed ranges can be restored');
+  terminal.out('Verified.\n');
+}

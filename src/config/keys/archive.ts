@@ -1,0 +1,52 @@
+import { boolean, honoured, int, type KeySection, text } from '../key.ts';
+
+export const archive: KeySection = {
+  title: 'Continuous backup',
+  keys: [
+    honoured(
+      'quoll.archive.url',
+      text,
+      null,
+      'Uploads snapshots and the log continuously to `s3://bucket/prefix`, or to an existing directory.',
+      { defaultNote: 'none; nothing is archived' },
+    ),
+    honoured(
+      'quoll.archive.endpoint',
+      text,
+      null,
+      'The HTTP or HTTPS URL of an S3-compatible store.',
+      {
+        defaultNote: 'Amazon S3',
+      },
+    ),
+    honoured('quoll.archive.region', text, null, "The bucket's region.", {
+      defaultNote: 'AWS_REGION, or us-east-1',
+    }),
+    honoured(
+      'quoll.archive.pathStyle',
+      boolean,
+      null,
+      'Puts the bucket in the path of each request instead of the host name.',
+      { defaultNote: 'true with an endpoint' },
+    ),
+    honoured(
+      'quoll.archive.retention',
+      text,
+      '7d',
+      'How far back a restore can reach, such as `90m`, `12h` or `30d`. The newest state is always kept.',
+    ),
+    honoured(
+      'quoll.archive.intervalMs',
+      int(10, 'ms'),
+      '2000',
+      'How long writes are collected before they are uploaded.',
+    ),
+    honoured(
+      'quoll.archive.keyFile',
+      text,
+      null,
+      'Encrypts the archive. One 32-byte base64 key per line: the first encrypts, and all decrypt.',
+      { defaultNote: 'none; not encrypted' },
+    ),
+  ],
+};

@@ -1,0 +1,52 @@
+import { TUNING } from '../../archive/tuning.ts';
+import { Archiver } from '../../archive/upload/archiver.ts';
+import type { Checkpoint } from '../../archive/upload/source.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { ReplicaInputs } from '../instance/create-replica.ts';
+import type { Peering } from '../roles/peering.ts';
+import { openArchive } from './open.ts';
+
+export interface ArchiverParts {
+  readonly replica: Replica;
+  readonly peering: Peering;
+  /** Of the last slot that was applied. */
+  readonly appliedHash: () => Uint8Array;
+  readonly requestSnapshot: (isRepair: boolean) => void;
+}
+
+/** Null without `quoll.archive.url`, and on a dynamic observer. */
+export function createArchiver(
+  { config, io, storage, role }: ReplicaInputs,
+  { replica, peering, appliedHash, requestSnapshot }: ArchiverParts,
+): Archiver | null {
+  const { archive } = config;
+  if (archive == null || role.isDynamic) return null;
+  const { serverId } = role;
+  const checkpoint = (): Checkpoint => {
+    const { slot, zxid, timeMs, digestHigh, digestLow } = replica.state;
+    return { slot, hash: appliedHash().slice(), zxid, timeMs, digestHigh, digestLow };
+  };
+  // By id, with the leader last.
+  const preferred = (): number[] | null => {
+    const others = peering.configuredOthers?.() ?? [];
+    if (others.length === 0) return null;
+    const { leaderId } = replica.paxos;
+    return others
+      .map((other) => other.serverId)
+      .filter((id) => id !== leaderId && (leaderId === serverId || id < serverId))
+      .filter((id) => peering.isConnected(id));
+  };
+  const isLeader = (): boolean => replica.isLeading;
+  const isApplying = (): boolean => replica.isApplying;
+  return new Archiver({
+    source: { storage, serverId, checkpoint, preferred, isLeader, isApplying, requestSnapshot },
+    objects: openArchive(archive, config, io),
+    clock: io.clock,
+    disk: io.disk,
+    logger: io.logger,
+    dataDir: config.dataDir,
+    intervalMs: archive.intervalMs,
+    retentionMs: archive.retentionMs,
+    tuning: io.archiveTuning ?? TUNING,
+  });
+}

@@ -1,0 +1,35 @@
+import { DirectoryStore } from '../../archive/directory-store.ts';
+import { NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import { KeyFile, type KeyPurpose } from '../../cluster/transport/key-file.ts';
+import type { ArchiveConfig } from '../../config/archive-location.ts';
+import { ARCHIVE_KEY_FILE } from '../../config/derive-archive.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Io } from '../io.ts';
+
+const ARCHIVE_KEYS: KeyPurpose = {
+  key: ARCHIVE_KEY_FILE,
+  reloaded: 'archive encryption keys reloaded',
+  plain: 'archive key file contains "plain": unencrypted objects are accepted',
+};
+
+/** Adds the archive's keys, if it has any. They are reloaded until their `stop`. */
+export async function withArchiveKeys({ archive }: ServerConfig, io: Io): Promise<Io> {
+  if (archive?.keyFile == null) return io;
+  const archiveKeys = new KeyFile({ ...io, path: archive.keyFile, purpose: ARCHIVE_KEYS });
+  await archiveKeys.begin();
+  return { ...io, archiveKeys };
+}
+
+/** The configured archive of a server. It sends no request yet. Close its `store` when done. */
+export function openArchive(
+  { location }: ArchiveConfig,
+  { dataDir, dataLogDir }: ServerConfig,
+  io: Io,
+): Objects {
+  const store =
+    location.kind === 's3'
+      ? io.openS3?.(location)
+      : new DirectoryStore(io.disk, location.path, [dataDir, dataLogDir]);
+  if (store === undefined) throw new Error('quoll.archive.url: S3 is not available in this server');
+  return new Objects(store, io.archiveKeys ?? NO_ENCRYPTION, io);
+}

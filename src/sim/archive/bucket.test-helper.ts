@@ -1,0 +1,101 @@
+import type { Prng } from '../../base/prng.ts';
+import type { SimProcess } from '../../io/memory/process.ts';
+import type { World } from '../../io/memory/world.ts';
+import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+
+const PAGE_NAMES = 20;
+const TIMEOUT_US = 6_000_000;
+
+export type StoreFault =
+  /** Every request fails at once. */
+  | 'down'
+  /** Every request times out. */
+  | 'hung'
+  /** Writes fail, and the rest works. */
+  | 'full'
+  /** Requests take seconds. */
+  | 'slow'
+  /** Some requests fail, before or after they have taken effect. */
+  | 'flaky';
+
+type Verb = 'put' | 'get' | 'remove' | 'list';
+
+/** A simulated S3 bucket. A request takes effect even if its process has died meanwhile. */
+export class Bucket {
+  readonly objects = new Map<string, Uint8Array>();
+  fault: StoreFault | null = null;
+  /** Machines that cannot reach it. */
+  readonly blocked = new Set<string>();
+  readonly requests: { machine: string; verb: Verb; key: string }[] = [];
+  private readonly world: World;
+  private readonly prng: Prng;
+
+  constructor(world: World) {
+    this.world = world;
+    this.prng = world.prng.fork();
+  }
+
+  /** Without delays and faults, for checkers. */
+  direct(): ObjectStore {
+    return this.storeOver(async (_verb, _key, effect) => effect());
+  }
+
+  connect(process: SimProcess, machine: string): ObjectStore {
+    const { world, prng } = this;
+    let isClosed = false;
+    const store = this.storeOver(
+      (verb, key, effect) =>
+        new Promise((resolve, reject) => {
+          const fail = (): void => reject(new ObjectStoreError(`cannot ${verb} ${key}`));
+          const fault = isClosed || this.blocked.has(machine) ? 'down' : this.fault;
+          const delayUs =
+            fault === 'slow' ? prng.between(300_000, 3_000_000) : prng.between(2_000, 40_000);
+          const isFlaky = fault === 'flaky' && prng.chance(0.3);
+          this.requests.push({ machine, verb, key });
+          if (fault === 'hung') return void process.schedule(TIMEOUT_US, fail);
+          if (
+            fault === 'down' ||
+            (fault === 'full' && verb === 'put') ||
+            (isFlaky && prng.chance(0.5))
+          )
+            return void process.schedule(delayUs, fail);
+          world.schedule(delayUs / 2, () => {
+            const result = effect();
+            process.schedule(delayUs / 2, isFlaky ? fail : () => resolve(result));
+          });
+        }),
+    );
+    return { ...store, close: () => (isClosed = true) };
+  }
+
+  private storeOver(
+    send: <T>(verb: Verb, key: string, effect: () => T) => Promise<T>,
+  ): ObjectStore {
+    const { objects } = this;
+    const page = (directory: string, after: string): string[] => {
+      const below = [...objects.keys()].filter((key) => key.startsWith(`${directory}/`));
+      const names = new Set(
+        below.map((key) => key.slice(directory.length + 1).split('/')[0] ?? ''),
+      );
+      return [...names]
+        .filter((name) => name > after)
+        .sort()
+        .slice(0, PAGE_NAMES);
+    };
+    return {
+      name: 's3://bucket',
+      put: (key, bytes) => send('put', key, () => void objects.set(key, bytes)),
+      get: (key) => send('get', key, () => objects.get(key)?.slice() ?? null),
+      remove: (key) => send('remove', key, () => void objects.delete(key)),
+      async *list(directory, from = '') {
+        for (let after = from; ; ) {
+          const names = await send('list', directory, () => page(directory, after));
+          yield names;
+          if (names.length < PAGE_NAMES) return;
+          after = names.at(-1) as string;
+        }
+      },
+      close: () => {},
+    };
+  }
+}

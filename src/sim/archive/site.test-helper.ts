@@ -1,0 +1,253 @@
+import type { ServerStatus } from '../../admin/status.ts';
+import { Archive } from '../../archive/archive.ts';
+import { ArchivedLog } from '../../archive/archived-log.ts';
+import type { History } from '../../archive/history.ts';
+import { type Point, pointOf } from '../../archive/names.ts';
+import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import type { Range } from '../../archive/ranges.ts';
+import type { Tuning } from '../../archive/tuning.ts';
+import { assert } from '../../base/assert.ts';
+import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { SimProcess } from '../../io/memory/process.ts';
+import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { Trace } from '../../io/memory/trace.ts';
+import { World } from '../../io/memory/world.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeCiphers } from '../../io/node/ciphers.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { replay } from '../../replica/replay.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { Actor } from '../actor.ts';
+import { SimClient } from '../client.ts';
+import { CLIENT_PORT, simulatedConfig } from '../config.ts';
+import { History as Calls } from '../history.ts';
+import { SimServer } from '../server.ts';
+import { Bucket } from './bucket.test-helper.ts';
+
+const SMALL: Tuning = {
+  objectBytes: 8_192,
+  markMs: 3_000,
+  maintenanceMs: 8_000,
+  logBytesPerSnapshot: 65_536,
+  snapshotMs: 20_000,
+};
+const PLATFORM = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
+const ciphers = new NodeCiphers();
+
+/** What the servers of an ensemble had after a slot. */
+interface Applied extends Point {
+  readonly atUs: number;
+  digest?: string;
+}
+
+/** Ensembles that share one bucket. */
+export class Site {
+  readonly said: string[] = [];
+  readonly world: World;
+  readonly network: NetworkWorld;
+  readonly bucket: Bucket;
+  tuning: Tuning = SMALL;
+  /** Those of the checkers. */
+  keys: ArchiveKeys = NO_ENCRYPTION;
+
+  constructor(seed = 1) {
+    this.world = new World(seed, new Trace((line) => this.said.push(line)));
+    this.network = new NetworkWorld(this.world);
+    this.bucket = new Bucket(this.world);
+  }
+
+  async wait(seconds: number): Promise<void> {
+    await this.world.run(seconds * 1_000_000);
+  }
+
+  async until(condition: () => boolean, seconds = 40): Promise<void> {
+    await this.world.run(seconds * 1_000_000, condition);
+    assert(condition(), `timed out: ${condition}\n${this.said.slice(-20).join('\n')}`);
+  }
+
+  read(): Promise<Archive> {
+    const io = { checksums: PLATFORM.checksums, secrets: PLATFORM.hashes, ciphers };
+    return Archive.read(new Objects(this.bucket.direct(), this.keys, io));
+  }
+}
+
+/** An ensemble with a client, and the record of its log against which the archive is checked. */
+export class Ensemble {
+  readonly servers: SimServer[];
+  /** By slot. */
+  readonly applied: Applied[] = [];
+  readonly statuses = new Map<SimServer, ServerStatus>();
+  leader: SimServer | null = null;
+  private readonly site: Site;
+  private readonly name: string;
+  private client: SimProcess | null = null;
+  private clients = 0;
+
+  constructor(site: Site, name: string, size: number, lines: readonly string[] = []) {
+    this.site = site;
+    this.name = name;
+    const ids = Array.from({ length: size }, (_, i) => i + 1);
+    const all = [
+      ...['tickTime=200', 'gossip.enabled=false', 'quoll.archive.url=s3://bucket', ...lines],
+      ...(size > 1 ? ids.map((id) => `server.${id}=${name}${id}:2888:3888;${CLIENT_PORT}`) : []),
+    ];
+    this.servers = ids.map((id) => this.addServer(id, all));
+  }
+
+  get lastSlot(): number {
+    return Math.max(0, this.applied.length - 1);
+  }
+
+  get uploaders(): SimServer[] {
+    return this.servers.filter(
+      (server) => server.process !== null && this.statuses.get(server)?.archive?.isUploader,
+    );
+  }
+
+  /** Starts the servers that are stopped, and waits until all serve. */
+  async start(): Promise<this> {
+    for (const server of this.servers) if (server.process === null) server.start();
+    await this.site.until(() =>
+      this.servers.every((server) => server.isServing && this.statuses.get(server)?.serving()),
+    );
+    return this;
+  }
+
+  kill(): void {
+    this.stopWriting();
+    for (const server of this.servers) server.kill();
+  }
+
+  /** A stopped ensemble on copies of the volumes, with the same cluster id and URL. */
+  clone(name: string, lines: readonly string[]): Ensemble {
+    const clone = new Ensemble(this.site, name, this.servers.length, lines);
+    for (const [i, server] of clone.servers.entries())
+      server.mount((this.servers[i] as SimServer).disk);
+    clone.applied.push(...this.applied.map((one) => ({ ...one })));
+    return clone;
+  }
+
+  write(everyMs = 100, bytes = 100): void {
+    this.stopWriting();
+    const { world, network } = this.site;
+    const name = `${this.name}-client${++this.clients}`;
+    const process = new SimProcess(world, name);
+    this.client = process;
+    const client = new SimClient({
+      ...{ name, timeoutMs: 4_000, isCareless: false, auth: null, history: new Calls() },
+      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
+      network: new SimNetwork(process, network.addHost(name)),
+      prng: world.prng.fork(),
+      servers: this.servers.map((server) => ({ host: server.name, port: CLIENT_PORT })),
+      nowUs: () => world.nowUs,
+      appliedSlotOf: () => 0,
+    });
+    const actor = new Actor(client, world.prng.fork());
+    const run = async (): Promise<void> => {
+      for (let i = 0; process.isAlive; i++) {
+        const data = actor.freshValue().padEnd(bytes, '.');
+        await (i < 5 ? actor.create(`/n${i}`, data) : actor.set(`/n${i % 5}`, data));
+        await client.pause(everyMs);
+      }
+    };
+    void run();
+  }
+
+  stopWriting(): void {
+    this.client?.kill();
+  }
+
+  has({ slot, hash }: Point): boolean {
+    return this.applied[slot]?.hash === hash;
+  }
+
+  /** The last slot that was decided at least so long ago. */
+  slotBefore(seconds: number): number {
+    const limitUs = this.site.world.nowUs - seconds * 1_000_000;
+    return this.applied.findLast((one) => one !== undefined && one.atUs <= limitUs)?.slot ?? 0;
+  }
+
+  /** The ranges that hold only this ensemble's entries, cut where a clone's continue them. */
+  async ranges(): Promise<{ from: number; to: number }[]> {
+    const archive = await this.site.read();
+    const found: { from: number; to: number }[] = [];
+    for (const history of archive.histories) {
+      for (const range of history.ranges) {
+        const to = await this.replayRange(archive, history, range);
+        if (to !== null) found.push({ from: range.start.slot, to });
+      }
+    }
+    return found.sort((a, b) => a.from - b.from);
+  }
+
+  /** The last slot whose state can be restored. */
+  async archivedSlot(): Promise<number> {
+    return Math.max(0, ...(await this.ranges()).map(({ to }) => to));
+  }
+
+  /** Compares the digest after every slot. Null if the range starts in another history. */
+  private async replayRange(
+    archive: Archive,
+    history: History,
+    range: Range,
+  ): Promise<number | null> {
+    if (!this.has(range.bases[0]?.snapshot?.from ?? (range.logs[0]?.to as Point))) {
+      if (range.start.slot > 0) return null;
+    }
+    const log = new ArchivedLog(archive.objects, history, [{ ...range, break: null }], () => {});
+    const { base, state } = await log.load(log.bases.slice(0, 1));
+    const check = (): void => {
+      const expected = this.applied[state.slot]?.digest ?? `${state.digestHigh}:${state.digestLow}`;
+      const isEqual = expected === `${state.digestHigh}:${state.digestLow}`;
+      assert(isEqual, `archive: slot ${state.slot} of ${this.name} restores another state`);
+    };
+    check();
+    for await (const entries of log.entries(base)) {
+      for (const entry of entries) {
+        if (!this.has(pointOf(entry))) return state.slot;
+        replay(state, [entry]);
+        check();
+      }
+    }
+    return state.slot;
+  }
+
+  private addServer(id: number, lines: readonly string[]): SimServer {
+    const { world, network, bucket, tuning } = this.site;
+    const name = `${this.name}${id}`;
+    const server: SimServer = new SimServer(
+      { world, network, ...PLATFORM },
+      {
+        ...{ id, name, clockRate: 1, forgetfulDisk: false },
+        config: simulatedConfig(lines, id, new Map()),
+        setup: {
+          messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
+          ciphers,
+          archiveTuning: tuning,
+          openS3: () => bucket.connect(server.process as SimProcess, name),
+          onStatus: (status) => this.statuses.set(server, status),
+        },
+        hooks: {
+          onRecovering: () => {},
+          onDecided: (entry) => {
+            const point = pointOf(entry);
+            // A clone's volumes may lack the last entries of the source.
+            if (this.applied[point.slot] !== undefined && !this.has(point))
+              this.applied.length = point.slot;
+            this.applied[point.slot] ??= { ...point, atUs: world.nowUs };
+          },
+          onApplied: (slot, high, low) => {
+            const known = this.applied[slot];
+            if (known !== undefined) known.digest ??= `${high}:${low}`;
+          },
+          onLeader: (leader) => {
+            if (leader === id) this.leader = server;
+          },
+        },
+        onExit: (_, error) => assert(error === null, `${name} ended: ${error}`),
+      },
+    );
+    server.level = LEVEL_SUPPORTED;
+    return server;
+  }
+}

@@ -1,0 +1,236 @@
+import { describe, expect, test } from 'vitest';
+import { removeHistory } from '../../archive/remove.ts';
+import { TUNING } from '../../archive/tuning.ts';
+import { parseKeyLines } from '../../base/key-lines.ts';
+import { utf8Encode } from '../../base/utf8.ts';
+import { runArchive } from '../archive/scenario.test-helper.ts';
+import { Ensemble, Site } from '../archive/site.test-helper.ts';
+import { KEY_FILE, KEY_LINES } from '../config.ts';
+import type { SimServer } from '../server.ts';
+
+const SMALL_LOG = 'snapSizeLimitInKb=4';
+const SHORT = 'quoll.archive.retention=20s';
+const FIRST_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
+const SEEDS = Number(process.env.QUOLL_FUZZ_COUNT ?? 4);
+
+async function writing(size: number, lines: string[] = [], site = new Site()) {
+  const ensemble = await new Ensemble(site, 's', size, lines).start();
+  ensemble.write();
+  await site.wait(8);
+  return { site, ensemble };
+}
+
+/** Fails if a write that is five seconds old is missing at any time. */
+async function expectCurrent(site: Site, ensemble: Ensemble, seconds: number) {
+  for (let passed = 0; passed < seconds; passed += 0.25) {
+    await site.wait(0.25);
+    expect(await ensemble.archivedSlot()).toBeGreaterThanOrEqual(ensemble.slotBefore(5));
+  }
+}
+
+async function drain(site: Site, ensemble: Ensemble) {
+  ensemble.stopWriting();
+  await site.wait(25);
+  expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+}
+
+describe('the uploader', () => {
+  test('is one follower, and the archive has every write within 5 s', async () => {
+    const { site, ensemble } = await writing(3);
+    site.bucket.requests.length = 0;
+    await expectCurrent(site, ensemble, 15);
+    const writers = site.bucket.requests.filter(({ verb }) => verb === 'put');
+    expect([...new Set(writers.map(({ machine }) => machine))]).toEqual([
+      ensemble.uploaders[0]?.name,
+    ]);
+    expect(ensemble.uploaders).not.toContain(ensemble.leader);
+  });
+
+  test.each<[string, (server: SimServer, site: Site) => unknown]>([
+    ['is killed', (server) => server.kill()],
+    ['loses power', (server) => server.powerOff()],
+    ['is paused', (server) => server.pause()],
+    ['cannot reach the store', (server, site) => site.bucket.blocked.add(server.name)],
+  ])('that %s is replaced within 5 s, without a gap', async (_, fault) => {
+    const { site, ensemble } = await writing(3);
+    fault(ensemble.uploaders[0] as SimServer, site);
+    await expectCurrent(site, ensemble, 12);
+    await drain(site, ensemble);
+    expect(await ensemble.ranges()).toEqual([{ from: 0, to: ensemble.lastSlot }]);
+  });
+
+  test('that returns from a pause uploads beside its successor, and leaves one history', async () => {
+    const { site, ensemble } = await writing(3);
+    const first = ensemble.uploaders[0] as SimServer;
+    first.pause();
+    await site.wait(6);
+    first.resume();
+    await site.until(() => ensemble.uploaders.length === 2);
+    await expectCurrent(site, ensemble, 25);
+    expect(ensemble.uploaders).toHaveLength(1);
+    expect((await site.read()).histories).toHaveLength(1);
+  });
+
+  test('that has installed a snapshot lets a server with the whole log continue', async () => {
+    const { site, ensemble } = await writing(3, [SMALL_LOG]);
+    const first = ensemble.uploaders[0] as SimServer;
+    first.kill();
+    await site.wait(5);
+    ensemble.write(100, 200);
+    await site.wait(45);
+    await ensemble.start();
+    await site.until(() => site.said.some((line) => line.includes('from the received snapshot')));
+    (ensemble.uploaders[0] as SimServer).kill();
+    await site.wait(15);
+    await drain(site, ensemble);
+    expect(await ensemble.ranges()).toEqual([{ from: 0, to: ensemble.lastSlot }]);
+  });
+
+  test('uploads the last writes at a shutdown', async () => {
+    const { site, ensemble } = await writing(1);
+    await site.wait(1);
+    const [server] = ensemble.servers as [SimServer];
+    server.shutDown();
+    await site.until(() => server.process === null);
+    expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+  });
+
+  test('of an idle ensemble writes two empty objects a minute', async () => {
+    const site = new Site();
+    site.tuning = TUNING;
+    const { ensemble } = await writing(3, [], site);
+    await drain(site, ensemble);
+    site.bucket.requests.length = 0;
+    await site.wait(120);
+    const puts = site.bucket.requests.filter(({ verb }) => verb === 'put');
+    expect(puts.map(({ key }) => key.split('.').at(-1))).toEqual(Array(4).fill('mark'));
+    expect(site.bucket.requests.length).toBeLessThan(24);
+    (ensemble.uploaders[0] as SimServer).kill();
+    await site.until(() => ensemble.uploaders.length === 1, 95);
+  });
+});
+
+describe('a failing store', () => {
+  test.each(['down', 'hung', 'full'] as const)(
+    'that is %s delays no write, and the archive continues from a snapshot',
+    async (fault) => {
+      const { site, ensemble } = await writing(3, [SMALL_LOG]);
+      const perSecond = async (seconds: number) => {
+        const before = ensemble.lastSlot;
+        await site.wait(seconds);
+        return (ensemble.lastSlot - before) / seconds;
+      };
+      const usual = await perSecond(5);
+      site.bucket.fault = fault;
+      expect(await perSecond(50)).toBeGreaterThan(0.95 * usual);
+      for (const server of ensemble.servers) {
+        const status = ensemble.statuses.get(server)?.archive;
+        expect(status?.lagMs).toBeGreaterThan(49_000);
+        expect(status?.error).toMatch(/^cannot /);
+        expect(server.disk.paths().filter((path) => path.endsWith('.qsnap')).length).toBeLessThan(
+          5,
+        );
+      }
+      site.bucket.fault = null;
+      await drain(site, ensemble);
+      const { histories } = await site.read();
+      expect(histories.map(({ ranges }) => ranges.map((range) => range.break?.kind))).toEqual([
+        ['gap', undefined],
+      ]);
+      for (const status of ensemble.statuses.values())
+        expect([status.archive?.lagMs, status.archive?.error]).toEqual([0, null]);
+    },
+  );
+
+  test('still leaves one history if the server restarts after its log was trimmed', async () => {
+    const { site, ensemble } = await writing(1, [SMALL_LOG]);
+    site.bucket.fault = 'down';
+    await site.wait(50);
+    ensemble.kill();
+    site.bucket.fault = null;
+    await drain(site, await ensemble.start());
+    expect((await site.read()).histories.map(({ ranges }) => ranges.length)).toEqual([2]);
+  });
+
+  test('that has lost every object gets a new snapshot', async () => {
+    const { site, ensemble } = await writing(3);
+    site.bucket.objects.clear();
+    await drain(site, ensemble);
+  });
+});
+
+describe('retention', () => {
+  test('keeps the window, removes what is older, and merges small objects', async () => {
+    const { site, ensemble } = await writing(1, [SHORT, 'quoll.archive.intervalMs=200']);
+    await site.wait(100);
+    const ranges = await ensemble.ranges();
+    expect(ranges).toHaveLength(1);
+    expect(ranges[0]?.from).toBeLessThanOrEqual(ensemble.slotBefore(20));
+    expect(ranges[0]?.from).toBeGreaterThan(ensemble.slotBefore(45));
+    await drain(site, ensemble);
+    await site.wait(100);
+    expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+    expect([...site.bucket.objects.keys()].map((key) => key.split('.').at(-1)).sort()).toEqual([
+      'mark',
+      'part',
+      'snapshot',
+    ]);
+  });
+
+  test.each([1, 3])('of a clone of %i servers keeps the data of its idle source', async (size) => {
+    const { site, ensemble } = await writing(size);
+    await drain(site, ensemble);
+    const clone = await ensemble.clone('c', [SHORT]).start();
+    clone.write();
+    await site.wait(100);
+    expect(await ensemble.ranges()).toContainEqual({ from: 0, to: ensemble.lastSlot });
+    await drain(site, clone);
+  });
+
+  test('never touches another ensemble, which an operator can remove', async () => {
+    const { site, ensemble } = await writing(1);
+    const clone = await ensemble.clone('c', [SHORT]).start();
+    const other = await new Ensemble(site, 'o', 1, [SHORT]).start();
+    for (const one of [clone, other]) one.write();
+    await site.wait(5);
+    await drain(site, ensemble);
+    ensemble.kill();
+    await site.wait(100);
+    expect(await ensemble.ranges()).toContainEqual({ from: 0, to: ensemble.lastSlot });
+    const archive = await site.read();
+    const [stopped] = archive.histories;
+    if (stopped === undefined) throw new Error('no history');
+    expect(() => archive.choose()).toThrow('several histories');
+    expect(archive.choose(stopped.id)).toBe(stopped);
+    const remove = (afterMs: number) =>
+      removeHistory(archive, stopped, stopped.writtenMs + afterMs, () => {});
+    await expect(remove(1_000)).rejects.toThrow('still being extended');
+    await remove(100_000);
+    await drain(site, clone);
+    expect(await ensemble.archivedSlot()).toBeLessThan(ensemble.lastSlot);
+  });
+});
+
+test('after a key rotation and the retention, the old key is no longer needed', async () => {
+  const site = new Site();
+  const { ensemble } = await writing(1, [SHORT, `quoll.archive.keyFile=${KEY_FILE}`], site);
+  const [server] = ensemble.servers as [SimServer];
+  const newKey = `${'B'.repeat(42)}A=\n`;
+  const use = (lines: string) => (site.keys = { keys: parseKeyLines(lines) as Uint8Array[] });
+  for (const bytes of site.bucket.objects.values())
+    expect(Buffer.from(bytes).includes('s-client1')).toBe(false);
+  await expect(ensemble.ranges()).rejects.toThrow('is encrypted with key');
+  server.disk.machineFiles = new Map([[KEY_FILE, utf8Encode(newKey + KEY_LINES)]]);
+  await site.wait(8);
+  use(newKey + KEY_LINES);
+  expect(await ensemble.ranges()).toMatchObject([{ from: 0 }]);
+  use(newKey);
+  await expect(ensemble.ranges()).rejects.toThrow('is encrypted with key');
+  await site.wait(40);
+  await drain(site, ensemble);
+});
+
+test.each(Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i))(
+  'the archive is exact and catches up under random faults, seed %i',
+  (seed) => expect(runArchive(seed)).resolves.toBeUndefined(),
+);

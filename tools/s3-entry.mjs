@@ -1,0 +1,8 @@
+// The part of the AWS SDK that src/io/node/s3-store.ts uses. The build leaves out the rest.
+export {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
