@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
@@ -48,7 +49,9 @@ export async function createCertificates(
   const writeOnce = (name: string, text: string): void => {
     if (!existsSync(join(dir, name))) writeFileSync(join(dir, name), text);
   };
-  const ca = await ensure('ca-key', { usage: 'ca', commonName: 'Quoll CA', days: CA_DAYS }, null);
+  // While one CA replaces another, both are trusted, and must not share a name.
+  const caName = `Quoll CA ${randomBytes(4).toString('hex')}`;
+  const ca = await ensure('ca-key', { usage: 'ca', commonName: caName, days: CA_DAYS }, null);
   writeOnce('ca.pem', pemOf(ca).cert);
   for (const [i, hosts] of request.servers.entries()) {
     const name = `server-${i + 1}`;

@@ -1,5 +1,6 @@
 import type { Client } from '../client/client.ts';
 import { parseConnectString } from '../client/connect-string.ts';
+import { AuthFailedError } from '../client/errors.ts';
 import { type ClientOptions, connectClient, type World } from '../client/open.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import type { Connection } from './connection/load.ts';
@@ -34,7 +35,7 @@ export async function connectOnce(
       });
     },
   };
-  const { auth = [], ...sasl } = connection.authentication;
+  const { auth = [], hint, ...sasl } = connection.authentication;
   const options = {
     ...sasl,
     signal: abort.signal,
@@ -49,6 +50,9 @@ export async function connectOnce(
     clock: new NodeClock(),
     diagnostics: null,
     seed,
+  }).catch((error: unknown) => {
+    if (hint === undefined || !(error instanceof AuthFailedError)) throw error;
+    throw new ConnectError(`authentication failed; ${hint}`);
   });
   try {
     // Unlike the `auth` option, this waits for the result before the command sends anything.

@@ -1,9 +1,9 @@
 import { isWildcardHost } from '../protocol/server-line.ts';
 import type { JaasFile } from '../security/jaas.ts';
-import { digestLogin, digestUsers, kerberosLogin } from '../security/jaas-logins.ts';
+import { digestLogin, digestUsers } from '../security/jaas-logins.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import { type Derivation, report } from './derivation.ts';
-import { JAAS_FILE } from './derive-sasl.ts';
+import { deriveKerberosLogin, JAAS_FILE, quorumSections, withRealm } from './derive-sasl.ts';
 import { deriveTls } from './derive-tls.ts';
 import type { EnsembleConfig } from './server-config.ts';
 
@@ -57,13 +57,16 @@ export function deriveQuorumAuth(d: Derivation, jaas: JaasFile | null): QuorumAu
     if (isDialled) report(d, 'error', LEARNER, `requires ${ENABLE}=true`);
     return null;
   }
-  const learnerName = settings.text('quorum.auth.learner.saslLoginContext') ?? 'QuorumLearner';
-  const serverName = settings.text('quorum.auth.server.saslLoginContext') ?? 'QuorumServer';
+  const [learnerName, serverName] = quorumSections(d);
   const learnerSection = jaas?.get(learnerName) ?? [];
   const serverSection = jaas?.get(serverName) ?? [];
-  const [learner, server] = [kerberosLogin(learnerSection), kerberosLogin(serverSection)];
+  const learner = deriveKerberosLogin(d, learnerSection);
+  const server = deriveKerberosLogin(d, serverSection);
   if (learner !== null && server !== null) {
-    const servicePrincipal = settings.text('quorum.auth.kerberos.servicePrincipal') ?? '';
+    const servicePrincipal = withRealm(
+      d,
+      settings.text('quorum.auth.kerberos.servicePrincipal') ?? '',
+    );
     return { isDialled, isRequired, credentials: { learner, server, servicePrincipal } };
   }
   const [login, users] = [digestLogin(learnerSection), digestUsers(serverSection)];

@@ -1,5 +1,5 @@
 import { errorOf } from '../base/error-of.ts';
-import { JaasError, type JaasFile, parseJaas } from '../security/jaas.ts';
+import { type JaasEntry, JaasError, type JaasFile, parseJaas } from '../security/jaas.ts';
 import { digestUsers, kerberosLogin, pathOfUrl } from '../security/jaas-logins.ts';
 import { type PrincipalRule, parsePrincipalRules } from '../security/principal.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
@@ -7,9 +7,33 @@ import { type Derivation, report } from './derivation.ts';
 
 export const JAAS_FILE = 'java.security.auth.login.config';
 const KRB5_FILE = 'java.security.krb5.conf';
+const REALM = 'java.security.krb5.realm';
 const SECTION = 'sasl.serverconfig';
 const SUPER_PASSWORD = 'SASLAuthenticationProvider.superPassword';
 const RULES = 'security.auth_to_local';
+
+export function quorumSections({ settings }: Derivation): [learner: string, server: string] {
+  return [
+    settings.text('quorum.auth.learner.saslLoginContext') ?? 'QuorumLearner',
+    settings.text('quorum.auth.server.saslLoginContext') ?? 'QuorumServer',
+  ];
+}
+
+/** The library knows only the default realm of krb5.conf. */
+export function withRealm({ settings }: Derivation, principal: string): string {
+  const realm = settings.text(REALM);
+  return realm === undefined || principal.includes('@') ? principal : `${principal}@${realm}`;
+}
+
+export function deriveKerberosLogin(
+  d: Derivation,
+  entries: readonly JaasEntry[],
+): KerberosLogin | null {
+  const login = kerberosLogin(entries);
+  return login && { ...login, principal: login.principal && withRealm(d, login.principal) };
+}
+
+type KerberosLogin = NonNullable<SaslConfig['kerberos']>;
 
 /** Null if no JAAS file is configured, or if it has an error, which is reported. */
 export function deriveJaas(d: Derivation): JaasFile | null {
@@ -18,7 +42,10 @@ export function deriveJaas(d: Derivation): JaasFile | null {
   // In Java, `-Dname==path` means that no other file is consulted.
   const path = pathOfUrl(location.replace(/^=/, ''));
   try {
-    return parseJaas(d.readFile(path), d.properties);
+    return parseJaas(d.readFile(path), d.properties, [
+      d.settings.text(SECTION) ?? 'Server',
+      ...quorumSections(d),
+    ]);
   } catch (error) {
     const { message } = errorOf(error);
     if (error instanceof JaasError) {
@@ -54,7 +81,7 @@ export function deriveSasl(d: Derivation, jaas: JaasFile | null): SaslConfig | n
     return null;
   }
   const users = digestUsers(entries);
-  const kerberos = kerberosLogin(entries);
+  const kerberos = deriveKerberosLogin(d, entries);
   const superPassword = settings.text(SUPER_PASSWORD);
   if (superPassword !== undefined) {
     if (users.has('super')) users.set('super', superPassword);
@@ -69,6 +96,7 @@ export function deriveSasl(d: Derivation, jaas: JaasFile | null): SaslConfig | n
     kerberos,
     mapping: {
       rules: principalRules(d),
+      defaultRealm: settings.text(REALM),
       removeHost: settings.boolean('kerberos.removeHostFromPrincipal'),
       removeRealm: settings.boolean('kerberos.removeRealmFromPrincipal'),
     },

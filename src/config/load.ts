@@ -21,6 +21,8 @@ export interface ConfigSources {
   readonly flags: readonly FlagSetting[];
   /** Memory of the machine or its cgroup, which some defaults are a share of. */
   readonly memoryBytes: number;
+  /** The system properties that a JVM takes from the operating system, such as `user.name`. */
+  readonly machineProperties?: Iterable<readonly [string, string]>;
 }
 
 export interface FlagSetting {
@@ -70,6 +72,7 @@ function systemProperties(sources: ConfigSources, entries: readonly Entry[]): Ma
   const builtIn = { 'user.home': HOME, 'user.name': USER, 'user.dir': PWD, 'file.separator': '/' };
   const properties = new Map<string, string>();
   for (const [name, value] of Object.entries(builtIn)) if (value) properties.set(name, value);
+  for (const [name, value] of sources.machineProperties ?? []) properties.set(name, value);
   for (const { name, text, source } of entries) {
     properties.set(source.kind === 'file' ? `zookeeper.${name}` : name, text);
   }

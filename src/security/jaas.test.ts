@@ -33,6 +33,31 @@ it.each(['\n', '\r\n', '\r'])('reads a file with line ending %j', (ending) => {
   });
 });
 
+it.each([
+  ['a comment after one slash', '/ users\nServer { M required user_a="pw"; };'],
+  ['an unclosed comment', 'Server { M required user_a="pw"; };\n/* Client {'],
+  ['an unclosed string', 'Server { M required user_a="pw\n; };'],
+  ['control characters', 'Server { M required\x00user_a=pw note=§€; };'],
+  [
+    'any property in an unused section',
+    `Server { M required user_a="pw"; }; Client { M required x="\${java.vm.name}"; };`,
+  ],
+])('reads %s, as Java does', (_, text) => {
+  expect(loadJaas(text).config?.sasl?.users.get('a')).toBe('pw');
+});
+
+it('takes the default realm from java.security.krb5.realm', () => {
+  const login = 'x.Krb5LoginModule required keyTab=k principal="zk/h";';
+  const text = ['Server', 'QuorumServer', 'QuorumLearner'].map((name) => `${name} { ${login} };`);
+  const lines = ['java.security.krb5.realm=R', 'quorum.auth.enableSasl=true'];
+  expect(loadJaas(text.join('\n'), ...lines).config).toMatchObject({
+    sasl: { kerberos: { principal: 'zk/h@R' }, mapping: { defaultRealm: 'R' } },
+    quorumAuth: {
+      credentials: { learner: { principal: 'zk/h@R' }, servicePrincipal: 'zkquorum/localhost@R' },
+    },
+  });
+});
+
 it('finds the file and its properties in the JVM options', () => {
   expect(loadJaas(SAMPLE).config?.sasl?.kerberos?.keyTab).toBe('/opt/zk.keytab');
 });
@@ -45,6 +70,8 @@ it.each([
   ['a="SECRET;\n};', '2: unterminated string'],
   ["a='SECRET'; };", '2: unexpected character; put'],
   ['a=1SECRET; };', '2: unexpected character; put'],
+  ['a=/SECRET; };', '2: unexpected character; put'],
+  ['a=“SECRET”; };', '2: unexpected character; put'],
   ['# SECRET', '2: unexpected character; comments'],
   ['/* SECRET', '2: unterminated comment'],
   [`a="\${SECRET}"; };`, '2: a value refers to an undefined'],

@@ -27,8 +27,9 @@ interface Token {
 
 const CHARACTERS_MAX = 1_048_576;
 const FLAG = /^(required|requisite|sufficient|optional)$/i;
+/** As in Java, one slash starts a comment, and a string or comment may lack its end. */
 const TOKEN =
-  /(\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/)|([{};=])|"((?:[^"\\\n]|\\[\s\S])*)"|([\p{L}_$*][\p{L}\w$*.-]*)/uy;
+  /([\s\p{Cc}]+|\/\*[\s\S]*?(?:\*\/|($))|\/[^\n]*)|([{};=])|"((?:[^"\\\n]|\\[\s\S])*)(")?|((?![\d.-])(?:[\w$*.-]|[^\p{ASCII}\s\p{Pi}\p{Pf}„])+)/uy;
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\x07',
   b: '\b',
@@ -39,19 +40,39 @@ const ESCAPES: Readonly<Record<string, string>> = {
   v: '\v',
 };
 
-/** Parses a JAAS login configuration. `properties` are the system properties that values expand. */
-export function parseJaas(text: string, properties: ReadonlyMap<string, string>): JaasFile {
+/**
+ * Parses a JAAS login configuration. `properties` are the system properties that values expand.
+ * Sections other than `used` are left out, and may refer to properties that only a JVM has.
+ */
+export function parseJaas(
+  text: string,
+  properties: ReadonlyMap<string, string>,
+  used?: readonly string[],
+): JaasFile {
   if (text.length > CHARACTERS_MAX) {
     throw new JaasError(1, `the file exceeds ${CHARACTERS_MAX} characters`);
   }
   const tokens = new Tokens(text.replace(/\r\n?/g, '\n'));
+  const isUsed = (name: string): boolean => used?.includes(name) ?? true;
+  try {
+    const sections = parseSections(tokens, (name) => (isUsed(name) ? properties : null));
+    return new Map([...sections].filter(([name]) => isUsed(name)));
+  } catch (error) {
+    throw tokens.likelyCause ?? error;
+  }
+}
+
+/** Null leaves values as they are. */
+type Properties = ReadonlyMap<string, string> | null;
+
+function parseSections(tokens: Tokens, propertiesOf: (section: string) => Properties): JaasFile {
   const sections = new Map<string, JaasEntry[]>();
   while (!tokens.isAt('end')) {
     const name = tokens.take('text', 'a section name, such as Server');
     if (sections.has(name.text)) throw new JaasError(name.line, 'duplicate section; remove one');
     tokens.take('{', '"{" after the section name');
     const entries: JaasEntry[] = [];
-    while (!tokens.isAt('}')) entries.push(parseEntry(tokens, properties));
+    while (!tokens.isAt('}')) entries.push(parseEntry(tokens, propertiesOf(name.text)));
     tokens.take('}', '"}"');
     tokens.take(';', '";" after "}"');
     sections.set(name.text, entries);
@@ -59,7 +80,7 @@ export function parseJaas(text: string, properties: ReadonlyMap<string, string>)
   return sections;
 }
 
-function parseEntry(tokens: Tokens, properties: ReadonlyMap<string, string>): JaasEntry {
+function parseEntry(tokens: Tokens, properties: Properties): JaasEntry {
   const { text: module, line } = tokens.take('text', 'a login module class, or "};"');
   const flags = '"required" after the login module class; only the last option ends with ";"';
   const flag = tokens.take('text', flags);
@@ -74,7 +95,8 @@ function parseEntry(tokens: Tokens, properties: ReadonlyMap<string, string>): Ja
   return { module, line, options };
 }
 
-function expand({ text, line }: Token, properties: ReadonlyMap<string, string>): string {
+function expand({ text, line }: Token, properties: Properties): string {
+  if (properties === null) return text;
   return text.replace(/\$\{([^{}]*)\}/g, (_, name: string) => {
     const value = name === '/' ? '/' : properties.get(name);
     if (value !== undefined) return value;
@@ -83,6 +105,8 @@ function expand({ text, line }: Token, properties: ReadonlyMap<string, string>):
 }
 
 class Tokens {
+  /** Something that Java accepts, but that best explains a later error. */
+  likelyCause: JaasError | null = null;
   private readonly text: string;
   private at = 0;
   private line = 1;
@@ -116,7 +140,12 @@ class Tokens {
       TOKEN.lastIndex = this.at;
       const match = TOKEN.exec(this.text);
       if (match === null) throw new JaasError(line, adviceFor(this.text.slice(this.at)));
-      const [whole, , punctuation, quoted, word] = match;
+      const [whole, , commentAtEnd, punctuation, quoted, closingQuote, word] = match;
+      const isUnterminated =
+        quoted === undefined ? commentAtEnd === '' : closingQuote === undefined;
+      const isPath =
+        whole.startsWith('/') && this.text[this.at - 1] === '=' && !/^\/[/*]/.test(whole);
+      if (isUnterminated || isPath) this.likelyCause ??= new JaasError(line, adviceFor(whole));
       this.at += whole.length;
       this.line += whole.split('\n').length - 1;
       if (punctuation !== undefined) return { kind: punctuation as Token['kind'], text: '', line };

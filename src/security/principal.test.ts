@@ -18,7 +18,20 @@ it.each([
   ['a.b.c@X', 'RULE:[1:$1]s/\\./_/g', 'a_b_c'],
   ['a@X.Y', 'RULE:[1:$1@$0](.*@\\QX.Y\\E$)s/@\\QX.Y\\E$//', 'a'],
   ['a@X', 'RULE:[1:$1]s/a/$0\\$/', 'a$'],
+  ['Al@corp.COM', 'RULE:[1:$1@$0]s/(?i)@CORP\\.[b-d]om\\z//', 'Al'],
+  ['a@x.y', 'RULE:[1:$1@$0]((?i)A@\\QX.Y\\E)s/@.*//', 'a'],
+  ['aAbB@X', 'RULE:[1:$1]s/(?i:a)b/_/g', 'a_B'],
+  ['aBAbc@X', 'RULE:[1:$1]s/(a(?i)b)|C/_/g', '_Abc'],
+  ['ABAb@X', 'RULE:[1:$1]s/(?i)a(?-i)b/_/g', 'AB_'],
 ])('maps %s by %s to %s', (name, rules, id) => expect(map(name, rules)).toBe(id));
+
+it('prefers a configured default realm to that of krb5.conf', () => {
+  const mapping = { rules: ['DEFAULT'], removeHost: true, removeRealm: true } as const;
+  const ids = ['a@X', 'a@R'].map((name) =>
+    mapPrincipal(name, { ...mapping, defaultRealm: 'X' }, 'R'),
+  );
+  expect(ids).toEqual(['a', 'a@R']);
+});
 
 it.each([
   ['super@FOREIGN', 'DEFAULT'],

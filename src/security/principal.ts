@@ -1,3 +1,5 @@
+import { compileJavaRegex } from './java-regex.ts';
+
 /** One `RULE:[parts:format](filter)s/from/to/g` of `security.auth_to_local`. */
 interface Translation {
   readonly parts: number;
@@ -12,12 +14,14 @@ export type PrincipalRule = 'DEFAULT' | Translation;
 
 export interface PrincipalMapping {
   readonly rules: readonly PrincipalRule[];
+  /** Overrides that of krb5.conf. */
+  readonly defaultRealm?: string | undefined;
   readonly removeHost: boolean;
   readonly removeRealm: boolean;
 }
 
 const RULE =
-  /^(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)\s*/;
+  /^(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(((?:\(\?[a-z]+\))?[^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)\s*/;
 /** A name with an escaped separator does not match, so it is never shortened. */
 const NAME = /^([^/@\\]+)(?:\/([^/@\\]+))?@([^/@\\]+)$/;
 
@@ -33,7 +37,7 @@ export function parsePrincipalRules(text: string): PrincipalRule[] {
     }
     const [whole, count, format = '', filter = null, from = null, to = '', flag] = match;
     const parts = Number(count);
-    for (const source of [filter, from]) if (source !== null) compile(source, '');
+    for (const source of [filter, from]) if (source !== null) compileJavaRegex(source, '');
     for (const [, index] of format.matchAll(/\$(\d*)/g)) {
       if (index !== '' && Number(index) <= parts) continue;
       throw new SyntaxError(`${whole.trim()} may refer only to $0 to $${parts}`);
@@ -54,7 +58,7 @@ export function mapPrincipal(
   const [, first, host, realm] = NAME.exec(name) ?? [];
   if (first === undefined || realm === undefined) return name;
   const fields = host === undefined ? [realm, first] : [realm, first, host];
-  const byDefault = realm === defaultRealm ? first : null;
+  const byDefault = realm === (mapping.defaultRealm ?? defaultRealm) ? first : null;
   for (const rule of mapping.rules) {
     const short = rule === 'DEFAULT' ? byDefault : translate(rule, fields);
     if (short === null) continue;
@@ -68,22 +72,12 @@ export function mapPrincipal(
 function translate(rule: Translation, fields: readonly string[]): string | null {
   if (rule.parts !== fields.length - 1) return null;
   const base = rule.format.replace(/\$(\d+)/g, (_, index) => fields[Number(index)] ?? '');
-  const filter = rule.filter === null ? null : compile(rule.filter, '').source;
+  const filter = rule.filter === null ? null : compileJavaRegex(rule.filter, '').source;
   if (filter !== null && !new RegExp(`^(?:${filter})$`).test(base)) return null;
   if (rule.from === null) return base;
   // Java writes the whole match as $0, and quotes with a backslash.
   const to = rule.to.replace(/\\(.)|\$0/g, (_, quoted) =>
     quoted === '$' ? '$$' : (quoted ?? '$&'),
   );
-  return base.replace(compile(rule.from, rule.isGlobal ? 'g' : ''), to);
-}
-
-/** Translates Java's `\Q...\E`, and rejects syntax that JavaScript would read differently. */
-function compile(source: string, flags: string): RegExp {
-  const translated = source.replace(/\\Q(.*?)(?:\\E|$)|\\.|&&/g, (whole, literal?: string) => {
-    if (literal !== undefined) return literal.replace(/\W/g, '\\$&');
-    if (!/^(&&|\\[AGHNPRVXZaehpz])$/.test(whole)) return whole;
-    throw new SyntaxError(`${whole} in ${source} is not supported; use JavaScript regex syntax`);
-  });
-  return new RegExp(translated, flags);
+  return base.replace(compileJavaRegex(rule.from, rule.isGlobal ? 'g' : ''), to);
 }

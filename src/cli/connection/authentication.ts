@@ -1,12 +1,16 @@
 import { errorOf } from '../../base/error-of.ts';
 import type { ClientOptions, Credential } from '../../client/open.ts';
 import { digestMd5 } from '../../client/sasl.ts';
+import { environmentEntries } from '../../io/node/process-facts.ts';
 import { JaasError, parseJaas } from '../../security/jaas.ts';
 import { type DigestLogin, digestLogin } from '../../security/jaas-logins.ts';
 import { InvocationError } from '../exit-code.ts';
 import type { AuthArguments, Environment } from './options.ts';
 
-export type Authentication = Pick<ClientOptions, 'auth' | 'sasl'>;
+export interface Authentication extends Pick<ClientOptions, 'auth' | 'sasl'> {
+  /** The likely cause, should the server reject the SASL password. */
+  readonly hint?: string;
+}
 
 type ReadFile = (path: string) => string;
 
@@ -27,7 +31,13 @@ export function loadAuthentication(
   if (args.authFile) auth.push(...parseAuthFile(args.authFile, read(args.authFile)));
   const login = saslLogin(args, env, read);
   if (login === null) return { auth };
-  return { auth, sasl: digestMd5({ user: login.username, password: login.password }) };
+  const sasl = digestMd5({ user: login.username, password: login.password });
+  if (!args.saslPasswordFile || login.password === login.password.trim()) return { auth, sasl };
+  return {
+    auth,
+    sasl,
+    hint: `the password in ${args.saslPasswordFile} has leading or trailing blanks`,
+  };
 }
 
 function parseAuthFile(path: string, text: string): Credential[] {
@@ -64,7 +74,9 @@ function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): Diges
 
 function jaasLogin(path: string, text: string): DigestLogin {
   try {
-    const login = digestLogin(parseJaas(text, new Map()).get('Client') ?? []);
+    const login = digestLogin(
+      parseJaas(text, new Map(environmentEntries()), ['Client']).get('Client') ?? [],
+    );
     if (login !== null) return login;
   } catch (error) {
     if (!(error instanceof JaasError)) throw error;

@@ -35,6 +35,8 @@ it('connects with TLS, SASL and digest credentials from files and variables', as
   expect(await users({ ...tls, jaas })).toEqual(['CN=alice', 'bob']);
   expect(await users({ ...tls, ...split })).toEqual(['CN=alice']);
   expect(await users({ saslUser: 'bob', saslPasswordFile: file('pw', 'pw') })).toEqual(['bob']);
+  const padded = { saslUser: 'bob', saslPasswordFile: file('padded', 'pw ') };
+  await expect(users(padded)).rejects.toThrow('padded has leading or trailing blanks');
   expect(await users({ saslUser: 'bob' }, { QUOLL_SASL_PASSWORD: 'pw' })).toEqual(['bob']);
   expect(await users({ authFile: file('auth', '# c\ndigest:a:1\ndigest:b:2') })).toEqual([
     'a',

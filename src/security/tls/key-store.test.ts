@@ -27,6 +27,7 @@ describe('stores', () => {
     ['keytool.jks', 'changeit'],
     ['keytool.p12', 'changeit'],
     ['legacy.p12', 'changeit'],
+    ['secret-key.p12', 'changeit'],
     ['openssl.p12', 'pässword'],
     ['no-password.p12', ''],
   ])('reads the key and chain of %s', async (name, password) => {
@@ -42,6 +43,12 @@ describe('stores', () => {
     ['keytool.p12', 'changeit', LEAF],
   ])('trusts one certificate of %s, with the password "%s"', async (name, password, subject) => {
     expect(subjects(await decodeTrustStore(store(fixture(name), password)))).toEqual([subject]);
+  });
+
+  it.each(['keytool.jks', 'keytool.p12'])('blames blanks only if they lock %s', async (name) => {
+    const open = (password: string) => decodeKeyStore(store(fixture(name), password));
+    await expect(open('changeit \n')).rejects.toThrow('trailing blanks');
+    await expect(open('other ')).rejects.toThrow('check the store password');
   });
 
   it('reads PEM in any order, encrypted, indented and as Windows saves it', async () => {

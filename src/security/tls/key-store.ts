@@ -85,8 +85,25 @@ export function chainOf(
   return issuer === undefined ? [leaf] : [leaf, ...chainOf(issuer, others)];
 }
 
+/** As in ZooKeeper, only the final newline of a password file is not part of the password. */
+async function decode(file: StoreFile, withKeys: boolean): Promise<StoreContents> {
+  try {
+    return await decodeFormat(file, withKeys);
+  } catch (error) {
+    const password = file.password.trim();
+    if (password === file.password) throw error;
+    await decodeFormat({ ...file, password }, withKeys).catch(() => Promise.reject(error));
+    throw new CredentialsError(
+      `wrong password, because ${file.config.passwordPath ?? 'it'} has leading or trailing blanks or empty lines; remove them`,
+    );
+  }
+}
+
 /** The format is detected by content: keytool writes PKCS#12 even into files named `.jks`. */
-async function decode({ bytes, password }: StoreFile, withKeys: boolean): Promise<StoreContents> {
+async function decodeFormat(
+  { bytes, password }: StoreFile,
+  withKeys: boolean,
+): Promise<StoreContents> {
   if (bytes.toString('hex', 0, 4) === 'feedfeed') return readJks(bytes, password, withKeys);
   if (decodeTextFile(bytes).includes('-----BEGIN ')) return readPem(bytes, password, withKeys);
   if (bytes[0] === 0x30) return readPkcs12(bytes, password, withKeys);

@@ -12,7 +12,8 @@ const DECODE_MS_MAX = 30_000;
 /**
  * node-forge derives keys in JavaScript, for long enough to cause an election during a reload, so
  * it runs in a temporary thread. That private copy is adjusted: PBKDF2 is native and takes the
- * password as UTF-8, and RSA entries stay in their original encoding like all others.
+ * password as UTF-8, RSA entries stay in their original encoding like all others, and bags with
+ * secret keys or revocation lists, on which it would fail, are skipped.
  */
 const DECODER = `
 const { parentPort, workerData } = require('node:worker_threads');
@@ -22,6 +23,14 @@ pkcs5.pbkdf2 = (password, salt, count, length, hash) =>
   pbkdf2Sync(password, Buffer.from(salt, 'latin1'), count, length, hash.algorithm).toString('latin1');
 pki.certificateFromAsn1 = pki.privateKeyFromAsn1 = () => { throw new Error('keep the ASN.1'); };
 pki.oids['2.16.840.1.113894.746875.1.1'] = 'javaTrusted';
+const { fromDer } = asn1;
+const skipped = [pki.oids.secretBag, pki.oids.crlBag];
+const isSkipped = ({ value: [id] }) => id?.type === asn1.Type.OID && skipped.includes(asn1.derToOid(id.value));
+asn1.fromDer = (...args) => {
+  const parsed = fromDer(...args);
+  if (parsed.constructed) parsed.value = parsed.value.filter((one) => !isSkipped(one));
+  return parsed;
+};
 const store = pkcs12.pkcs12FromAsn1(asn1.fromDer(workerData.bytes), workerData.password);
 parentPort.postMessage(store.safeContents.flatMap((safe) => safe.safeBags).map((bag) => ({
   isKey: bag.type !== pki.oids.certBag,
