@@ -17,7 +17,7 @@ async function preflight(files: Record<string, Uint8Array>, ...lines: string[]) 
   await writeFiles(new NodeDisk(), `${directory}/version-2`, files);
   writeFileSync(
     `${directory}/zoo.cfg`,
-    [`dataDir=${directory}`, 'clientPort=2181', ...lines].join('\n'),
+    [`dataDir=${directory}`, 'clientPort=2181', 'clientPortAddress=127.0.0.1', ...lines].join('\n'),
   );
   const before = readdirSync(directory, { recursive: true });
   const loaded = loadProcessConfig(`${directory}/zoo.cfg`, { flags: [], definitions: [] });
@@ -41,4 +41,15 @@ it.each([
   ],
 ])('fails with "%s"', async (message, files) => {
   expect(await preflight(files)).toMatchObject({ code: 3, err: expect.stringContaining(message) });
+});
+
+it('fails if the log ends before the snapshot, which only the final read of a start finds', async () => {
+  const files = {
+    'log.100000001': history.log(0, history.zxid - 1),
+    'snapshot.100000001': history.snapshot(),
+  };
+  expect(await preflight(files)).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('the log ends at'),
+  });
 });

@@ -3,17 +3,16 @@ import type { LoadedConfig } from '../config/load.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { unusable } from '../datadir/unusable.ts';
 import type { ZooKeeperStatus } from '../datadir/zookeeper/reader.ts';
-import { checkCredentials } from '../entry/server.ts';
 import type { Disk } from '../io/disk.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
-import { inspect, openReader, twoHistoriesError } from '../runtime/seed/preflight.ts';
-import { pathsOf } from '../storage/files.ts';
-import { isFormatted } from '../storage/superblock.ts';
-import { refuseUnfinished } from '../storage/unfinished.ts';
-import { findZooKeeperFile, readFence } from '../storage/zookeeper-fence.ts';
+import { inspect, openReader } from '../runtime/seed/preflight.ts';
+import { inspectDirectory } from '../runtime/startup/inspect.ts';
+import { noZooKeeperDataError, planStart } from '../runtime/startup/plan.ts';
+import type { StoreConfig } from '../security/tls/config.ts';
 import { ExitCode, explain } from './exit-code.ts';
+import { type Check, startChecks } from './preflight-start.ts';
 import { withProgress } from './progress.ts';
 import {
   bytesText,
@@ -28,6 +27,7 @@ import {
 export async function runPreflight(
   { config, problems, settings }: LoadedConfig,
   terminal: Terminal,
+  clients: readonly StoreConfig[] = [],
 ): Promise<number> {
   printProblems(terminal, problems);
   if (config === null) return ExitCode.invocation;
@@ -35,15 +35,18 @@ export async function runPreflight(
     printWarning(terminal, "local sessions are not in ZooKeeper's files, so they will expire");
   }
   const disk = new NodeDisk();
-  const checks = [
-    () => checkCredentials(config),
-    () => checkDirectories(config, disk),
+  const checks: Check[] = [
+    ...startChecks(config, clients, terminal),
+    () => checkWritable(config),
     () => checkData(config, disk, terminal),
   ];
   let code: number = ExitCode.ok;
   for (const check of checks) {
     try {
-      await check();
+      for (const { severity, what, advice } of (await check()) ?? []) {
+        (severity === 'error' ? printFailure : printWarning)(terminal, `${what}. ${advice}`);
+        if (severity === 'error') code ||= ExitCode.invocation;
+      }
     } catch (error) {
       const failure = explain(error);
       printFailure(terminal, failure.message);
@@ -56,16 +59,29 @@ export async function runPreflight(
   return code;
 }
 
-async function checkDirectories({ dataDir, dataLogDir }: ServerConfig, disk: Disk): Promise<void> {
-  if ((await readFence(disk, dataLogDir)) === 'complete') {
-    throw unusable(
-      dataDir,
-      'the take-over is already complete',
-      'Start the server with "quoll serve"',
-    );
+/** Asks the plan of a real start. False for a declared first installation, which has no data. */
+async function plansTakeOver(given: ServerConfig, disk: Disk): Promise<boolean> {
+  const config: ServerConfig = { ...given, takeOver: 'true' };
+  const { dataDir } = config;
+  const found = await inspectDirectory(disk, config);
+  // A start removes the partial result of a take-over, and repeats it.
+  const isPartial = found.seed === 'discard-partial';
+  const plan = planStart(config, isPartial ? { ...found, seed: null, isFormatted: false } : found);
+  if (plan.kind === 'refuse') throw plan.error;
+  const source = plan.kind === 'start' ? plan.source.kind : null;
+  if (source === 'take-over') return true;
+  if (source === 'empty' && config.isFirstInstall) return false;
+  if (source === 'empty' || source === 'no-zookeeper-data') {
+    throw noZooKeeperDataError(dataDir, found);
   }
-  await refuseUnfinished(disk, dataDir);
-  if (await isFormatted(disk, pathsOf(dataDir).own)) throw twoHistoriesError(dataDir);
+  const what =
+    found.zooKeeper.fence === null
+      ? 'the directory already has Quoll data'
+      : 'the take-over is already complete';
+  throw unusable(dataDir, what, 'Start the server with "quoll serve"');
+}
+
+async function checkWritable({ dataDir, dataLogDir }: ServerConfig): Promise<undefined> {
   for (const directory of [dataDir, dataLogDir, `${dataLogDir}/version-2`].filter(existsSync)) {
     try {
       accessSync(directory, constants.W_OK);
@@ -75,18 +91,20 @@ async function checkDirectories({ dataDir, dataLogDir }: ServerConfig, disk: Dis
   }
 }
 
-async function checkData(config: ServerConfig, disk: Disk, terminal: Terminal): Promise<void> {
-  const { dataDir, dataLogDir } = config;
-  if ((await findZooKeeperFile(disk, dataDir, dataLogDir)) === null) {
-    throw unusable(
-      dataDir,
-      'directory contains no ZooKeeper data',
-      'Check dataDir; a relative path depends on the working directory',
-    );
+async function checkData(config: ServerConfig, disk: Disk, terminal: Terminal): Promise<undefined> {
+  const { dataDir } = config;
+  if (!(await plansTakeOver(config, disk))) {
+    printWarning(terminal, 'there is no ZooKeeper data; quoll.firstInstall starts an empty tree');
+    return;
   }
   const io = { disk, secrets: new NodeSecrets(), gunzip: nodeGunzip };
   const startedMs = performance.now();
-  const status = await withProgress((onProgress) => openReader(config, io, onProgress).status());
+  const status = await withProgress(async (onProgress) => {
+    const reader = openReader(config, io, onProgress);
+    // After a first pass, the reader starts over if a live directory has changed under it.
+    await reader.follow();
+    return reader.readToEnd();
+  });
   const loadMs = Math.round(performance.now() - startedMs);
   terminal.out(describe(status, loadMs));
   for (const warning of status.warnings) printWarning(terminal, warning);

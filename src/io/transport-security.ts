@@ -1,4 +1,5 @@
-import type { Network } from './network.ts';
+import type { Finding } from '../base/finding.ts';
+import type { Network, Peer } from './network.ts';
 
 /** The state of one set of certificates and of the ports that use it. */
 export interface TlsStatus {
@@ -28,6 +29,14 @@ export interface PeerHandshake {
   accept(channel: HandshakeChannel): Promise<Uint8Array>;
 }
 
+/** The ensemble for which a take-over tries its credentials. */
+export interface Rehearsal {
+  readonly ownHosts: readonly string[];
+  /** The election ports of the other servers, on which every ZooKeeper listens. */
+  readonly peers: readonly (Peer & { readonly serverId: number })[];
+  readonly dialsPeers: boolean;
+}
+
 /** The networks that TLS and quorum authentication provide. `src/security` implements them. */
 export interface TransportSecurity {
   /** `unified` accepts TLS and plaintext. */
@@ -37,6 +46,8 @@ export interface TransportSecurity {
   /** The runtime sets this to the hosts of all server lines. */
   memberHosts: () => readonly string[];
   status(service: 'client' | 'quorum'): TlsStatus | null;
+  /** Finds what ZooKeeper accepts and this server would not, by real handshakes where it can. */
+  rehearse(rehearsal: Rehearsal): Promise<Finding[]>;
   reload(): Promise<void>;
   stop(): void;
 }

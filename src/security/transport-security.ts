@@ -1,8 +1,10 @@
+import type { Finding } from '../base/finding.ts';
 import type { Gssapi } from '../io/gssapi.ts';
 import type { Network } from '../io/network.ts';
 import type {
   PeerHandshake,
   QuorumTls,
+  Rehearsal,
   TlsStatus,
   TransportSecurity,
 } from '../io/transport-security.ts';
@@ -10,6 +12,8 @@ import type { QuorumAuthConfig, QuorumTlsConfig } from './peers/config.ts';
 import { peerHandshake } from './peers/handshake.ts';
 import { kerberosMechanism, passwordMechanism } from './peers/mechanisms.ts';
 import { quorumTls } from './peers/quorum-tls.ts';
+import { rehearseQuorumAuth, rehearseQuorumTls } from './peers/rehearsal.ts';
+import { reviewClientTls } from './tls/client-rehearsal.ts';
 import type { ClientTlsConfig } from './tls/config.ts';
 import { namesAddress } from './tls/host-check.ts';
 import { TlsContext, type TlsIo } from './tls/tls-context.ts';
@@ -31,7 +35,7 @@ export async function openTransportSecurity(
   config: Config,
   io: SecurityIo,
 ): Promise<TransportSecurity> {
-  const security = new NodeTransportSecurity();
+  const security = new NodeTransportSecurity(config, io);
   try {
     if (config.clientTls !== null) await security.loadClientTls(config.clientTls, io);
     await security.loadQuorum(config, io);
@@ -48,6 +52,13 @@ class NodeTransportSecurity implements TransportSecurity {
   quorumAuth: PeerHandshake | null = null;
   memberHosts: () => readonly string[] = () => [];
   private readonly services = new Map<'client' | 'quorum', TlsService>();
+  private readonly config: Config;
+  private readonly io: SecurityIo;
+
+  constructor(config: Config, io: SecurityIo) {
+    this.config = config;
+    this.io = io;
+  }
 
   async loadClientTls(config: ClientTlsConfig, io: TlsIo): Promise<void> {
     const service = new TlsService(await TlsContext.open(config, io), io, config.handshakesMax);
@@ -76,6 +87,25 @@ class NodeTransportSecurity implements TransportSecurity {
 
   status(service: 'client' | 'quorum'): TlsStatus | null {
     return this.services.get(service)?.status ?? null;
+  }
+
+  async rehearse(rehearsal: Rehearsal): Promise<Finding[]> {
+    const { quorumTls: tls, quorumAuth: auth } = this.config;
+    const { clock, gssapi } = this.io;
+    const [client, quorum] = [this.services.get('client'), this.services.get('quorum')];
+    const findings = client === undefined ? [] : reviewClientTls(client.context, clock.wallMs());
+    if (rehearsal.peers.length === 0) return findings;
+    if (tls?.isDialled && quorum !== undefined) {
+      findings.push(...(await rehearseQuorumTls(tls, quorum.context, rehearsal, clock)));
+    }
+    if (auth?.isDialled && this.quorumAuth !== null) {
+      const { memberHosts } = this;
+      // A take-over rehearses before the runtime has passed on its server lines.
+      this.memberHosts = () => [...rehearsal.ownHosts, ...rehearsal.peers.map(({ host }) => host)];
+      findings.push(...(await rehearseQuorumAuth(auth, this.quorumAuth, rehearsal, gssapi)));
+      this.memberHosts = memberHosts;
+    }
+    return findings;
   }
 
   async reload(): Promise<void> {

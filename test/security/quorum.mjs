@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
+import { runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { kerberosSection } from '../lib/kdc.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -28,6 +29,22 @@ export async function checkQuorumKerberos(site, kdc) {
   try {
     await ensemble.startAll();
     const third = ensemble.member(3);
+    const preflight = async (...args) =>
+      (await runQuoll(['preflight', third.configPath, ...args])).stderr;
+    const withoutRealm = readFileSync(kdc.configPath, 'utf8').replace(
+      /default_realm *= *(\S+)/,
+      '',
+    );
+    const [, realm] = /default_realm *= *(\S+)/.exec(readFileSync(kdc.configPath, 'utf8'));
+    const krb5 = `-Djava.security.krb5.conf=${site.write('no-realm.conf', withoutRealm)}`;
+    assert.doesNotMatch(
+      await preflight(krb5, `-Djava.security.krb5.realm=${realm}`),
+      /Kerberos|authentication/,
+    );
+    assert.match(
+      await preflight('-Dquorum.auth.kerberos.servicePrincipal=missing/_HOST'),
+      /quorum authentication fails.*missing\/127/,
+    );
     for (const outsider of outsiders) {
       await ensemble.kill(3);
       const from = third.log.length;
@@ -35,6 +52,7 @@ export async function checkQuorumKerberos(site, kdc) {
         third.configPath,
         `java.security.auth.login.config=${jaas('outsider.jaas', outsider)}\n`,
       );
+      assert.match(await preflight(), /quorum authentication fails.*names no host/);
       await ensemble.start(3, { wait: false });
       await eventually('authentication fails', () =>
         /authentication failed/.test(third.log.slice(from)),

@@ -6,12 +6,20 @@ import { runPreflight } from '../preflight.ts';
 
 const HELP = `
 Run it on each machine while ZooKeeper serves, with the user, environment and arguments that
-'quoll serve' will have. It loads the configuration, credentials and data, and changes nothing.
+'quoll serve' will have. It loads the configuration, credentials and data, tries the handshakes
+with itself and with the other servers, and changes nothing.
 
 Examples:
   quoll preflight /etc/zookeeper/conf/zoo.cfg
+  quoll preflight zoo.cfg --client-cert kafka.jks --client-password-file kafka.password
 
-Exit codes: 0 ready, 2 invalid configuration or credentials, 3 the data cannot be taken over.`;
+Exit codes: 0 ready, 2 invalid configuration or credentials, 3 the data cannot be taken over,
+14 the server cannot listen for peers; 1 otherwise.`;
+
+interface Options {
+  readonly clientCert?: readonly string[];
+  readonly clientPasswordFile?: string;
+}
 
 export function registerPreflight(
   program: Command,
@@ -21,9 +29,21 @@ export function registerPreflight(
     .command('preflight')
     .description('check whether a running ZooKeeper can be taken over')
     .argument('<zoo.cfg>', 'ZooKeeper configuration file')
+    .option(
+      '--client-cert <file>',
+      "also try a client's key store on the TLS port; repeatable",
+      (path: string, earlier: string[] = []) => [...earlier, path],
+    )
+    .option('--client-password-file <file>', 'password of those key stores')
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
-  command.action(async (file: string) => {
-    setExitCode(await runPreflight(loadProcessConfig(file, typed), terminal));
+  command.action(async (file: string, { clientCert = [], clientPasswordFile }: Options) => {
+    const store = {
+      origin: '--client-cert',
+      password: '',
+      passwordPath: clientPasswordFile ?? null,
+    };
+    const clients = clientCert.map((path) => ({ ...store, path }));
+    setExitCode(await runPreflight(loadProcessConfig(file, typed), terminal, clients));
   });
 }

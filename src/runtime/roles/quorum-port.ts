@@ -23,6 +23,15 @@ export function quorumSockets(
   }));
 }
 
+/** Whether these failures to listen may end when DNS changes. */
+export function isWaitingForName(
+  addresses: readonly ServerAddress[],
+  errors: readonly Error[],
+): boolean {
+  const hasName = addresses.some(({ host }) => !IP_LITERAL.test(host));
+  return hasName && errors.some((one) => 'code' in one && NAME_ERRORS.has(String(one.code)));
+}
+
 /** Listens on the addresses of this server's line. As in ZooKeeper, one of them is enough. */
 export async function openQuorumPort(
   listener: Pick<PeerListener, 'listenOn' | 'port'>,
@@ -32,13 +41,11 @@ export async function openQuorumPort(
   const { serverId, servers } = config;
   const addresses = servers.find(({ id }) => id === serverId)?.addresses;
   if (addresses === undefined) throw new Error(`no server line names server ${serverId}`);
-  const hasName = addresses.some(({ host }) => !IP_LITERAL.test(host));
   for (let attempt = 0; ; attempt++) {
     const errors = await listener.listenOn(quorumSockets(config, addresses));
     if (listener.port !== 0) return;
     const failure = new QuorumPortError(errors[0], serverId);
-    const isTemporary = errors.some((one) => 'code' in one && NAME_ERRORS.has(String(one.code)));
-    if (!hasName || !isTemporary) throw failure;
+    if (!isWaitingForName(addresses, errors)) throw failure;
     if (attempt % LOG_EVERY_ATTEMPTS === 0) {
       const message = "waiting for this server's host name to resolve to a local address";
       io.logger.warn({ reason: failure.message }, message);

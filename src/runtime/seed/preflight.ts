@@ -1,3 +1,4 @@
+import type { Finding } from '../../base/finding.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -12,16 +13,14 @@ import type { Io } from '../io.ts';
 const MIB = 1_048_576;
 const NEARLY_FULL = 0.8;
 
-/** Something that makes a take-over fail (`error`), or that clients would notice afterwards. */
-export interface Finding {
-  readonly severity: 'error' | 'warning';
-  readonly what: string;
-  readonly advice: string;
-}
-
 export function openReader(
   { dataDir, dataLogDir, maxTreeBytes, ignoresDigest }: ServerConfig,
-  { disk, secrets, gunzip }: Pick<Io, 'disk' | 'secrets' | 'gunzip'>,
+  {
+    disk,
+    secrets,
+    gunzip,
+    levelSupported,
+  }: Pick<Io, 'disk' | 'secrets' | 'gunzip' | 'levelSupported'>,
   onProgress: OnProgress,
 ): ZooKeeperReader {
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
@@ -31,6 +30,7 @@ export function openReader(
     gunzip: gunzip ?? null,
     directories,
     maxTreeBytes,
+    ...(levelSupported === undefined ? {} : { levelSupported }),
     ignoreDigest: ignoresDigest,
     onProgress,
   });

@@ -1,3 +1,4 @@
+import type { Finding } from '../../base/finding.ts';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
@@ -9,6 +10,7 @@ import { LogWatch } from '../../datadir/zookeeper/log-watch.ts';
 import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
+import { CredentialsError } from '../../security/tls/credentials-error.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { removeIdentity } from '../../storage/identity.ts';
@@ -21,6 +23,7 @@ import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts'
 import { OpenLog } from './open-log.ts';
 import { inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
+import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
 import { removeStaleStage, Stage } from './stage.ts';
 
 const PROGRESS_EVERY_MS = 5_000;
@@ -74,22 +77,23 @@ async function loadAndFence(
   const check = async (): Promise<number> => {
     const status = await reader.status();
     onProgress = () => io.stopped?.throwIfAborted();
-    for (const { severity, what, advice } of await inspect(config, disk, status)) {
-      if (severity === 'error') throw unusable(dataDir, what, advice);
-      logger.warn({ what, advice }, 'take-over warning');
-    }
+    const [fatal] = logWarnings(io, await inspect(config, disk, status));
+    if (fatal !== undefined) throw unusable(dataDir, fatal.what, fatal.advice);
     return status.zxid;
   };
   const openLog = new OpenLog(config, io);
   // The log first, so that no port answers while the wait for ZooKeeper goes on.
   const claimPorts = async (): Promise<boolean> =>
     !(await openLog.holdsCutover()) && (await bindClientPorts(ports.listener));
-  if (stage !== null) await preload({ dataDir, io, reader, stage, check, claimPorts });
-  else if (await bindClientPorts(ports.listener)) {
+  if (stage !== null) {
+    await rehearse(config, io, true);
+    await preload({ dataDir, io, reader, stage, check, claimPorts });
+  } else if (await bindClientPorts(ports.listener)) {
     await refuseOpenLog(dataDir, openLog);
     await removeStaleStage(disk, dataDir);
   } else throw stillRunning(dataDir, 'the client port is in use');
   await ports.openHttp();
+  if ((await readFence(disk, dataLogDir)) === null) await rehearse(config, io, false);
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   if (own !== undefined && !isVoter(own)) {
     await fence(config, disk, window);
@@ -120,6 +124,25 @@ async function loadAndFence(
   const data = await reader.finish(status);
   report(data);
   return { seed, state: data.state, verify, window };
+}
+
+/** Also right before the fence: a certificate may have expired since the preflight. */
+async function rehearse(config: ServerConfig, io: Io, isZooKeeperRunning: boolean): Promise<void> {
+  await rehearseQuorumPort(config, io.network, isZooKeeperRunning);
+  if (io.security === undefined) return;
+  const errors = logWarnings(io, await rehearseHandshakes(config, io.security, isZooKeeperRunning));
+  if (errors.length === 0) return;
+  const lines = errors.map(({ what, advice }) => `${what}. ${advice}`);
+  throw new CredentialsError(
+    ["the take-over would fail, so ZooKeeper's files are left unfenced:", ...lines].join('\n'),
+  );
+}
+
+/** Returns the errors. */
+function logWarnings({ logger }: Io, findings: readonly Finding[]): Finding[] {
+  for (const { severity, what, advice } of findings)
+    if (severity === 'warning') logger.warn({ what, advice }, 'take-over warning');
+  return findings.filter(({ severity }) => severity === 'error');
 }
 
 /** Records the end of ZooKeeper's log. The result throws once the log has grown. */

@@ -32,12 +32,10 @@ export async function kerberosMechanism(
 ): Promise<Mechanism> {
   const initiator = await gssapi.initiator(credentials.learner);
   const acceptor = await gssapi.acceptor(credentials.server);
-  const targetOf = (host: string): string =>
-    credentials.servicePrincipal.replace('_HOST', () => host.toLowerCase());
   return {
     id: 2,
     initiate: (channel, bindings, host) =>
-      withContext(initiator.context(targetOf(host)), async (context) => {
+      withContext(initiator.context(servicePrincipalOf(credentials, host)), async (context) => {
         channel.send((await context.step(new Uint8Array(0))).token);
         const { peer } = await context.step(await channel.receive());
         if (peer === null) throw new Error('the server did not authenticate');
@@ -57,6 +55,13 @@ export async function kerberosMechanism(
         channel.send(await context.wrap(bindings.server, false));
       }),
   };
+}
+
+export function servicePrincipalOf(
+  { servicePrincipal }: KerberosCredentials,
+  host: string,
+): string {
+  return servicePrincipal.replace('_HOST', () => host.toLowerCase());
 }
 
 function withContext(

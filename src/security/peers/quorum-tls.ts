@@ -26,10 +26,8 @@ export function quorumTls(
       `${origin}: ${path}: issue a certificate with the extended key usages serverAuth and clientAuth`,
     );
   }
-  // ZooKeeper 3.9 checks no names between servers by default, so certificates may lack them.
-  const isAuto = config.verifiesHosts === 'auto';
-  const verifiesHosts = isAuto ? namesOwnHost(own, config) : config.verifiesHosts === true;
-  if (isAuto && !verifiesHosts) logger.warn({ path }, UNVERIFIED);
+  const verifiesHosts = verifiesPeerHosts(config, own);
+  if (config.verifiesHosts === 'auto' && !verifiesHosts) logger.warn({ path }, UNVERIFIED);
   const verifiesCallers = verifiesHosts && config.verifiesCallerHost;
   const network = service.network({
     acceptsPlaintext: !config.isRequired,
@@ -43,6 +41,11 @@ export function quorumTls(
     },
   });
   return { network, verifiesCallers };
+}
+
+/** ZooKeeper 3.9 checks no names between servers by default, so certificates may lack them. */
+export function verifiesPeerHosts(config: QuorumTlsConfig, own: X509Certificate): boolean {
+  return config.verifiesHosts === 'auto' ? namesOwnHost(own, config) : config.verifiesHosts;
 }
 
 function namesOwnHost(certificate: X509Certificate, { ownHosts }: QuorumTlsConfig): boolean {

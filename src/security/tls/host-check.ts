@@ -15,10 +15,25 @@ export async function namesAddress(
 ): Promise<boolean> {
   if (matchesHost(certificate, address)) return true;
   for (const name of dnsNames(certificate).slice(0, LOOKUPS_MAX)) {
-    const found = await new Promise<LookupAddress[]>((resolve) => {
-      lookup(name, { all: true }, (_, addresses) => resolve(addresses as LookupAddress[]));
-    });
-    if (found.some((one) => one.address === address)) return true;
+    if ((await addressesOf(name)).includes(address)) return true;
   }
   return false;
+}
+
+/** The same for any address of `host`. */
+export async function namesResolvedHost(
+  certificate: X509Certificate,
+  host: string,
+): Promise<boolean> {
+  for (const address of await addressesOf(host)) {
+    if (await namesAddress(certificate, address)) return true;
+  }
+  return false;
+}
+
+async function addressesOf(host: string): Promise<string[]> {
+  const found = await new Promise<LookupAddress[]>((resolve) => {
+    lookup(host, { all: true }, (_, addresses) => resolve(addresses as LookupAddress[]));
+  });
+  return found.map(({ address }) => address);
 }

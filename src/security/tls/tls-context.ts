@@ -19,6 +19,10 @@ import {
 const POLL_MS = 5_000;
 const DAY_MS = 86_400_000;
 const WARN_BEFORE_MS = 30 * DAY_MS;
+const STRENGTH =
+  '. Unlike Java, Quoll needs SHA-256 in place of SHA-1, and RSA keys of 2048 bits, in the whole chain';
+const SAME_NAME =
+  'two trusted certificates have the same name, so the holders of one may be rejected; give the new CA another name';
 
 export interface TlsIo {
   readonly clock: Clock;
@@ -34,6 +38,7 @@ export interface TlsMaterial {
   readonly certificate: X509Certificate;
   /** The certificate that expires first among this server's and its issuers. */
   readonly firstToExpire: X509Certificate;
+  readonly trusted: readonly X509Certificate[];
 }
 
 interface Files {
@@ -64,6 +69,7 @@ export class TlsContext {
     this.fingerprint = files.fingerprint;
     this.stop = io.clock.every(POLL_MS, () => void this.reload());
     this.checkExpiry();
+    this.checkNames();
   }
 
   /** Throws CredentialsError. */
@@ -100,6 +106,20 @@ export class TlsContext {
     this.warnedMs = Number.NEGATIVE_INFINITY;
     const fields = { path: config.keyStore.path, expires: material.certificate.validTo };
     io.logger.info(fields, 'TLS certificates reloaded');
+    this.checkNames();
+  }
+
+  /** OpenSSL tries one issuer of a name, unless key identifiers single out another. Java tries all. */
+  private checkNames(): void {
+    const first = new Map<string, X509Certificate>();
+    const shared = new Set<string>();
+    for (const entry of this.material.trusted) {
+      const other = first.get(entry.subject) ?? entry;
+      first.set(entry.subject, other);
+      if (other !== entry && !other.publicKey.equals(entry.publicKey)) shared.add(entry.subject);
+    }
+    const path = this.config.trustStore?.path ?? '';
+    for (const subject of shared) this.io.logger.warn({ path, subject }, SAME_NAME);
   }
 
   private logFailure(reason: string): void {
@@ -155,10 +175,13 @@ async function decode(config: TlsConfig, { keyStore, trustStore }: Files): Promi
   };
   try {
     const secureContext = process.getBuiltinModule('node:tls').createSecureContext(options);
-    return { secureContext, certificate, firstToExpire };
+    return { secureContext, certificate, firstToExpire, trusted };
   } catch (error) {
     const { origin, path } = config.keyStore;
     const reason = errorOf(error).message;
-    throw new CredentialsError(`${origin}: ${path}: ${reason}; issue a new key and certificate`);
+    const demands = /too weak|too small/.test(reason) ? STRENGTH : '';
+    throw new CredentialsError(
+      `${origin}: ${path}: ${reason}; issue a new key and certificate${demands}`,
+    );
   }
 }

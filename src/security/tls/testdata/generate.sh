@@ -17,4 +17,11 @@ for type in jks pkcs12; do
     -destkeystore "keytool.$suffix" -deststoretype $type -deststorepass changeit
   keytool -importcert -noprompt -file ca.crt -keystore "trust.$suffix" -storetype $type -storepass changeit
 done
+cp keytool.p12 secret-key.p12
+keytool -genseckey -alias secret -keyalg AES -keysize 128 -keystore secret-key.p12 -storepass changeit
 rm ca.key ca.crt leaf.key leaf.crt
+# What Java accepts and OpenSSL does not.
+request -newkey rsa:2048 -sha1 -subj /CN=sha1-ca -keyout ca.key -out sha1-ca.pem
+request -newkey rsa:2048 -sha1 -subj /CN=sha1 -CA sha1-ca.pem -CAkey ca.key -keyout - >sha1.pem
+request -newkey rsa:512 -subj /CN=short -addext basicConstraints=CA:FALSE -keyout - >short-key.pem
+rm ca.key

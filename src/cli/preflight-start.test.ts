@@ -1,0 +1,204 @@
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:tls';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
+import { startServer } from '../entry/server.ts';
+import { silentLogger } from '../io/logger.ts';
+import { NodeDisk } from '../io/node/disk.ts';
+import { issue } from '../security/tls/certificate-authority.ts';
+import { EXPIRED, type Issued, TestCa } from '../security/tls/certificates.test-helper.ts';
+import { pemOf } from '../security/tls/key-store.ts';
+import { fencePath } from '../storage/zookeeper-fence.ts';
+import { loadProcessConfig } from './load-config.ts';
+import { runPreflight } from './preflight.ts';
+import { ran } from './terminal.test-helper.ts';
+
+const history = new History();
+history.create('/app');
+const weak = (name: string) =>
+  readFileSync(new URL(`../security/tls/testdata/${name}.pem`, import.meta.url), 'utf8');
+
+/** Stands in for a ZooKeeper's election port. Without a certificate, every handshake fails. */
+async function listen(tls: Partial<Issued['tls']>) {
+  const server = createServer(tls, (socket) => socket.on('error', () => {}).resume());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+async function site() {
+  const ca = await TestCa.create();
+  const { directory } = ca;
+  const file = (name: string, text: string) => {
+    writeFileSync(`${directory}/${name}`, text);
+    return `${directory}/${name}`;
+  };
+  await writeFiles(new NodeDisk(), `${directory}/version-2`, history.files());
+  file('myid', '1');
+  const load = (lines: string[]) => {
+    const common = [`dataDir=${directory}`, 'clientPort=0', 'clientPortAddress=127.0.0.1'];
+    const path = file('zoo.cfg', [...common, ...lines].join('\n'));
+    return loadProcessConfig(path, { flags: [], definitions: [] });
+  };
+  const preflight = (lines: string[], ...clients: string[]) => {
+    const stores = clients.map((path) => ({ path, origin: '', password: '', passwordPath: null }));
+    return ran((terminal) => runPreflight(load(lines), terminal, stores));
+  };
+  const servers = async (peer: Partial<Issued['tls']> = {}, host = '127.0.0.1') => {
+    const port = await listen(peer);
+    return [
+      `server.1=${host}:1:2`,
+      `server.2=127.0.0.1:3:${port}:observer`,
+      'standaloneEnabled=false',
+    ];
+  };
+  const stores = (prefix: string, keyStore: string, trusted = ca.pem) => [
+    prefix === 'ssl' ? 'client.portUnification=true' : 'sslQuorum=true',
+    `${prefix}.keyStore.location=${keyStore}`,
+    `${prefix}.trustStore.location=${file('trust.pem', trusted)}`,
+  ];
+  return { ca, file, load, preflight, servers, stores };
+}
+
+const selfSigned = async (commonName: string, request = {}) =>
+  pemOf(
+    await issue({ usage: 'server', commonName, hosts: ['127.0.0.1'], days: 9, ...request }, null),
+  );
+const fails = (text: RegExp) => ({ code: 2, err: expect.stringMatching(text) });
+
+describe('the rehearsal of quorum TLS', () => {
+  it('passes with good certificates, and warns about a peer that it cannot check', async () => {
+    const { ca, preflight, servers, stores } = await site();
+    const tls = stores('ssl.quorum', (await ca.issue('one')).path);
+    const peer = (await ca.issue('two')).tls;
+    expect(await preflight([...tls, ...(await servers(peer))])).toMatchObject({ code: 0, err: '' });
+    expect(await preflight([...tls, ...(await servers())])).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('cannot check the certificate of server 2'),
+    });
+  });
+
+  it('names an expired certificate, and the take-over does not fence', async () => {
+    const { ca, file, load, preflight, servers, stores } = await site();
+    const { key, cert } = await selfSigned('one', EXPIRED);
+    const lines = [
+      ...stores('ssl.quorum', file('one.pem', key + cert), cert),
+      ...(await servers()),
+    ];
+    expect(await preflight(lines)).toMatchObject(fails(/certificate has expired. Renew/));
+    const probe = createServer();
+    await once(probe.listen(0, '127.0.0.1'), 'listening');
+    const own = `server.1=127.0.0.1:${(probe.address() as AddressInfo).port}:2`;
+    await once(probe.close(), 'close');
+    const others = lines.filter((line) => !line.startsWith('server.1'));
+    const { config } = load([...others, own, 'quoll.takeOver=true']);
+    const started = config && startServer(config, { logger: silentLogger });
+    await expect(started).rejects.toThrow(/left unfenced.*has expired/s);
+    expect(existsSync(fencePath(ca.directory))).toBe(false);
+  });
+
+  it('accepts a trust store without its own certificate, but not a namesake', async () => {
+    const { file, preflight, servers, stores } = await site();
+    const [own, namesake] = [await selfSigned('one'), await selfSigned('one')];
+    const check = async (trusted: string) =>
+      preflight([
+        ...stores('ssl.quorum', file('one.pem', own.key + own.cert), trusted),
+        ...(await servers()),
+      ]);
+    expect((await check((await selfSigned('two')).cert)).code).toBe(0);
+    expect(await check(namesake.cert)).toMatchObject(fails(/would reject this server/));
+  });
+
+  it('names the expired certificate of a peer in the trust store', async () => {
+    const { ca, preflight, servers, stores } = await site();
+    const trusted = ca.pem + (await selfSigned('two', EXPIRED)).cert;
+    const tls = stores('ssl.quorum', (await ca.issue('one')).path, trusted);
+    expect(await preflight([...tls, ...(await servers())])).toMatchObject(fails(/CN=two" expired/));
+  });
+
+  it.each([
+    [{ hosts: ['127.0.0.9'] }, /reject the certificate of server 2.*does not name 127.0.0.1/],
+    [EXPIRED, /reject the certificate of server 2.*expired/],
+  ])("rejects a running peer's certificate with %j", async (request, reason) => {
+    const { ca, preflight, servers, stores } = await site();
+    const peer = (await ca.issue('two', request)).tls;
+    const tls = stores('ssl.quorum', (await ca.issue('one')).path);
+    expect(await preflight([...tls, ...(await servers(peer))])).toMatchObject(fails(reason));
+  });
+
+  it('names a certificate that has the address of its server line, but not the host', async () => {
+    const { ca, preflight, servers, stores } = await site();
+    const lines = [
+      ...stores('ssl.quorum', (await ca.issue('one')).path),
+      ...(await servers({}, 'localhost')),
+    ];
+    const verified = [...lines, 'ssl.quorum.hostnameVerification=true'];
+    expect(await preflight(verified)).toMatchObject(fails(/does not name localhost. Add/));
+    expect(await preflight(lines)).toMatchObject({
+      code: 0,
+      err: expect.stringMatching(/does not name localhost/),
+    });
+  });
+
+  it.each(['sha1', 'short-key'])('names the weak key store %s', async (name) => {
+    const { file, preflight, servers, stores } = await site();
+    const tls = stores('ssl.quorum', file('one.pem', weak(name)), weak('sha1-ca'));
+    expect(await preflight([...tls, ...(await servers())])).toMatchObject(
+      fails(/too (weak|small).*SHA-256/),
+    );
+  });
+});
+
+describe('the rehearsal of client TLS', () => {
+  it('fails on a trusted client that has expired or has a short key', async () => {
+    const { ca, preflight, stores } = await site();
+    const { path } = await ca.issue('server');
+    const old = (await selfSigned('kafka', EXPIRED)).cert;
+    const check = (trusted: string) => preflight(stores('ssl', path, ca.pem + trusted));
+    expect(await check(old)).toMatchObject(fails(/"CN=kafka" expired.*rejects the clients/));
+    expect(await check(weak('short-key'))).toMatchObject(fails(/a key of only 512 bits/));
+    expect((await check(old + (await selfSigned('kafka')).cert)).code).toBe(0);
+  });
+
+  it('warns about a weak or expired CA, and about two with one name', async () => {
+    const { ca, preflight, stores } = await site();
+    const { path } = await ca.issue('server');
+    const old = (await selfSigned('old', { ...EXPIRED, usage: 'ca' })).cert;
+    const trusted = ca.pem + old + weak('sha1-ca') + (await TestCa.create()).pem;
+    const { code, err } = await preflight(stores('ssl', path, trusted));
+    expect(code).toBe(0);
+    expect(err).toMatch(/same name.*CN=root.*"CN=old" expired.*signed with SHA-1/s);
+    expect(await preflight(stores('ssl', path, old))).toMatchObject(fails(/"CN=old" expired/));
+  });
+
+  it('tries the key stores of clients', async () => {
+    const { ca, file, preflight, stores } = await site();
+    const lines = stores('ssl', (await ca.issue('server')).path);
+    const [good, old] = [await ca.issue('good'), await ca.issue('old', EXPIRED)];
+    expect(await preflight(lines, good.path)).toMatchObject({ code: 0, err: '' });
+    expect(await preflight(lines, old.path, file('sha1.pem', weak('sha1')))).toMatchObject(
+      fails(/old.pem: this client would be rejected: certificate has expired.*sha1.pem.*too weak/s),
+    );
+  });
+});
+
+it('tries the quorum password', async () => {
+  const { file, preflight, servers } = await site();
+  const check = async (password: string) => {
+    const jaas = `QuorumServer { M required user_zk="right"; };
+      QuorumLearner { M required username=zk password=${password}; }; Server { M required user_a=b; };`;
+    const keys = ['quorum.auth.enableSasl=true', 'quorum.auth.learnerRequireSasl=true'];
+    const path = file('jaas', jaas);
+    return preflight([...keys, `java.security.auth.login.config=${path}`, ...(await servers())]);
+  };
+  expect((await check('right')).code).toBe(0);
+  expect(await check('wrong')).toMatchObject(fails(/quorum authentication fails: wrong cred/));
+});
+
+it('fails if the audit log cannot be created', async () => {
+  const { ca, preflight } = await site();
+  const audit = ['audit.enable=true', `quoll.auditLogFile=${ca.directory}/missing/audit.log`];
+  expect(await preflight(audit)).toMatchObject(fails(/cannot write the audit log/));
+});

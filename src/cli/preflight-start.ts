@@ -1,0 +1,86 @@
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { errorOf } from '../base/error-of.ts';
+import type { Finding } from '../base/finding.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import type { LogFields, Logger } from '../io/logger.ts';
+import { NodeClock } from '../io/node/clock.ts';
+import { NodeGssapi } from '../io/node/gssapi.ts';
+import { NodeNetwork } from '../io/node/network.ts';
+import { NodeSecrets } from '../io/node/secrets.ts';
+import { rehearseHandshakes, rehearseQuorumPort } from '../runtime/seed/rehearsal.ts';
+import { SaslService } from '../security/sasl/service.ts';
+import { rehearseClient } from '../security/tls/client-rehearsal.ts';
+import type { StoreConfig } from '../security/tls/config.ts';
+import { TlsContext } from '../security/tls/tls-context.ts';
+import { openTransportSecurity } from '../security/transport-security.ts';
+import { InvocationError } from './exit-code.ts';
+import { printWarning, type Terminal } from './terminal.ts';
+
+/** Throws as a start would, or returns what the start would not notice by itself. */
+export type Check = () => Promise<readonly Finding[] | undefined>;
+
+/** Loads each credential and tries each address as a start does, without writing a file. */
+export function startChecks(
+  config: ServerConfig,
+  clients: readonly StoreConfig[],
+  terminal: Terminal,
+): Check[] {
+  const { sasl, audit, http, clientTls } = config;
+  const gssapi = new NodeGssapi(config.krb5Config);
+  const io = { clock: new NodeClock(), logger: warningLogger(terminal), gssapi };
+  const network = new NodeNetwork();
+  const checks: Check[] = [
+    async () => {
+      const security = await openTransportSecurity(config, io);
+      return rehearseHandshakes(config, security, true).finally(security.stop);
+    },
+    ...clients.map((keyStore) => async () => {
+      if (clientTls === null) throw new InvocationError('--client-cert needs a TLS client port');
+      const server = await TlsContext.open(clientTls, io);
+      return rehearseClient(server, keyStore, io).finally(server.stop);
+    }),
+  ];
+  const steps = [
+    async () => {
+      if (sasl !== null) await SaslService.open(sasl, new NodeSecrets(), gssapi);
+    },
+    async () => {
+      if (audit?.file != null) checkAuditFile(audit.file);
+    },
+    async () => {
+      const options = { host: config.clientPortAddress, port: 0, backlog: undefined };
+      await (await network.listen(options, () => null)).close();
+    },
+    () => rehearseQuorumPort(config, network, true),
+    // A server continues without its HTTP port.
+    async () => {
+      if (http.admin?.tls == null) return;
+      const opened = await TlsContext.open(http.admin.tls, io).catch(errorOf);
+      if (opened instanceof Error) printWarning(terminal, `no HTTP port: ${opened.message}`);
+      else opened.stop();
+    },
+  ];
+  return [...checks, ...steps.map((step) => () => step().then(() => undefined))];
+}
+
+function checkAuditFile(path: string): void {
+  try {
+    accessSync(existsSync(path) ? path : dirname(path), constants.W_OK);
+  } catch (error) {
+    throw new InvocationError(
+      `cannot write the audit log: ${errorOf(error).message}; create its directory, or correct quoll.auditLogFile`,
+    );
+  }
+}
+
+/** Prints once what a server would log as a warning or an error. */
+function warningLogger(terminal: Terminal): Logger {
+  const printed = new Set<string>();
+  const warn = (fields: LogFields, message: string): void => {
+    const text = `${message} ${JSON.stringify(fields)}`;
+    if (!printed.has(text)) printWarning(terminal, text);
+    printed.add(text);
+  };
+  return { debug: () => {}, info: () => {}, warn, error: warn };
+}

@@ -1,0 +1,49 @@
+import { errorOf } from '../../base/error-of.ts';
+import type { Finding } from '../../base/finding.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Network } from '../../io/network.ts';
+import type { TransportSecurity } from '../../io/transport-security.ts';
+import { isWildcardHost } from '../../protocol/server-line.ts';
+import { isWaitingForName, quorumSockets } from '../roles/quorum-port.ts';
+import { QuorumPortError } from '../system-errors.ts';
+
+/**
+ * Tries the handshakes that a start makes only after the fence. While ZooKeeper runs, its servers
+ * show the certificates that Quoll's will have.
+ */
+export function rehearseHandshakes(
+  { ensemble }: ServerConfig,
+  security: TransportSecurity,
+  isZooKeeperRunning: boolean,
+): Promise<Finding[]> {
+  const all = (ensemble?.servers ?? []).flatMap(({ id, addresses }) =>
+    addresses
+      .filter(({ host }) => !isWildcardHost(host))
+      .map(({ host, electionPort }) => ({ serverId: id, host, port: electionPort })),
+  );
+  return security.rehearse({
+    ownHosts: all.filter(({ serverId }) => serverId === ensemble?.serverId).map(({ host }) => host),
+    peers: all.filter(({ serverId }) => serverId !== ensemble?.serverId),
+    dialsPeers: isZooKeeperRunning,
+  });
+}
+
+/** Throws if this server could not listen for peers. Beside ZooKeeper it tries only the address. */
+export async function rehearseQuorumPort(
+  { ensemble }: ServerConfig,
+  network: Network,
+  isZooKeeperRunning: boolean,
+): Promise<void> {
+  const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
+  if (ensemble === null || own === undefined) return;
+  const errors: Error[] = [];
+  for (const socket of quorumSockets(ensemble, own.addresses)) {
+    const options = isZooKeeperRunning ? { ...socket, port: 0 } : socket;
+    const listener = await network.listen(options, () => null).catch(errorOf);
+    if (!(listener instanceof Error)) return listener.close();
+    errors.push(listener);
+  }
+  // The name of a new container may appear in DNS later. ZooKeeper's must be there already.
+  if (!isZooKeeperRunning && isWaitingForName(own.addresses, errors)) return;
+  throw new QuorumPortError(errors[0], own.id);
+}
