@@ -14,6 +14,7 @@ import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
+import type { SequenceCounters } from './sequence-counters.ts';
 import {
   type EnsembleStatus,
   type GossipStatus,
@@ -63,6 +64,7 @@ export interface InstanceSource {
   readonly storage: Storage;
   readonly snapshotter: Snapshotter;
   readonly recovered: Recovered;
+  readonly sequences: SequenceCounters;
   readonly disk: { readonly acceptsWrites: boolean };
   readonly availability: { readonly mode: ServerMode; readonly isServing: boolean };
   /** Null for a standalone server. */
@@ -187,6 +189,10 @@ export class ProcessStatus implements ServerStatus {
     });
   }
 
+  sequenceCounter(): number {
+    return this.instance?.sequences.highest ?? 0;
+  }
+
   dataDirBytes(): number {
     return this.dataDir.bytes;
   }
@@ -215,6 +221,7 @@ export class ProcessStatus implements ServerStatus {
   private sample(): void {
     void this.dataDir.sample();
     void this.logDir.sample();
+    this.instance?.sequences.step();
   }
 }
 
@@ -246,8 +253,8 @@ function storageStatus({ storage, snapshotter, recovered, disk }: InstanceSource
   return {
     snapshotMs: snapshotter.tookMs,
     snapshotLoadMs: only(loadMs),
-    replayedCommands: only(replayedCommands),
-    replayMs: only(replayMs),
+    replayedCommands: replayedCommands > 0 ? only(replayedCommands) : new Summary(),
+    replayMs: replayedCommands > 0 ? only(replayMs) : new Summary(),
     loadMs: only(loadMs + replayMs),
     snapshotsFailed: () => snapshotter.failed,
     snapshotCount: () => storage.snapshots.list().length,

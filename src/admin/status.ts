@@ -195,6 +195,8 @@ export interface ServerStatus {
   /** True while existing sessions can read, but the disk has no space to log a new one. */
   refusesSessions?(): boolean;
   diagnosis?(): Diagnosis | null;
+  /** The highest sequence counter of any znode. */
+  sequenceCounter?(): number;
   /** Sizes of the files in the data directory and the log directory. */
   dataDirBytes(): number;
   logDirBytes(): number;

@@ -12,6 +12,8 @@ export interface Health {
   readonly volume: Volume | null;
   readonly refusesWrites: boolean;
   readonly diagnosis?: Diagnosis | undefined;
+  /** The highest of any znode. */
+  readonly sequenceCounter?: number | undefined;
   readonly ensemble: {
     readonly membership: string;
     /** 0 means a majority. */
@@ -36,6 +38,7 @@ export function healthText(status: ServerStatus): string {
     volume: status.volume?.() ?? null,
     refusesWrites: status.storage.refusesWrites(),
     diagnosis: status.diagnosis?.() ?? undefined,
+    sequenceCounter: status.sequenceCounter?.(),
     ensemble: ensemble && {
       membership: ensemble.membershipText(),
       electionSize,

@@ -1,4 +1,5 @@
 import type { FollowerStatus } from '../../admin/status.ts';
+import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../base/sequence-limit.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { bytesText } from '../terminal.ts';
@@ -37,6 +38,10 @@ const FINDINGS = {
   'membership-mismatch': [
     'warning',
     "Give all servers the same server lines and finish the rolling restart. The leader's log has the reason.",
+  ],
+  'sequence-near-end': [
+    'warning',
+    'Search the server log for "sequence counter" to find the znode. Delete and recreate it, or move its users to a new parent.',
   ],
   'not-inspected': [
     'note',
@@ -177,6 +182,11 @@ function* ensembleFindings({ members, quorum }: Survey): Generator<Finding> {
       'limited-checks',
       'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',
     );
+  }
+  const counter = Math.max(0, ...members.map(({ health }) => health?.sequenceCounter ?? 0));
+  if (counter >= SEQUENCE_WARNING) {
+    const left = Math.max(0, SEQUENCE_MAX - counter);
+    yield finding('sequence-near-end', `a znode has only ${left} sequence numbers left`);
   }
   const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
   if (versions.size > 1)

@@ -1,4 +1,5 @@
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import { SequenceCounters } from '../../admin/sequence-counters.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
@@ -104,6 +105,7 @@ export class ReplicaInstance {
       ensemble: role.config,
       availability: this.availability,
       snapshotter: this.snapshotter,
+      sequences: new SequenceCounters(replica.state.tree, logger),
       disk,
       gossip: this.gossip,
       hasMembershipMismatch: () => peering.hasMembershipMismatch === true,

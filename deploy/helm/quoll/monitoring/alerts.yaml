@@ -102,6 +102,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has little disk space left for snapshots"
           description: Free disk space or enlarge the volume.
+      - alert: QuollSequenceNearEnd
+        expr: quoll_sequence_counter_max >= 0.75 * 2^31
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A znode on {{ $labels.instance }} is running out of sequence numbers"
+          description: The log names the znode. Delete and recreate it, or use a new parent.
       - alert: QuollTreeNearLimit
         expr: quoll_tree_bytes / quoll_tree_limit_bytes > 0.85
         for: 10m

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { utf8Encode } from '../base/utf8.ts';
+import { silentLogger } from '../io/logger.ts';
+import { Tree } from '../state/tree/tree.ts';
+import { SequenceCounters } from './sequence-counters.ts';
+
+function watched() {
+  const tree = new Tree({ seed: [1, 2] });
+  const paths: unknown[] = [];
+  const warn = (fields: object) => void paths.push(Object(fields).path);
+  const add = (text: string, counter: number) => {
+    const name = utf8Encode(text);
+    const row = tree.insert(tree.root, name, 0, name.length, name, 0, 0, 1, 1, 0, 0, 0);
+    if (counter > 0) tree.setCversion(row, counter);
+    return row;
+  };
+  return { tree, add, paths, counters: new SequenceCounters(tree, { ...silentLogger, warn }) };
+}
+
+it('follows the highest counter, and logs each parent near the end once', () => {
+  const { tree, add, paths, counters } = watched();
+  const [jobs, locks] = [add('jobs', 1_000), add('locks', 7)];
+  counters.step();
+  expect([counters.highest, paths]).toEqual([1_000, []]);
+  tree.setCversion(jobs, 1_700_000_000);
+  expect(counters.highest).toBe(1_700_000_000);
+  tree.setCversion(locks, 2 ** 31 - 1);
+  counters.step();
+  counters.step();
+  expect([counters.highest, paths]).toEqual([2 ** 31 - 1, ['/jobs', '/locks']]);
+  tree.remove(locks);
+  add('locks', 0);
+  counters.step();
+  expect(counters.highest).toBe(1_700_000_000);
+});
+
+it('scans a large tree in several steps', () => {
+  const { add, counters } = watched();
+  for (let i = 0; i < 140_000; i++) add(`n${i}`, 0);
+  add('last', 5);
+  counters.step();
+  expect(counters.highest).toBe(0);
+  counters.step();
+  expect(counters.highest).toBe(5);
+});
