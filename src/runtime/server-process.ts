@@ -9,6 +9,7 @@ import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
 import { LineageCommands } from './lineage/lineage-commands.ts';
 import { OperatorDesk } from './operator/desk.ts';
+import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
@@ -56,7 +57,10 @@ export class ServerProcess implements RunningServer {
     this.listener = new ClientListener(config, io, this.status);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());
     this.status.lineage = this.lineage;
-    const desk = new OperatorDesk(config, io, { ...this.lineage.table });
+    const desk = new OperatorDesk(config, io, {
+      ...this.lineage.table,
+      ...transferCommand(() => this.runner?.instance?.peering.leaderTransfer ?? null),
+    });
     this.listener.answerOperator = (text, caller) => desk.answer(text, caller);
     this.status.tls = (service) => io.security?.status(service) ?? null;
     this.status.securePort = () => this.listener.securePort;

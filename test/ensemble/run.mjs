@@ -12,6 +12,7 @@ const scenarios = [
   'stop',
   'partition',
   'rolling',
+  'transfer',
   'replace',
   'behind',
   'damage',

@@ -27,6 +27,7 @@ import { registerSafeToStop, registerWait } from './rolling-restart.ts';
 import { registerServe } from './serve.ts';
 import { registerShell } from './shell.ts';
 import { registerStatus } from './status.ts';
+import { registerTransferLeadership } from './transfer-leadership.ts';
 import { registerVersion } from './version.ts';
 import { registerZnodes } from './znodes.ts';
 
@@ -39,6 +40,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerWait,
   registerSafeToStop,
   registerPreStop,
+  registerTransferLeadership,
   registerMembers,
   registerCheck,
   registerBackup,

@@ -48,7 +48,7 @@ export class ReplicaInstance {
   private readonly clientPort: ClientPort;
   private readonly context: ServerContext;
   private readonly gossip: GossipAgent | null;
-  private readonly peering: Peering;
+  readonly peering: Peering;
   private readonly availability: Availability;
   private readonly drain: Drain;
   private archiver: Archiver | null = null;

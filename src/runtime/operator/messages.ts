@@ -1,10 +1,13 @@
 import type { EnsembleConflict } from '../../admin/status.ts';
+import type { Transferred } from '../../cluster/leadership/transfer.ts';
 import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 
 /** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
   | { readonly command: 'status' }
   | { readonly command: 'plan-recovery' }
+  /** A `to` of null lets the leader choose. */
+  | { readonly command: 'transfer-leadership'; readonly to: number | null }
   /** `confirmed` is the `fingerprint` of the plan that the operator has seen. */
   | { readonly command: 'recover'; readonly confirmed: string }
   | { readonly command: 'resolve'; readonly keep: 'old' | 'new' };
@@ -38,6 +41,7 @@ export interface OperatorResults {
   readonly 'plan-recovery': RecoveryReport;
   readonly recover: OperatorStatus;
   readonly resolve: OperatorStatus;
+  readonly 'transfer-leadership': Transferred;
 }
 
 export type OperatorReply<T> = { readonly result: T } | { readonly error: string };
