@@ -13,17 +13,24 @@ const CLOSE_TIMEOUT_MS = 1000;
  */
 export class LogFile {
   private readonly fd: number;
+  private readonly onLost: (count: number) => void;
+  private lost = 0;
   private lines: string[] = [];
   private waitingBytes = 0;
   private isWriting = false;
   private onIdle: () => void = () => {};
 
-  constructor(fd: number) {
+  /** `onLost` gets the number of dropped lines once the reader reads again. */
+  constructor(fd: number, onLost: (count: number) => void) {
     this.fd = fd;
+    this.onLost = onLost;
   }
 
   write(line: string): void {
-    if (this.waitingBytes > WAITING_MAX) return;
+    if (this.waitingBytes > WAITING_MAX) {
+      this.lost++;
+      return;
+    }
     this.lines.push(line);
     this.waitingBytes += line.length;
     this.next();
@@ -57,6 +64,9 @@ export class LogFile {
     if (this.isWriting) return;
     if (this.lines.length === 0) this.onIdle();
     else this.send(this.take());
+    const { lost } = this;
+    this.lost = 0;
+    if (lost > 0) this.onLost(lost);
   }
 
   private send(text: Buffer): void {

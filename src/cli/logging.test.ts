@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -124,6 +126,30 @@ describe('the logger of the process', () => {
     );
     expect(text).not.toContain('\u001b[');
   });
+
+  it.runIf(process.platform === 'linux').each(['json', 'pretty'] as const)(
+    'does not wait for a blocked pipe, and reports the %s lines that it drops',
+    async (format) => {
+      const path = join(directory, 'pipe');
+      execFileSync('mkfifo', [path]);
+      const pipe = openSync(path, 'r+');
+      const log = logger({ fd: pipe, format });
+      await log.open(0);
+      for (let i = 0; i < 100; i++) log.info({ text: 'x'.repeat(100_000) }, 'large');
+      const reader = new Socket({ fd: openSync(path, 'r'), writable: false });
+      let text = '';
+      reader.on('data', (bytes) => {
+        text += bytes;
+      });
+      await expect.poll(() => text, { timeout: 20_000 }).toMatch(/lost"?: ?\d+\D/);
+      await log.close();
+      reader.destroy();
+      closeSync(pipe);
+      expect(text).toContain('log output was blocked; lines were lost');
+      const lost = Number(/lost"?: ?(\d+)/.exec(text)?.[1]);
+      expect(text.match(/large/g)).toHaveLength(100 - lost);
+    },
+  );
 
   it('writes JSON on a terminal too when it is told to', async () => {
     const log = logger({ isTerminal: true, format: 'json' });

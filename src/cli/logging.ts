@@ -137,8 +137,11 @@ function plainSink(fd: number): Sink {
 async function openSink(options: LoggingOptions): Promise<Sink> {
   const { default: pino } = await import('pino');
   const isPretty = options.format === 'pretty' || (options.format === 'auto' && options.isTerminal);
-  const file = isPretty ? null : new LogFile(options.fd);
-  const logger = pino(
+  const format = isPretty ? await prettyFormat(options) : (json: string): string => json;
+  const file = new LogFile(options.fd, (lost) =>
+    logger.error({ time: Date.now(), lost }, 'log output was blocked; lines were lost'),
+  );
+  const logger: Pino.Logger = pino(
     {
       level: 'debug',
       base: null,
@@ -147,13 +150,13 @@ async function openSink(options: LoggingOptions): Promise<Sink> {
       formatters: { level: (label) => ({ level: label }) },
       serializers: { error: pino.stdSerializers.err },
     },
-    file ?? (await openPretty(options)),
+    { write: (json) => file.write(format(json)) },
   );
   return {
     write: ({ level, timeMs, fields, message }) =>
       logger[level]({ time: timeMs, ...printableFields(fields) }, message),
-    close: async () => file?.close(),
-    flush: () => file?.flush(),
+    close: () => file.close(),
+    flush: () => file.flush(),
   };
 }
 
@@ -167,12 +170,9 @@ function printableFields(fields: LogFields): LogFields {
   );
 }
 
-/** For people: synchronous, so that lines and standard output keep their order. */
-async function openPretty(options: LoggingOptions): Promise<Pino.DestinationStream> {
+async function prettyFormat(options: LoggingOptions): Promise<(json: string) => string> {
   const { default: pretty } = await import('pino-pretty');
-  return pretty({
-    destination: options.fd,
-    sync: true,
+  return pretty.prettyFactory({
     colorize: options.colours,
     translateTime: 'SYS:HH:MM:ss.l',
     errorLikeObjectKeys: ['error'],

@@ -4,6 +4,22 @@ import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
 import { isDetached, type Terminal } from './terminal.ts';
 
+/** Shorter than the linger of `main.ts`, whose exit would wait for a blocked thread. */
+const OUTPUT_MS_MAX = 900;
+
+/**
+ * Ends a server that has closed its data, but whose log or audit file takes no more output. Node.js
+ * joins its threads on exit, so only a signal ends a process with a thread blocked in a file call.
+ */
+export function exitDespiteBlockedOutput(code: number): void {
+  setTimeout(() => {
+    const isBlocked = process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
+    if (!isBlocked) process.exit(code);
+    process.removeAllListeners('SIGTERM');
+    process.kill(process.pid, 'SIGTERM');
+  }, OUTPUT_MS_MAX).unref();
+}
+
 /** Serving in this process, with its signals. */
 export function processHost(terminal: Terminal): ServeHost {
   return {
