@@ -1,5 +1,5 @@
 import { writeSync, writevSync } from 'node:fs';
-import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { type OnReadOpts, type Server, Socket, type SocketConstructorOpts } from 'node:net';
 import { partOf } from '../../base/bytes.ts';
 import type { WriteNow } from './socket-stream.ts';
 
@@ -32,28 +32,42 @@ export function sharedReading(onData: (bytes: Uint8Array) => void): OnReadOpts |
   return { buffer, callback };
 }
 
+/** A connection that libuv has accepted, and that no `Socket` wraps yet. */
+export interface AcceptedHandle {
+  setNoDelay(isOn: boolean): void;
+}
+
+interface ListeningHandle {
+  onconnection?: (this: ListeningHandle, error: number, handle?: object) => void;
+}
+
 /**
- * Makes `socket`, just accepted and paused, hand its bytes to `onData`; they are valid only during
- * the call. Returns the socket to use from here on.
+ * Passes the connections of a listening server to `take`, instead of emitting them as sockets.
  *
  * By default Node allocates 64 KiB for every read and shrinks them to what came: a fifth of what a
- * request costs that comes alone. Its option `onread` avoids that, but an accepted socket can't be
- * given options, only a new one around the same handle. The handle is no documented property:
- * where it is missing, the socket reads as usual.
+ * request costs that comes alone. Its option `onread` avoids that, but a server gives its sockets
+ * no such option, and a second socket around each handle adds an eighth to a connection's cost.
+ * The handles are undocumented: where they are missing, the server emits sockets as usual.
  */
-export function readInto(socket: Socket, onData: (bytes: Uint8Array) => void): Socket {
-  const owner = socket as Socket & { _handle?: object | null };
-  const handle = owner._handle;
-  const onread = sharedReading(onData);
-  if (onread === null || !isLibuvHandle(handle)) {
-    socket.on('data', onData);
-    return socket;
-  }
-  const options = { handle, onread };
-  const reader = new Socket(options as SocketConstructorOpts);
-  owner._handle = null;
-  socket.destroy();
-  return reader;
+export function takeHandles(server: Server, take: (handle: AcceptedHandle) => void): void {
+  const listening = (server as Server & { _handle?: ListeningHandle | null })._handle;
+  const emit = listening?.onconnection;
+  if (readBuffer === null || listening == null || emit === undefined) return;
+  listening.onconnection = (error, handle) => {
+    if (error === 0 && isLibuvHandle(handle)) take(handle as AcceptedHandle);
+    else emit.call(listening, error, handle);
+  };
+}
+
+/** Returns a socket that hands its bytes to `onData`; they are valid only during the call. */
+export function readInto(
+  accepted: Socket | AcceptedHandle,
+  onData: (bytes: Uint8Array) => void,
+): Socket {
+  if (accepted instanceof Socket) return accepted.on('data', onData);
+  accepted.setNoDelay(true);
+  const options = { handle: accepted, onread: sharedReading(onData) };
+  return new Socket(options as SocketConstructorOpts);
 }
 
 /**

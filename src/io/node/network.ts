@@ -1,7 +1,13 @@
 import { connect, createServer, type Socket } from 'node:net';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
-import { readInto, sharedReading, writerPastStream } from './accepted-socket.ts';
+import {
+  type AcceptedHandle,
+  readInto,
+  sharedReading,
+  takeHandles,
+  writerPastStream,
+} from './accepted-socket.ts';
 import { addressOf, peerLookup } from './lookups.ts';
 import { realTime } from './real-time.ts';
 import { SocketStream } from './socket-stream.ts';
@@ -19,7 +25,7 @@ export class NodeNetwork implements Network {
     options: ListenOptions,
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener> {
-    return listenTcp(options, this.keepsAlive, (accepted) => {
+    const adopt = (accepted: Socket | AcceptedHandle): Socket => {
       let handler: StreamHandler | null = null;
       const socket = readInto(accepted, (bytes) => handler?.onData(bytes));
       const stream = new SocketStream(socket, writerPastStream(socket));
@@ -27,7 +33,8 @@ export class NodeNetwork implements Network {
       if (handler === null) socket.destroy();
       else stream.attach(handler);
       return socket;
-    });
+    };
+    return listenTcp(options, this.keepsAlive, adopt, adopt);
   }
 
   connect(
@@ -59,24 +66,30 @@ export class NodeNetwork implements Network {
   }
 }
 
-/** `adopt` takes each accepted socket, paused, and returns the one to close with the listener. */
+/**
+ * `adopt` takes each accepted socket, paused, and returns the one to close with the listener.
+ * `adoptHandle` is called instead where the runtime allows it.
+ */
 export async function listenTcp(
   options: ListenOptions,
   keepsAlive: boolean,
   adopt: (accepted: Socket) => Socket,
+  adoptHandle?: (accepted: AcceptedHandle) => Socket,
 ): Promise<Listener> {
   const where = options.host ? { host: await addressOf('bind', options.host) } : {};
   const sockets = new Set<Socket>();
   // Test servers must accept connections under fake timers too.
   const clock = { afterTurn: realTime.setImmediate, monotonicMs: realTime.monotonicMs };
-  const batch = new AcceptBatch<Socket>(clock, (accepted) => {
-    const socket = adopt(accepted).on('error', ignoreError);
+  const batch = new AcceptBatch<() => Socket>(clock, (start) => {
+    const socket = start().on('error', ignoreError);
     if (socket.destroyed) return;
     if (!keepsAlive) socket.unref();
     sockets.add(socket);
     socket.prependListener('close', () => sockets.delete(socket));
   });
-  const server = createServer({ noDelay: true, pauseOnConnect: true }, (it) => batch.add(it));
+  const server = createServer({ noDelay: true, pauseOnConnect: true }, (it) =>
+    batch.add(() => adopt(it)),
+  );
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(
@@ -91,6 +104,7 @@ export async function listenTcp(
       },
     );
   });
+  if (adoptHandle !== undefined) takeHandles(server, (it) => batch.add(() => adoptHandle(it)));
   if (!keepsAlive) server.unref();
   const bound = server.address();
   if (bound === null || typeof bound === 'string') throw new Error('listener has no TCP address');
