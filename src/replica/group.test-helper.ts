@@ -1,4 +1,5 @@
 import { viewOf } from '../base/bytes.ts';
+import { everyWithStalls } from '../io/clock.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Message } from '../paxos/messages.ts';
@@ -21,6 +22,7 @@ type Done = (error: Error | null) => void;
 /** A disk whose writes end by the next turn, or when the test says so. */
 export class TestStore {
   automatic = true;
+  isFull = false;
   /** What each write takes. */
   tookMs = 0;
   private waiting: Done[] = [];
@@ -238,6 +240,7 @@ export class TestGroup {
         state: { ...lone.state, configuration },
       }),
       store,
+      hasRoom: () => !store.isFull,
       peers: this.port(id),
       clock,
       sessionIds: new SessionIds(id, clock.wallMs()),
@@ -252,14 +255,18 @@ export class TestGroup {
       onDispute: (slot) => this.disputes.push([id, slot]),
       onApplied: () => {},
     });
-    const every = (periodMs: number, task: () => void): void => {
-      clock.every(periodMs, () => {
-        if (!this.asleep.has(id)) task();
+    const every = (periodMs: number, task: (stalledMs: number) => void): void => {
+      let missedMs = 0;
+      everyWithStalls(clock, periodMs, (stalledMs) => {
+        missedMs += stalledMs + (this.asleep.has(id) ? periodMs : 0);
+        if (this.asleep.has(id)) return;
+        task(missedMs);
+        missedMs = 0;
       });
     };
-    every(TICK_MS, () => replica.tick(TICK_MS));
+    every(TICK_MS, (stalledMs) => replica.tick(stalledMs));
     every(HEARTBEAT_MS, () => replica.reportTouches());
-    every(1_000, () => clock.afterTurn(() => replica.sweepSessions()));
+    every(replica.expiry.intervalMs, (ms) => clock.afterTurn(() => replica.sweepSessions(ms)));
     return { replica, store, state };
   }
 

@@ -26,6 +26,7 @@ class Bench {
     probes: 0,
     confirmedProbe: 0,
     decidedSlot: 5,
+    lastSlot: 0,
     readIndex: 5,
     isAlone: false,
     confirm: () => 0,
@@ -59,7 +60,7 @@ class Bench {
             sendReadIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
           }
         : NO_PEERS,
-      tickTimeMs: TICK_MS,
+      sweepEveryMs: TICK_MS,
       serverId: SELF,
       firstNumber: FIRST_NUMBER,
     });
@@ -213,7 +214,7 @@ describe('a new leader', () => {
 });
 
 describe('a leader that stalled', () => {
-  it('resets sessions to their logged age, unless they have been active since', () => {
+  it('does not count the stall as silence of sessions, unless they have been active since', () => {
     const bench = new Bench();
     for (const [low, age] of [
       [1, 3],
@@ -224,7 +225,7 @@ describe('a leader that stalled', () => {
     bench.lead();
     bench.clock.advance(10 * TIMEOUT_MS);
     bench.touch(1);
-    bench.leadership.sweep();
+    bench.leadership.sweep(10 * TIMEOUT_MS);
     const nowMs = bench.clock.monotonicMs();
     const silentMs = [1, 2, 3].map(
       (low) => nowMs - (bench.leadership.expiry.get(0, low)?.heardMs ?? 0),
@@ -241,7 +242,7 @@ describe('a leader that stalled', () => {
     bench.clock.advance(TICK_MS);
     bench.leadership.sweep();
     bench.clock.advance(10 * TIMEOUT_MS);
-    bench.leadership.sweep();
+    bench.leadership.sweep(10 * TIMEOUT_MS);
     bench.decide();
     bench.touch(2);
     bench.decide();

@@ -3,11 +3,12 @@ import type { Clock } from '../io/clock.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
+import type { Outcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { Expiry, type Lease } from './sessions/expiry.ts';
-import { EXPIRY_SLACK } from './sessions/freshness.ts';
+import { Expiry, type Timer } from './sessions/expiry.ts';
+import { EXPIRY_SLACK } from './sessions/grants.ts';
 
 /** A session activity report that awaits confirmation. */
 interface Report {
@@ -29,7 +30,13 @@ interface Question {
 /** The part of `Paxos` that `Leadership` uses. */
 export type Confirming = Pick<
   Paxos,
-  'confirm' | 'confirmedProbe' | 'decidedSlot' | 'readIndex' | 'isAlone' | 'configuration'
+  | 'confirm'
+  | 'confirmedProbe'
+  | 'decidedSlot'
+  | 'lastSlot'
+  | 'readIndex'
+  | 'isAlone'
+  | 'configuration'
 >;
 
 /** Receives the answers to this replica's own requests. */
@@ -45,8 +52,8 @@ export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 export const AGES_MARK = 1;
 const QUARTERS = 4;
 const PENDING_BYTES_MAX = 262_144;
-/** A gap of more ticks between sweeps means that this process stalled, not its clients. */
-const SWEEP_TICKS_MAX = 1.5;
+/** A log that is stuck for less than this fraction of a timeout does not endanger a live client. */
+const STUCK_SHARE = 1 / 8;
 
 /** The leader's duties: session expiry, read indexes and feature level upgrades. */
 export class Leadership {
@@ -56,7 +63,7 @@ export class Leadership {
   private readonly proposals: ProposalQueue;
   private readonly clock: Clock;
   private readonly peers: PeerPort;
-  private readonly tickTimeMs: number;
+  private readonly sweepEveryMs: number;
   private readonly serverId: number;
   private readonly conversionCommand: Uint8Array | null;
   private readonly reports: Report[] = [];
@@ -64,7 +71,7 @@ export class Leadership {
   /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
   /** Sessions whose age in the log is, or will be, above 0. */
-  private readonly aged = new PairMap<Lease>();
+  private readonly aged = new PairMap<Timer>();
   /** The log has changed ages that `aged` may lack. */
   private agesChanged = true;
   /** True while this replica leads with a state that is no older than its leadership. */
@@ -75,6 +82,9 @@ export class Leadership {
   private startsAt: number | null = null;
   private sweptMs = 0;
   private sweptSlot = 0;
+  /** The slot that the last sweep found waiting to be applied, or 0, and since when it has. */
+  private awaitedSlot = 0;
+  private awaitedSinceMs = 0;
   private lastMark: number;
   private passedMark: number;
 
@@ -84,7 +94,7 @@ export class Leadership {
     proposals: ProposalQueue;
     clock: Clock;
     peers: PeerPort;
-    tickTimeMs: number;
+    sweepEveryMs: number;
     serverId: number;
     /** Differs between instances, as for the outbox, so that earlier marks are ignored. */
     firstNumber: number;
@@ -96,7 +106,7 @@ export class Leadership {
     this.proposals = options.proposals;
     this.clock = options.clock;
     this.peers = options.peers;
-    this.tickTimeMs = options.tickTimeMs;
+    this.sweepEveryMs = options.sweepEveryMs;
     this.serverId = options.serverId;
     this.conversionCommand = options.conversionCommand ?? null;
     this.lastMark = this.passedMark = options.firstNumber;
@@ -131,11 +141,13 @@ export class Leadership {
     this.startsAt = null;
     const nowMs = this.clock.monotonicMs();
     this.sweptMs = nowMs;
-    // Peers may report sessions even if this is the only voter, so allow for their delay.
+    this.awaitedSlot = 0;
+    // Replicas may still answer under reports that an earlier leader confirmed.
     const slack = this.peers === NO_PEERS ? 0 : EXPIRY_SLACK;
-    this.expiry = new Expiry(this.tickTimeMs, nowMs, slack);
+    this.expiry = new Expiry(this.sweepEveryMs, nowMs);
     for (const { high, low, timeoutMs, age } of this.state.sessions.values()) {
-      this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
+      const lease = this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
+      lease.fixedMs = lease.heardMs + timeoutMs * slack;
     }
     for (const { high, low } of [...this.aged.values()]) this.aged.delete(high, low);
     this.agesChanged = true;
@@ -160,12 +172,19 @@ export class Leadership {
    */
   onReport(peer: number, number: number, touches: readonly Touch[]): void {
     const nowMs = this.clock.monotonicMs();
-    for (const { high, low } of touches) {
-      const lease = this.expiry.get(high, low);
-      if (lease !== undefined) lease.heardMs = Math.max(lease.heardMs, nowMs);
-    }
+    for (const touch of touches) this.expiry.touch(touch, nowMs);
     this.restoreAges(nowMs);
     this.reports.push({ probe: this.paxos.confirm(), peer, number, mark: this.lastMark });
+  }
+
+  /**
+   * A replica may answer a session that it has just attached, as if it had sent a report with the
+   * longest grant. A leader that is alone sends no reports, and sees its own sessions' activity.
+   */
+  allowForAttachment(outcome: Outcome, isLocal: boolean, nowMs: number): void {
+    if (this.peers === NO_PEERS || (isLocal && this.paxos.isAlone)) return;
+    const { sessionHigh: high, sessionLow: low, generation } = outcome;
+    this.expiry.touch({ high, low, grant: { generation, serial: 0, windowMs: Infinity } }, nowMs);
   }
 
   /** The syncs that a server received in one event loop turn count as one. */
@@ -214,21 +233,14 @@ export class Leadership {
   /**
    * Proposes to expire silent sessions, and any feature level upgrade that is due.
    *
-   * Nothing expires right after this process has stalled, perhaps with all its peers (suspended
-   * machines, `docker pause`). It still leads under the same ballot, but has no recent reports from
-   * other replicas, so sessions get the ages that a new leader would give them.
+   * `stalledMs` is how long this process did not run since the last sweep.
    *
    * `onEnding` must close the session's local connection, if any. Otherwise a client that resumes
    * now would get a reply, and trust a session that ends as soon as the write completes.
    */
-  sweep(onEnding: (high: number, low: number) => void = () => {}): void {
-    const { sweptMs } = this;
+  sweep(stalledMs = 0, onEnding: (high: number, low: number) => void = () => {}): void {
     const nowMs = this.clock.monotonicMs();
-    this.sweptMs = nowMs;
-    if (nowMs - sweptMs > this.tickTimeMs * SWEEP_TICKS_MAX) {
-      this.discountStall(sweptMs, nowMs);
-      return;
-    }
+    this.discountStalls(stalledMs, nowMs);
     const { decidedSlot } = this.paxos;
     const isStuck =
       decidedSlot === this.sweptSlot && this.proposals.pendingBytes > PENDING_BYTES_MAX;
@@ -244,14 +256,21 @@ export class Leadership {
   }
 
   /**
-   * Resets each session to the age that the last sweep proposed. The applied age may be older than
-   * that proposal, and would make a dead session look active. A session with newer activity keeps
-   * it, because its report may already be confirmed.
+   * Stops the session timers while this process does not run or the log does not advance. A client
+   * whose write is stuck gets no reply to its pings, disconnects, and cannot attach again.
    */
-  private discountStall(sweptMs: number, nowMs: number): void {
-    for (const lease of this.expiry.values()) {
-      const silentMs = (lease.timeoutMs * ageOf(lease, sweptMs)) / QUARTERS;
-      lease.heardMs = Math.max(lease.heardMs, nowMs - silentMs);
+  private discountStalls(stalledMs: number, nowMs: number): void {
+    const { state, paxos, expiry, sweptMs } = this;
+    const awaitedSlot = paxos.lastSlot > state.slot ? state.slot + 1 : 0;
+    if (awaitedSlot === 0 || awaitedSlot !== this.awaitedSlot) this.awaitedSinceMs = nowMs;
+    this.awaitedSlot = awaitedSlot;
+    this.sweptMs = nowMs;
+    const stuckMs = nowMs - this.awaitedSinceMs;
+    if (stalledMs === 0 && stuckMs === 0) return;
+    const sinceMs = nowMs - sweptMs;
+    for (const lease of expiry.values()) {
+      const isStuck = stuckMs > lease.timeoutMs * STUCK_SHARE;
+      expiry.postpone(lease, isStuck ? sinceMs : Math.min(stalledMs, sinceMs), nowMs);
     }
   }
 
@@ -352,12 +371,12 @@ export class Leadership {
 }
 
 interface Aged {
-  readonly lease: Lease;
+  readonly lease: Timer;
   readonly age: number;
 }
 
 /** Quarters of its timeout for which a session has been silent; 0 if less than a half. */
-function ageOf({ heardMs, timeoutMs }: Lease, nowMs: number): number {
-  const quarters = Math.floor(((nowMs - heardMs) * QUARTERS) / timeoutMs);
+function ageOf({ heardMs, grantedMs, timeoutMs }: Timer, nowMs: number): number {
+  const quarters = Math.floor(((nowMs - Math.max(heardMs, grantedMs)) * QUARTERS) / timeoutMs);
   return quarters < QUARTERS / 2 ? 0 : Math.min(quarters, QUARTERS - 1);
 }

@@ -27,6 +27,8 @@ export interface ReplicaOptions {
   /** Differs between instances by more than one instance can count up; see `Outbox`. */
   readonly firstNumber: number;
   readonly tickTimeMs: number;
+  /** The interval of `reportTouches`. */
+  readonly heartbeatMs?: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
   /** Absent: no append counts as slow. */

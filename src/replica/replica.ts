@@ -27,8 +27,9 @@ import { RunAhead } from './pipeline/run-ahead.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
-import type { Expiry } from './sessions/expiry.ts';
+import { type Expiry, SWEEPS_PER_TICK } from './sessions/expiry.ts';
 import { Freshness } from './sessions/freshness.ts';
+import { Grants } from './sessions/grants.ts';
 import { LocalSessions } from './sessions/local-sessions.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';
@@ -38,8 +39,6 @@ import { Watches } from './watches.ts';
 export type { ReplicaOptions };
 
 const WRITES_BYTES_MAX = 33_554_432;
-/** After a gap of more ticks our own event loop stalled, so silent peers may well be alive. */
-const STALL_TICKS = 4;
 
 /**
  * The replica's main loop. It feeds events to Paxos and performs the resulting writes and sends, so
@@ -75,7 +74,7 @@ export class Replica {
   private readonly leader: LeaderTracker;
   readonly inbox: PeerInbox;
   private onIdle: (() => void) | null = null;
-  private lastTickMs = Number.NaN;
+  private readonly grants: Grants;
 
   constructor(options: ReplicaOptions) {
     const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
@@ -86,6 +85,7 @@ export class Replica {
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
+    this.grants = new Grants(options.tickTimeMs, options.heartbeatMs ?? 0);
     this.outbox = new Outbox(firstNumber);
     this.proposals = new ProposalQueue(clock, flags);
     this.digests = new DigestCheck({
@@ -105,7 +105,7 @@ export class Replica {
       peers,
       firstNumber,
       proposals: this.proposals,
-      tickTimeMs: options.tickTimeMs,
+      sweepEveryMs: options.tickTimeMs / SWEEPS_PER_TICK,
       conversionCommand: options.conversionCommand ?? null,
     });
     const onDue = (): void => this.turn.wake();
@@ -330,6 +330,7 @@ export class Replica {
   detach(client: Client, attachment: Attachment | null): void {
     this.watches.drop(client);
     this.sessions.detach(client, attachment);
+    if (attachment !== null) this.freshness.release(attachment);
   }
 
   /** Syncs that this leader has not answered yet. */
@@ -360,9 +361,9 @@ export class Replica {
    * Expires silent sessions. Call it after the turn's input has been handled, so that after an
    * event loop stall the pings waiting in sockets are read first.
    */
-  sweepSessions(): void {
+  sweepSessions(stalledMs = 0): void {
     if (!this.leader.tracksSessions) return;
-    this.leadership.sweep((high, low) => this.sessions.cutOff(high, low));
+    this.leadership.sweep(stalledMs, (high, low) => this.sessions.cutOff(high, low));
     this.turn.wake();
   }
 
@@ -393,11 +394,10 @@ export class Replica {
     return true;
   }
 
-  /** Advances the Paxos timers. Call it every `periodMs`. */
-  tick(periodMs: number): void {
+  /** Advances the Paxos timers. After a local stall, silent peers may well be alive. */
+  tick(stalledMs: number): void {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.lastTickMs > periodMs * STALL_TICKS) this.paxos.stalled();
-    this.lastTickMs = nowMs;
+    if (stalledMs > 0) this.paxos.stalled();
     this.paxos.tick();
     if (this.runAhead.update()) this.turn.wake();
     this.forwarder.relayReports();
@@ -408,6 +408,7 @@ export class Replica {
 
   /** Reports this replica's active sessions to the leader. Call it every heartbeat. */
   reportTouches(): void {
+    if (this.state.level >= Level.sessionGrants) this.freshness.grants = this.grants;
     this.forwarder.reportTouches();
     if (this.isLeading) this.turn.wake();
   }

@@ -15,7 +15,7 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   group.clock.advance(3 * TIMEOUT_MS);
   group.asleep.clear();
   // The leader resumes first, before any report from its peers has arrived.
-  group.replica(leader).sweepSessions();
+  group.replica(leader).sweepSessions(3 * TIMEOUT_MS);
   attachment.lease.heardMs = group.clock.monotonicMs();
   group.clock.advance(1_000);
   // The follower cannot know that the leader discounts the stall, so the client must reattach.

@@ -86,8 +86,11 @@ function runDeferred(caller: Caller, reader: Reader): void {
 }
 
 function recordActivity(caller: Caller, opcode: number): void {
-  if (caller.attachment !== null) caller.attachment.lease.heardMs = caller.nowMs;
+  const { attachment, nowMs } = caller;
   caller.lastOpcode = opcode;
+  if (attachment === null) return;
+  attachment.lease.heardMs = nowMs;
+  if (opcode !== Op.ping) attachment.usedMs = nowMs;
 }
 
 /** A read-only session defers nothing, because `rejectReadOnly` replies at once. */

@@ -1,3 +1,4 @@
+import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
@@ -22,7 +23,10 @@ export class ClientPort {
 
   start(): void {
     const { clock } = this.context.replica;
-    this.stopSweep = clock.every(HANDSHAKE_SWEEP_MS, () => this.sweepHandshakes());
+    this.stopSweep = everyWithStalls(clock, HANDSHAKE_SWEEP_MS, (stalledMs) => {
+      // After a local stall, the clients' requests are still in the sockets.
+      if (stalledMs === 0) this.sweepHandshakes();
+    });
   }
 
   /** Ends clients that have to look for another server, or for this one in its other role. */

@@ -2,6 +2,7 @@ import type { Model } from '../state/testing/model.ts';
 import { checkAnswers } from './checkers/answers.ts';
 import { checkConfigurations } from './checkers/configurations.ts';
 import { type Bootstrap, checkConvergence } from './checkers/convergence.ts';
+import { checkDeadline } from './checkers/deadline.ts';
 import { checkEphemerals } from './checkers/ephemerals.ts';
 import { checkExactlyOnce } from './checkers/exactly-once.ts';
 import { checkExpiry } from './checkers/expiry.ts';
@@ -32,6 +33,8 @@ export interface Terms {
   /** When the run ended, and how long it had been free of faults by then. */
   readonly endUs: number;
   readonly quietUs: number;
+  /** The servers' tick, if the run had no faults; otherwise absent. */
+  readonly calmTickMs?: number | undefined;
 }
 
 /** Checks the clients' history against the decided log, and returns all violations. */
@@ -55,6 +58,7 @@ export function check(history: History, decided: DecidedLog, terms: Terms): stri
     ...named('ephemerals', checkEphemerals(evidence)),
     ...named('answers', checkAnswers(history, endUs, quietUs)),
     ...named('silence', checkSilence(evidence, endUs, quietUs)),
+    ...named('deadline', checkDeadline(evidence, endUs, terms.calmTickMs)),
     ...named('expiry', checkExpiry(evidence)),
     ...named('pings', [...checkPings(evidence, LAG_US), ...checkGhosts(evidence, LAG_US)]),
     ...named('locks', checkLocks(evidence)),

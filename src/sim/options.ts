@@ -216,7 +216,7 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     forgetfulDisks: false,
     gossip: servers > 1 && prng.chance(0.5),
     sealed: prng.chance(0.3),
-    level: faults.includes('upgrade') ? 1 : LEVEL_SUPPORTED,
+    level: faults.includes('upgrade') ? prng.between(1, LEVEL_SUPPORTED - 1) : LEVEL_SUPPORTED,
     deploys: false,
     accidents: false,
     lies: true,

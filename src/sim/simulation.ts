@@ -305,7 +305,7 @@ export class Simulation {
 
   private judge(): Result {
     const { nemesis, cluster, world } = this;
-    const { servers, spares, nearWraps } = this.options;
+    const { servers, spares, nearWraps, faults, lines } = this.options;
     const standings = cluster.everyone.map((server) => ({
       id: server.id,
       follows: cluster.joined.includes(server),
@@ -320,6 +320,7 @@ export class Simulation {
       runningLevels: isWhole ? cluster.servers.map(levelOf) : [],
       endUs: world.nowUs,
       quietUs: this.isSettled ? SETTLING_MS * 1_000 : 0,
+      calmTickMs: faults.length === 0 ? tickTimeOf(lines) : undefined,
     });
     const falseAlarms = cluster.servers
       .filter((server) => cluster.reportedRollbacks.has(server.id) && !server.mayHaveLostData)
@@ -355,4 +356,8 @@ export class Simulation {
 /** A server that does not serve cannot report its level. */
 function levelOf({ isServing, runningLevel }: SimServer): number {
   return isServing ? runningLevel : 1;
+}
+
+function tickTimeOf(lines: readonly string[]): number {
+  return Number(lines.findLast((line) => line.startsWith('tickTime='))?.split('=')[1] ?? 3_000);
 }

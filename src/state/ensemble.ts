@@ -18,6 +18,8 @@ export const Level = {
   wideServerIds: 2,
   /** Sessions may have ZooKeeper's ids, which `openSession` skips. */
   importedSessions: 2,
+  /** Session reports carry grants, which let the leader expire a session sooner. */
+  sessionGrants: 3,
   /** ClickHouse Keeper's writes. Their rows in `protocol/traits.ts` enforce it. */
   keeperWrites: 3,
   /** A replica stops at a write whose opcode it does not know. */

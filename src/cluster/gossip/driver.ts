@@ -6,7 +6,7 @@ import { isRoot, type Member, type MemberId, type Meta } from '../../gossip/memb
 import type { Envelope } from '../../gossip/messages.ts';
 import type { Change, MemberRow, Output } from '../../gossip/output.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
-import { type Clock, sleep } from '../../io/clock.ts';
+import { type Clock, everyWithStalls, sleep } from '../../io/clock.ts';
 import type { DatagramSocket, Datagrams } from '../../io/datagrams.ts';
 import type { Peer } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -21,8 +21,6 @@ import { LogPublisher } from './log-publisher.ts';
 import { Streams } from './streams.ts';
 
 export const GOSSIP_TICK_MS = 50;
-/** A gap of this many ticks is reported as a stall. */
-const STALLED_TICKS = 4;
 /** How many ephemeral ports to try. */
 const PORT_ATTEMPTS = 8;
 /** The longest wait for the leave announcement to spread. */
@@ -83,7 +81,7 @@ export class GossipDriver implements Flushable {
   private keys: readonly Uint8Array[];
   private running: Running | null = null;
   private stopTicks: () => void = () => {};
-  private lastTickMs = 0;
+  private missedMs = 0;
   /** The highest durable incarnation. `isSaving` is set while a higher one is being written. */
   private saved = 0;
   private isSaving = false;
@@ -123,8 +121,7 @@ export class GossipDriver implements Flushable {
       await this.stop();
       return;
     }
-    this.lastTickMs = clock.monotonicMs();
-    this.stopTicks = clock.every(GOSSIP_TICK_MS, () => this.tick());
+    this.stopTicks = everyWithStalls(clock, GOSSIP_TICK_MS, (stalledMs) => this.tick(stalledMs));
   }
 
   /** Announces that this member leaves, waits up to a second for that to spread, and stops. */
@@ -269,13 +266,12 @@ export class GossipDriver implements Flushable {
    * Reports missed ticks as one stall. Replaying them would make a slow process suspect healthy
    * members, whose replies are waiting in its sockets.
    */
-  private tick(): void {
-    const nowMs = this.options.clock.monotonicMs();
-    const passed = Math.round((nowMs - this.lastTickMs) / GOSSIP_TICK_MS);
+  private tick(stalledMs: number): void {
+    this.missedMs += stalledMs + (this.isSaving ? GOSSIP_TICK_MS : 0);
     if (this.isSaving) return;
-    this.lastTickMs = nowMs;
-    if (passed < STALLED_TICKS) this.step((gossip) => gossip.tick());
-    else this.step((gossip) => gossip.stalled(passed));
+    const missed = Math.round(this.missedMs / GOSSIP_TICK_MS);
+    this.missedMs = 0;
+    this.step((gossip) => (missed === 0 ? gossip.tick() : gossip.stalled(missed + 1)));
   }
 
   private step(act: (gossip: Gossip) => void): void {

@@ -1,5 +1,5 @@
 import { OBSERVERS_MAX } from '../../base/limits.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -39,7 +39,6 @@ export class Observers {
   private readonly links = new Map<number, ObserverLink>();
   private readonly tail: Tail;
   private stopChecks: () => void = () => {};
-  private lastCheckMs = 0;
   private unreachedChecks = 0;
   /** Why observers should use another server, because this one is not making progress. */
   private unavailableReason: string | null = null;
@@ -55,12 +54,13 @@ export class Observers {
   }
 
   start(replica: Replica): void {
-    const { listener, clock, io, applied } = this.options;
+    const { listener, clock, applied } = this.options;
     // After a restart, this server's observers may not have reconnected anywhere yet.
     if (applied.slot > 0) this.levelLimit.hold(replica.state.level);
-    this.lastCheckMs = io.nowMs();
     listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
-    this.stopChecks = clock.every(CHECK_EVERY_MS, () => this.check(replica));
+    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
+      this.check(replica, stalledMs > 0),
+    );
   }
 
   stop(): void {
@@ -121,12 +121,9 @@ export class Observers {
     return `another observer already uses id ${hello.serverId}`;
   }
 
-  private check(replica: Replica): void {
+  private check(replica: Replica, wasStalled: boolean): void {
     const nowMs = this.options.io.nowMs();
-    // After a local stall, keepalives are still in the sockets, so skip the timeouts once.
-    const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
-    this.lastCheckMs = nowMs;
-    // A completed disk write may be waiting too.
+    // After a local stall, keepalives and a completed disk write may still be waiting.
     if (!wasStalled) this.unavailableReason = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
       this.holdLevel(replica, link);

@@ -1,5 +1,5 @@
 import type { Reader } from '../../base/reader.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor } from '../../paxos/entry.ts';
@@ -77,7 +77,6 @@ export class Upstream implements PeerPort, UpstreamListener {
   private checksUnwelcome = 0;
   /** The voter whose link broke last, which is skipped in the next attempt. */
   private gone: number | null = null;
-  private lastCheckMs = 0;
   private isPaused = false;
   /** The last known leader. */
   private leaderId: number | null = null;
@@ -91,10 +90,11 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   start(replica: Replica): void {
-    const { clock, io } = this.options;
+    const { clock } = this.options;
     this.replica = replica;
-    this.lastCheckMs = io.nowMs();
-    this.stopChecks = clock.every(CHECK_EVERY_MS, () => this.check());
+    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
+      this.check(stalledMs > 0),
+    );
     this.seek();
   }
 
@@ -306,12 +306,10 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);
   }
 
-  private check(): void {
+  private check(wasStalled: boolean): void {
     const { current, replica } = this;
     const nowMs = this.options.io.nowMs();
     // After a local stall, keepalives are still in the socket, so skip this check.
-    const wasStalled = nowMs - this.lastCheckMs > 5 * CHECK_EVERY_MS;
-    this.lastCheckMs = nowMs;
     if (replica === null || wasStalled) return;
     this.giveUpUnwelcome();
     if (current === null || current !== this.current) return;

@@ -6,6 +6,8 @@ import type { Touch } from '../../replica/peer-port.ts';
 
 /** Touches in one frame. */
 export const TOUCHES_MAX = 100_000;
+/** In place of a generation, which starts at 1. */
+const NO_GRANT = 0;
 
 export function putBallot(writer: Writer, ballot: Ballot): void {
   writer.f64(ballot.round);
@@ -41,6 +43,13 @@ export function putDigests(writer: Writer, digests: readonly StateDigest[]): voi
 export function putTouches(writer: Writer, touches: readonly Touch[]): void {
   writer.i32(touches.length);
   for (const { high, low } of touches) writer.i64Halves(high, low);
+  // Versions below feature level 3 ignore the grants, which only keeps sessions for longer.
+  if (touches.every(({ grant }) => grant === undefined)) return;
+  for (const { grant } of touches) {
+    writer.i32(grant?.generation ?? NO_GRANT);
+    writer.f64(grant?.serial ?? 0);
+    writer.i32(Math.ceil(grant?.windowMs ?? 0));
+  }
 }
 
 export function takeTouches(reader: Reader): Touch[] {
@@ -50,7 +59,11 @@ export function takeTouches(reader: Reader): Touch[] {
   }
   const touches: Touch[] = [];
   for (let i = 0; i < count; i++) touches.push({ high: reader.i32(), low: reader.i32() });
-  return touches;
+  if (reader.remaining === 0) return touches;
+  return touches.map((touch) => {
+    const grant = { generation: reader.i32(), serial: reader.f64(), windowMs: reader.i32() };
+    return grant.generation === NO_GRANT ? touch : { ...touch, grant };
+  });
 }
 
 /** Cuts what does not fit one frame; frames of one connection come in order. */

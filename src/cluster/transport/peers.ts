@@ -1,6 +1,6 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { decodeMessage, encodeMessage } from '../../paxos/codec.ts';
@@ -79,7 +79,6 @@ export class Peers implements PeerPort, Connections {
   private readonly withDiskSpace = new Set<number>();
   private replica: Replica | null = null;
   private stopChecks: () => void = () => {};
-  private lastCheckMs = 0;
 
   constructor(options: PeersOptions) {
     this.options = options;
@@ -87,11 +86,12 @@ export class Peers implements PeerPort, Connections {
 
   /** Starts accepting connections and passing their messages to `replica`. */
   start(replica: Replica): void {
-    const { listener, clock, io } = this.options;
+    const { listener, clock } = this.options;
     this.replica = replica;
-    this.lastCheckMs = io.nowMs();
     listener.serve(Purpose.messages, (hello, frames) => this.accept(hello, frames));
-    this.stopChecks = clock.every(CHECK_EVERY_MS, () => this.check());
+    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
+      this.check(stalledMs > 0),
+    );
   }
 
   stop(): void {
@@ -381,15 +381,13 @@ export class Peers implements PeerPort, Connections {
     }
   }
 
-  private check(): void {
+  private check(wasStalled: boolean): void {
     const nowMs = this.options.io.nowMs();
-    // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
-    const wasStalled = nowMs - this.lastCheckMs > 2 * CHECK_EVERY_MS;
-    this.lastCheckMs = nowMs;
     for (const { frames } of this.incoming.values()) {
       frames.begin(FrameType.alive);
       frames.end();
     }
+    // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     if (wasStalled) return;
     for (const { frames } of [...this.incoming.values()]) {
       if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();

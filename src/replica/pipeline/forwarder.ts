@@ -72,13 +72,11 @@ export class Forwarder {
 
   /** Reports this replica's active sessions to the leader. */
   reportTouches(): void {
-    const { paxos, freshness, sessions, relay, serverId, clock } = this.options;
+    const { paxos, freshness, sessions, relay, clock } = this.options;
     if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
     const report = freshness.report(sessions.values(), clock.monotonicMs());
     if (report === null) return;
-    // The leader tracks its own sessions directly. Its report only confirms that it still leads.
-    const touches = this.leaderId === serverId ? [] : report.sessions;
-    this.report(report.number, [...touches, ...relay.takeReport(report.number)]);
+    this.report(report.number, [...report.sessions, ...relay.takeReport(report.number)]);
   }
 
   /** Sends the observers' reports within a tick, because the extra hop has already delayed them. */

@@ -101,7 +101,10 @@ export class Relay {
   ): void {
     if (!this.isOpen(relayEpoch)) return;
     this.hasHadClients ||= touches.length > 0;
-    for (const touch of touches) this.touches.set(touch.high, touch.low, touch);
+    for (const touch of touches) {
+      const { high, low } = touch;
+      this.touches.set(high, low, merged(this.touches.get(high, low), touch));
+    }
     const numbers = this.gathering.get(observer);
     if (numbers === undefined) this.gathering.set(observer, [number]);
     else numbers.push(number);
@@ -157,4 +160,12 @@ export class Relay {
     this.chunks.marked(origin, number);
     this.observers.get(origin)?.marked(number, slot);
   }
+}
+
+/** One touch that covers two. Without a grant it covers the longest window of any generation. */
+function merged(earlier: Touch | undefined, later: Touch): Touch {
+  if (earlier === undefined) return later;
+  const { high, low, grant } = later;
+  if (grant === undefined || earlier.grant?.generation !== grant.generation) return { high, low };
+  return earlier.grant.serial > grant.serial ? earlier : later;
 }

@@ -36,6 +36,14 @@ export class Attachment {
   reportedMs: number = Number.NEGATIVE_INFINITY;
   /** The send time of the latest confirmed report that includes this session. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
+  /** Requests may be answered for this long after `confirmedMs`, or a quarter of the timeout. */
+  windowMs: number = Number.POSITIVE_INFINITY;
+  /** The end of the last grant that was sent. Infinity before the first. */
+  grantedMs: number = Number.POSITIVE_INFINITY;
+  /** Reports with a lower number carry grants that have been shortened since. */
+  revokedBelow = 0;
+  /** When the last request other than a ping arrived. */
+  usedMs: number = Number.NEGATIVE_INFINITY;
   /** When a request last had to wait for such a report. */
   askedMs: number = Number.NEGATIVE_INFINITY;
   /** Requests are held until a report sent at or after this time is confirmed. */

@@ -11,14 +11,15 @@ it.each([1, 3])(
     const [busy, silent] = [group.client(leader, 60_000), group.client(leader, TIMEOUT_MS)];
     const { attachment } = silent;
     if (attachment === null) throw new Error('no session');
-    group.clock.advance(150);
-    // The session's timer runs from now, although the report that includes it is sent 2 s later.
-    attachment.lease.heardMs = group.clock.monotonicMs();
-    group.clock.advance(2_200);
+    group.clock.advance(2_000);
+    const { freshness, clock, state, expiry } = group.replica(leader);
+    const [deadlineMs = 0] = expiry.byDeadline().keys();
+    // The disks hang too briefly to stop the timers.
+    group.clock.advance(deadlineMs - clock.monotonicMs() - 500);
     for (const id of group.members.keys()) group.store(id).automatic = false;
     for (const path of ['/a', '/b', '/c']) group.create(leader, busy, path, 'x'.repeat(1_000_000));
-    group.clock.advance((TIMEOUT_MS * 5) / 4 - 1_000);
-    const { freshness, clock, state } = group.replica(leader);
+    expect(silent.told).toEqual(['attached']);
+    group.clock.advance(1_000);
     freshness.mayAnswer(attachment, clock.monotonicMs());
     group.clock.advance(200);
     expect(state.sessions.size).toBe(2);

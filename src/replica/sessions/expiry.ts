@@ -1,56 +1,116 @@
 import { PairMap } from '../../base/pair-map.ts';
+import type { Touch } from '../peer-port.ts';
+import { EXPIRY_SLACK } from './grants.ts';
 
-/** The time of a session's last activity. The leader tracks it; it is not replicated state. */
+/** The time of a session's last activity. It is not replicated state. */
 export interface Lease {
   readonly high: number;
   readonly low: number;
   timeoutMs: number;
   heardMs: number;
-  /** The tick at which the sweep next checks this lease. */
+}
+
+/** The leader's view of a session, which expires a timeout after the latest of three times. */
+export interface Timer extends Lease {
+  /** The end of the latest grant of `generation`. A later grant may shorten it. */
+  grantedMs: number;
+  generation: number;
+  serial: number;
+  /** The end of the windows that no replica can shorten. */
+  fixedMs: number;
+  /** The interval in which the sweep next checks this timer. */
   bucket: number;
 }
 
+/** The sweep's timer and its buckets each delay an expiry by up to this fraction of a tick. */
+export const SWEEPS_PER_TICK = 8;
+const NEVER = Number.NEGATIVE_INFINITY;
+
 /**
- * Session timers in buckets of one tick, as in ZooKeeper: an idle session expires at most one tick
- * after its deadline. A touch only stores a time. The lease moves to its correct bucket when the
- * sweep finds it in an earlier one.
+ * Session timers in buckets, as in ZooKeeper: an idle session expires at most one interval after
+ * its deadline. Activity only stores a time. The timer moves to its correct bucket when the sweep
+ * finds it in an earlier one.
  */
 export class Expiry {
-  readonly tickMs: number;
-  private readonly leases = new PairMap<Lease>();
-  private readonly buckets = new Map<number, Set<Lease>>();
+  readonly intervalMs: number;
+  private readonly leases = new PairMap<Timer>();
+  private readonly buckets = new Map<number, Set<Timer>>();
   private sweptBucket: number;
-  /** The fraction of its timeout that is added to a session's deadline. */
-  private readonly slack: number;
+  /** The end of all grants for sessions whose opening has not been applied here yet. */
+  private unknownMs = NEVER;
 
-  constructor(tickMs: number, nowMs: number, slack = 0) {
-    this.tickMs = tickMs;
-    this.slack = slack;
-    this.sweptBucket = Math.floor(nowMs / tickMs);
+  constructor(intervalMs: number, nowMs: number) {
+    this.intervalMs = intervalMs;
+    this.sweptBucket = Math.floor(nowMs / intervalMs);
   }
 
   get size(): number {
     return this.leases.size;
   }
 
-  get(high: number, low: number): Lease | undefined {
+  get(high: number, low: number): Timer | undefined {
     return this.leases.get(high, low);
   }
 
-  values(): IterableIterator<Lease> {
+  values(): IterableIterator<Timer> {
     return this.leases.values();
   }
 
   /** Starts a session's timer, or restarts it with a new timeout. */
-  start(high: number, low: number, timeoutMs: number, nowMs: number): Lease {
-    const known = this.leases.get(high, low);
-    if (known !== undefined) this.unbucket(known);
-    const lease = known ?? { high, low, timeoutMs, heardMs: nowMs, bucket: 0 };
+  start(high: number, low: number, timeoutMs: number, nowMs: number): Timer {
+    let lease = this.leases.get(high, low);
+    if (lease === undefined) {
+      lease = {
+        high,
+        low,
+        timeoutMs,
+        heardMs: nowMs,
+        grantedMs: NEVER,
+        generation: 0,
+        serial: 0,
+        fixedMs: this.unknownMs,
+        bucket: 0,
+      };
+      this.leases.set(high, low, lease);
+    }
+    this.unbucket(lease);
     lease.timeoutMs = timeoutMs;
     lease.heardMs = nowMs;
-    if (known === undefined) this.leases.set(high, low, lease);
     this.enqueue(lease);
     return lease;
+  }
+
+  /** Keeps a session for its timeout beyond the time that the reporting replica may answer it. */
+  touch({ high, low, grant }: Touch, nowMs: number): void {
+    const lease = this.leases.get(high, low);
+    if (lease === undefined) {
+      this.unknownMs = Math.max(this.unknownMs, nowMs + (grant?.windowMs ?? NEVER));
+      return;
+    }
+    const windowMs = Math.min(grant?.windowMs ?? Infinity, lease.timeoutMs * EXPIRY_SLACK);
+    if (grant === undefined || grant.generation < lease.generation) {
+      lease.heardMs = Math.max(lease.heardMs, nowMs + Math.min(windowMs, 0));
+      lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);
+      return;
+    }
+    if (grant.generation === lease.generation && grant.serial <= lease.serial) return;
+    // The connection of an earlier generation may still be answered under its own grant.
+    if (grant.generation > lease.generation)
+      lease.fixedMs = Math.max(lease.fixedMs, lease.grantedMs);
+    lease.generation = grant.generation;
+    lease.serial = grant.serial;
+    lease.grantedMs = nowMs + windowMs;
+    if (lease.bucket <= this.sweptBucket || lease.bucket <= this.bucketOf(lease)) return;
+    this.unbucket(lease);
+    this.enqueue(lease);
+  }
+
+  /** Leaves out time in which this server could not hear or answer the session's client. */
+  postpone(lease: Timer, byMs: number, nowMs: number): void {
+    const later = (ms: number): number => Math.max(ms, Math.min(ms + byMs, nowMs));
+    lease.heardMs = later(lease.heardMs);
+    lease.grantedMs = later(lease.grantedMs);
+    lease.fixedMs = later(lease.fixedMs);
   }
 
   stop(high: number, low: number): void {
@@ -62,11 +122,11 @@ export class Expiry {
 
   /**
    * Calls `expired` once for each session that has timed out, so that a hung disk does not cause a
-   * new expiry proposal at every tick. The lease remains until `stop`. If the session is attached
+   * new expiry proposal at every sweep. The lease remains until `stop`. If the session is attached
    * again before its expiry is applied, `start` restarts its timer.
    */
-  sweep(nowMs: number, expired: (lease: Lease) => void): void {
-    const last = Math.floor(nowMs / this.tickMs);
+  sweep(nowMs: number, expired: (lease: Timer) => void): void {
+    const last = Math.floor(nowMs / this.intervalMs);
     while (this.sweptBucket < last) {
       const bucket = this.buckets.get(++this.sweptBucket);
       if (bucket === undefined) continue;
@@ -80,10 +140,10 @@ export class Expiry {
   }
 
   /** Sessions by the time at which they would expire, for `dump`. */
-  byDeadline(): Map<number, Lease[]> {
-    const sets = new Map<number, Lease[]>();
+  byDeadline(): Map<number, Timer[]> {
+    const sets = new Map<number, Timer[]>();
     for (const lease of this.leases.values()) {
-      const deadlineMs = this.bucketOf(lease) * this.tickMs;
+      const deadlineMs = this.bucketOf(lease) * this.intervalMs;
       const set = sets.get(deadlineMs);
       if (set === undefined) sets.set(deadlineMs, [lease]);
       else set.push(lease);
@@ -91,22 +151,23 @@ export class Expiry {
     return new Map([...sets].sort(([a], [b]) => a - b));
   }
 
-  private bucketOf(lease: Lease): number {
-    return Math.floor((lease.heardMs + lease.timeoutMs * (1 + this.slack)) / this.tickMs) + 1;
+  private bucketOf(lease: Timer): number {
+    const fromMs = Math.max(lease.heardMs, lease.grantedMs, lease.fixedMs);
+    return Math.floor((fromMs + lease.timeoutMs) / this.intervalMs) + 1;
   }
 
-  private enqueue(lease: Lease): void {
+  private enqueue(lease: Timer): void {
     lease.bucket = Math.max(this.bucketOf(lease), this.sweptBucket + 1);
     this.put(lease);
   }
 
-  private put(lease: Lease): void {
+  private put(lease: Timer): void {
     const bucket = this.buckets.get(lease.bucket);
     if (bucket === undefined) this.buckets.set(lease.bucket, new Set([lease]));
     else bucket.add(lease);
   }
 
-  private unbucket(lease: Lease): void {
+  private unbucket(lease: Timer): void {
     const bucket = this.buckets.get(lease.bucket);
     bucket?.delete(lease);
     if (bucket?.size === 0) this.buckets.delete(lease.bucket);

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Outcome } from '../../state/outcome.ts';
 import { TestClient } from '../group.test-helper.ts';
 import { Attachment } from './attachment.ts';
-import { EXPIRY_SLACK, Freshness, type TouchReport } from './freshness.ts';
+import { Freshness, type TouchReport } from './freshness.ts';
+import { EXPIRY_SLACK } from './grants.ts';
 
 const TIMEOUT_MS = 1_200;
 /** A client gives up this long after its last reply. */
@@ -96,7 +97,7 @@ describe('a session is answered', () => {
             other.lease.heardMs = nowMs;
             const due = freshness.report(nowMs % 100 === 0 ? [one] : [other], nowMs);
             if (due !== null && nowMs < cutMs) {
-              if (due.sessions.includes(one)) leaderHeardMs = nowMs;
+              if (due.sessions.some(({ attachment }) => attachment === one)) leaderHeardMs = nowMs;
               freshness.confirmed(due.number, nowMs);
             }
           }
@@ -119,12 +120,12 @@ describe('a session is answered', () => {
     const { client, one } = attachmentOf(1, 0);
     const { one: other } = attachmentOf(2, 1_100);
     const early = report(freshness, [one, other], 1_100);
-    expect(early.sessions).toEqual([other]);
+    expect(early.sessions).toMatchObject([{ attachment: other }]);
     freshness.confirmed(early.number, 1_100);
     expect(freshness.mayAnswer(one, 1_150)).toBe(false);
     expect(freshness.mayAnswer(other, 1_150)).toBe(true);
     const own = report(freshness, [one], 1_200);
-    expect(own.sessions).toEqual([one]);
+    expect(own.sessions).toMatchObject([{ attachment: one }]);
     freshness.confirmed(own.number, 1_200);
     expect([client.told, freshness.mayAnswer(one, 1_201)]).toEqual([['fresh'], true]);
   });

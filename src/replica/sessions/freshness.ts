@@ -1,9 +1,15 @@
+import type { Touch } from '../peer-port.ts';
 import type { Attachment, Client } from './attachment.ts';
+import { EXPIRY_SLACK, type Grants, PING_SHARE } from './grants.ts';
+
+interface SentTouch extends Touch {
+  readonly attachment: Attachment;
+}
 
 /** Reports to the leader which sessions have been active on this replica. */
 export interface TouchReport {
   readonly number: number;
-  readonly sessions: readonly Attachment[];
+  readonly sessions: readonly SentTouch[];
 }
 
 /** A report that is waiting for confirmation. */
@@ -11,30 +17,20 @@ interface Sent extends TouchReport {
   readonly leftMs: number;
 }
 
-/** A session that has been idle for longer than this fraction of its timeout is not reported. */
-const ALIVE_SHARE = 1 / 3;
-/** A continuously active session is reported again after this fraction of its timeout. */
+/** Without grants, an active session is reported again after this fraction of its timeout. */
 const REPORT_SHARE = 1 / 8;
-/**
- * In an ensemble, this fraction of a session's timeout is added to its deadline. A replica relies
- * on a confirmed report for the same length of time.
- */
-export const EXPIRY_SLACK: number = 1 / 4;
 
 /**
- * Keeps a replica from answering a session that may have expired. Let T be the session timeout. The
- * leader expires a session 5T/4 after it was last reported. Quoll's client trusts its session until
- * T after it sent the last request that was answered.
- *
- * So a request is answered only if the last confirmed report **that includes its session** was sent
- * less than T/4 ago: T/4 + T = 5T/4. Confirmed means that the leader has since checked with a
- * quorum that it still leads. Reports of other sessions do not restart this session's timer.
- *
- * ZooKeeper's clients trust their session until 2T/3 after they last received anything. Outcomes
- * and watch events can be delayed, so they are sent only if **any** confirmed report was sent less
- * than T/4 ago. A live client was active, and reported, at most T/3 before that report.
+ * Keeps a replica from answering a session that may have expired. A request is answered only within
+ * the window of the last confirmed report **that includes its session**, and the leader keeps the
+ * session for its timeout beyond that window. Confirmed means that the leader has since checked
+ * with a quorum that it still leads. The README derives the rules.
  */
 export class Freshness {
+  /** Null until the feature level has grants; every window is then a quarter of the timeout. */
+  grants: Grants | null = null;
+  /** Attachments without a connection, until their final grant is confirmed. */
+  private readonly closed = new Set<Attachment>();
   /** The send time of the latest confirmed report. Infinity if no confirmation is needed. */
   private confirmedMs = Number.NEGATIVE_INFINITY;
   private lastNumber = 0;
@@ -52,9 +48,9 @@ export class Freshness {
   mayAnswer(attachment: Attachment, nowMs: number): boolean {
     if (this.confirmedMs === Number.POSITIVE_INFINITY) return true;
     const { timeoutMs, lease, confirmedMs } = attachment;
-    if (nowMs - lease.heardMs >= timeoutMs * ALIVE_SHARE) attachment.heldSinceMs = nowMs;
+    if (nowMs - lease.heardMs >= timeoutMs * PING_SHARE) attachment.heldSinceMs = nowMs;
     const isHeld = confirmedMs < attachment.heldSinceMs;
-    if (!isHeld && nowMs - confirmedMs < timeoutMs * EXPIRY_SLACK) return true;
+    if (!isHeld && nowMs - confirmedMs < windowOf(attachment)) return true;
     lease.heardMs = Math.max(lease.heardMs, nowMs);
     this.wait(attachment.client, this.isPassedOver(attachment));
     attachment.askedMs = nowMs;
@@ -62,27 +58,38 @@ export class Freshness {
   }
 
   /** Like `mayAnswer`, for output that can be delayed: write outcomes and watch events. */
-  maySend({ timeoutMs, client }: Attachment, nowMs: number): boolean {
-    if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;
+  maySend(attachment: Attachment, nowMs: number): boolean {
+    const { timeoutMs, confirmedMs, client } = attachment;
+    const grants = attachment.grantedMs === Number.POSITIVE_INFINITY ? null : this.grants;
+    const slackMs = grants?.slackOf(timeoutMs) ?? timeoutMs * EXPIRY_SLACK;
+    if (nowMs - this.confirmedMs < slackMs) return true;
+    const keptMs = windowOf(attachment) + timeoutMs * PING_SHARE;
+    if (grants !== null && nowMs - confirmedMs < keptMs) return true;
     this.wait(client, false);
     return false;
   }
 
+  /** The connection has closed, so the next report ends the attachment's grant. */
+  release(attachment: Attachment): void {
+    this.waiting.delete(attachment.client);
+    if (this.grants === null || this.confirmedMs === Number.POSITIVE_INFINITY) return;
+    attachment.usedMs = Number.NEGATIVE_INFINITY;
+    this.closed.add(attachment);
+  }
+
   /** The report to send now, or null if none is needed. */
   report(attachments: Iterable<Attachment>, nowMs: number): TouchReport | null {
-    const sessions: Attachment[] = [];
+    const sessions: SentTouch[] = [];
     let everyMs = Number.POSITIVE_INFINITY;
     for (const attachment of attachments) {
-      const { timeoutMs, lease, reportedMs, client } = attachment;
-      const againMs = timeoutMs * REPORT_SHARE;
-      everyMs = Math.min(everyMs, againMs);
-      if (nowMs - lease.heardMs > timeoutMs * ALIVE_SHARE) continue;
-      // Report a session again only after new activity, or a dead client would never expire.
-      const isReported = lease.heardMs <= reportedMs || nowMs - reportedMs < againMs;
-      // A waiting client is always reported, since a new leader may have ignored the last report.
-      if (isReported && !this.waiting.has(client)) continue;
-      attachment.reportedMs = nowMs;
-      sessions.push(attachment);
+      everyMs = Math.min(everyMs, attachment.timeoutMs * REPORT_SHARE);
+      this.addTouch(sessions, attachment, nowMs);
+    }
+    for (const attachment of this.closed) {
+      const isUnconfirmed = attachment.confirmedMs < attachment.reportedMs;
+      if (!this.addTouch(sessions, attachment, nowMs) && !isUnconfirmed)
+        this.closed.delete(attachment);
+      if (nowMs - attachment.lease.heardMs > attachment.timeoutMs) this.closed.delete(attachment);
     }
     // Each report costs the leader a round trip to a quorum. Send an empty one only if a client is
     // waiting, or if the last confirmation will soon be too old for some session.
@@ -101,17 +108,20 @@ export class Freshness {
 
   /**
    * Confirms only the sessions in this report, because the leader may have ignored earlier ones. A
-   * session that was unconfirmed for 5T/4 may have an expiry in the log that is not applied here
-   * yet. Only the log can settle that, so its client must attach again.
+   * session whose last window ended a timeout ago may have an expiry in the log that is not applied
+   * here yet. Only the log can settle that, so its client must attach again.
    */
   confirmed(number: number, nowMs: number): void {
     const report = this.sent.get(number);
     if (report === undefined) return;
     for (const older of this.sent.keys()) if (older <= number) this.sent.delete(older);
-    for (const attachment of report.sessions) {
-      const { timeoutMs, confirmedMs } = attachment;
+    this.grants?.noteRoundTrip(nowMs - report.leftMs);
+    for (const { attachment, grant } of report.sessions) {
+      const unconfirmedMs = nowMs - attachment.confirmedMs - windowOf(attachment);
+      if (unconfirmedMs >= attachment.timeoutMs) this.onDoubt(attachment);
+      if (number < attachment.revokedBelow) continue;
       attachment.confirmedMs = report.leftMs;
-      if (nowMs - confirmedMs >= timeoutMs * (1 + EXPIRY_SLACK)) this.onDoubt(attachment);
+      if (grant !== undefined) attachment.windowMs = grant.windowMs;
     }
     this.raise(report.leftMs);
   }
@@ -120,13 +130,14 @@ export class Freshness {
   forget(attachments: Iterable<Attachment>): void {
     this.sent.clear();
     this.lastMs = Number.NEGATIVE_INFINITY;
-    for (const attachment of attachments) {
+    for (const attachment of [...attachments, ...this.closed]) {
       attachment.reportedMs = attachment.askedMs = Number.NEGATIVE_INFINITY;
     }
   }
 
   /** This replica runs without peers, so it needs no confirmation. */
   always(): void {
+    this.closed.clear();
     this.raise(Number.POSITIVE_INFINITY);
   }
 
@@ -135,6 +146,24 @@ export class Freshness {
     if (this.confirmedMs !== Number.POSITIVE_INFINITY) return;
     this.confirmedMs = nowMs;
     for (const attachment of attachments) attachment.confirmedMs = attachment.lease.heardMs;
+  }
+
+  /** Adds the session to the next report if that is due, and returns whether it was. */
+  private addTouch(touches: SentTouch[], attachment: Attachment, nowMs: number): boolean {
+    const { high, low, client } = attachment;
+    // A waiting client is always reported, since a new leader may have ignored the last report.
+    const isWaiting = this.waiting.size > 0 && this.waiting.has(client);
+    const isLive = nowMs - attachment.lease.heardMs <= attachment.timeoutMs * PING_SHARE;
+    if (this.grants === null) {
+      if (!isLive || !(isWaiting || isActiveAgain(attachment, nowMs))) return false;
+      touches.push({ high, low, attachment });
+    } else {
+      const grant = this.grants.next(attachment, isWaiting && isLive, this.lastNumber + 1, nowMs);
+      if (grant === null) return false;
+      touches.push({ high, low, attachment, grant });
+    }
+    attachment.reportedMs = nowMs;
+    return true;
   }
 
   /**
@@ -157,4 +186,13 @@ export class Freshness {
     this.waiting = new Set();
     for (const client of waiting) client.onFresh();
   }
+}
+
+function windowOf({ windowMs, timeoutMs }: Attachment): number {
+  return Math.min(windowMs, timeoutMs * EXPIRY_SLACK);
+}
+
+/** A session is reported again only after new activity, or a dead client would never expire. */
+function isActiveAgain({ lease, reportedMs, timeoutMs }: Attachment, nowMs: number): boolean {
+  return lease.heardMs > reportedMs && nowMs - reportedMs >= timeoutMs * REPORT_SHARE;
 }

@@ -74,6 +74,7 @@ export function createReplica(
     // The top byte has no room for the number of one who joined.
     sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
+    heartbeatMs: timing.heartbeatIntervalMs,
     flags: flagsOf(config),
     slowAppends: {
       thresholdMs: config.fsyncWarningThresholdMs,

@@ -21,7 +21,7 @@ import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { sleep } from '../../io/clock.ts';
+import { everyWithStalls, sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
@@ -187,7 +187,7 @@ export class MemberPeering implements Peering {
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
     this.stops = [
-      io.clock.every(TICK_MS, () => replica.tick(TICK_MS)),
+      everyWithStalls(io.clock, TICK_MS, (stalledMs) => replica.tick(stalledMs)),
       io.clock.every(heartbeatMs, () => replica.reportTouches()),
       io.clock.every(QUORUM_CHECK_INTERVAL_MS, () => {
         this.catchUpIfStuck(replica);

@@ -10,6 +10,7 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { isRoot } from '../../gossip/member.ts';
+import { everyWithStalls } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { NO_SERVER, serverOfTag } from '../../protocol/server-id.ts';
@@ -122,7 +123,7 @@ export class ObserverPeering implements Peering {
     this.peers.start(replica);
     const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
     this.stops = [
-      clock.every(TICK_MS, () => replica.tick(TICK_MS)),
+      everyWithStalls(clock, TICK_MS, (stalledMs) => replica.tick(stalledMs)),
       clock.every(heartbeatMs, () => replica.reportTouches()),
       clock.every(SWEEP_MS, () => listener.sweep()),
     ];

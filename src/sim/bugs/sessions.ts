@@ -3,6 +3,27 @@ import { edit, LEADERS_CHANGE, type PlantedBug, TAKING_TURNS } from './bug.ts';
 const layer = 'sessions';
 const MOVES = { ...LEADERS_CHANGE, steps: ['move', 'write', 'pipeline', 'ephemeral'] };
 const SHORT = [400, 400, 600, 600];
+/** Timeouts of twenty ticks, so that a quarter of one is far more than a tick. */
+const CALM = {
+  servers: 3,
+  safetyMs: 12_000,
+  clients: 4,
+  timeoutsMs: [4_000, 4_000, 4_000, 4_000],
+  thinkMs: 100,
+  faults: [],
+  steps: ['write', 'abandon'],
+};
+/** A client keeps reading from a server that the leader no longer hears. */
+const CUT_OFF = {
+  servers: 3,
+  safetyMs: 30_000,
+  clients: 6,
+  timeoutsMs: [1_600, 1_600, 1_600, 1_600, 1_600, 1_600],
+  thinkMs: 30,
+  faults: ['leftBehind'],
+  faultEveryMs: 2_500,
+  steps: ['read'],
+};
 
 /** Bugs in session expiry and in moving sessions. */
 export const SESSION_BUGS: readonly PlantedBug[] = [
@@ -80,6 +101,53 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       ),
     ],
     focus: { safetyMs: 5_000, steps: ['write', 'abandon'], faults: ['partition'] },
+  },
+  {
+    name: 'a grant is not shortened when its connection closes',
+    isFast: true,
+    layer,
+    breaks: 'a dead session ends within its timeout plus one tick',
+    edits: [edit('replica/sessions/freshness.ts', 'this.closed.add(attachment);', '')],
+    focus: CALM,
+  },
+  {
+    name: 'the leader never shortens a grant',
+    layer,
+    breaks: 'a dead session ends within its timeout plus one tick',
+    edits: [
+      edit(
+        'replica/sessions/expiry.ts',
+        'lease.grantedMs = nowMs + windowMs;',
+        'lease.grantedMs = Math.max(lease.grantedMs, nowMs + windowMs);',
+      ),
+    ],
+    focus: CALM,
+  },
+  {
+    name: 'a replica answers for a quarter of the timeout whatever it was granted',
+    layer,
+    breaks: 'no client trusts an expired session',
+    edits: [
+      edit(
+        'replica/sessions/freshness.ts',
+        'return Math.min(windowMs, timeoutMs * EXPIRY_SLACK);',
+        'return timeoutMs * EXPIRY_SLACK;',
+      ),
+    ],
+    focus: { ...CUT_OFF, timeoutsMs: [4_000, 4_000, 4_000, 4_000, 4_000, 4_000] },
+  },
+  {
+    name: 'the leader drops the old slack while servers of the old level still rely on it',
+    layer,
+    breaks: 'no client trusts an expired session',
+    edits: [
+      edit(
+        'replica/sessions/expiry.ts',
+        'lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);',
+        '',
+      ),
+    ],
+    focus: { ...CUT_OFF, level: 2 },
   },
   {
     name: 'expiry does not compare the generation',
@@ -170,7 +238,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       // Otherwise the reply would be held back instead of the request.
       edit(
         'replica/sessions/freshness.ts',
-        'if (nowMs - this.confirmedMs < timeoutMs * EXPIRY_SLACK) return true;',
+        'if (nowMs - this.confirmedMs < slackMs) return true;',
         'if (nowMs > 0) return true;',
       ),
     ],

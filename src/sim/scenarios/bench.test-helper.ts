@@ -7,7 +7,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Actor } from '../actor.ts';
 import { SimClient } from '../client.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, type ClusterOptions } from '../cluster.ts';
 import { History } from '../history.ts';
 import type { SimServer } from '../server.ts';
 
@@ -20,7 +20,7 @@ export class Bench {
   readonly cluster: Cluster;
   readonly network: NetworkWorld = new NetworkWorld(this.world);
 
-  constructor(size: number, lines: readonly string[] = []) {
+  constructor(size: number, lines: readonly string[] = [], options: Partial<ClusterOptions> = {}) {
     const platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
     this.cluster = new Cluster(
       { world: this.world, network: this.network, ...platform },
@@ -34,12 +34,13 @@ export class Bench {
         clockRates: [],
         forgetfulDisks: false,
         gossip: false,
+        ...options,
       },
     );
     this.cluster.start();
   }
 
-  client(name: string, server: SimServer): Actor {
+  client(name: string, server: SimServer, timeoutMs: number = CLIENT_TIMEOUT_MS): Actor {
     const { world, network } = this;
     const process = new SimProcess(world, name);
     const client = new SimClient({
@@ -48,7 +49,7 @@ export class Bench {
       network: new SimNetwork(process, network.addHost(name)),
       prng: new Prng(1),
       servers: this.cluster.peers.filter(({ host }) => host === server.name),
-      timeoutMs: CLIENT_TIMEOUT_MS,
+      timeoutMs,
       history: new History(),
       isCareless: false,
       auth: null,

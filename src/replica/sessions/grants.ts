@@ -1,0 +1,79 @@
+import type { Grant } from '../peer-port.ts';
+import type { Attachment } from './attachment.ts';
+
+/** The longest that a replica may rely on one report, as a fraction of the session timeout. */
+export const EXPIRY_SLACK: number = 1 / 4;
+/** Clients ping after this fraction of the timeout, and disconnect after the rest of it. */
+export const PING_SHARE: number = 1 / 3;
+/** A session's grant is renewed for this fraction of its timeout after a request. */
+const RENEWAL_SHARE = 1 / 4;
+/** A grant is renewed half-way, and the other half must cover two heartbeats or round trips. */
+const DELAYS_PER_GRANT = 4;
+/** How much of a slow round trip is remembered at the next confirmation. */
+const DECAY = 0.75;
+
+/**
+ * Chooses the grants in a replica's reports. A grant states how long the replica may answer a
+ * session, and the leader keeps the session for its timeout beyond that. Any choice up to
+ * `EXPIRY_SLACK` is safe, so servers need not agree on their ticks. See the README.
+ */
+export class Grants {
+  private readonly slackMs: number;
+  private readonly heartbeatMs: number;
+  private roundTripMs = 0;
+
+  constructor(tickTimeMs: number, heartbeatMs: number) {
+    this.slackMs = tickTimeMs / 2;
+    this.heartbeatMs = heartbeatMs;
+  }
+
+  /** How long after its last activity a session's final grant ends. */
+  slackOf(timeoutMs: number): number {
+    return Math.min(this.slackMs, timeoutMs * EXPIRY_SLACK);
+  }
+
+  /** Grants grow on a slow link, where they would otherwise end before they are confirmed. */
+  noteRoundTrip(tookMs: number): void {
+    this.roundTripMs = Math.max(tookMs, this.roundTripMs * DECAY);
+  }
+
+  /** The grant that report `serial` should carry for this session, or null if none is due. */
+  next(attachment: Attachment, isWaiting: boolean, serial: number, nowMs: number): Grant | null {
+    const untilMs =
+      isWaiting || isInUse(attachment, nowMs)
+        ? this.renewal(attachment, isWaiting, nowMs)
+        : this.ending(attachment, nowMs);
+    if (untilMs === null) return null;
+    // The leader may act on a shorter grant as soon as it is sent.
+    if (untilMs < attachment.grantedMs) attachment.revokedBelow = serial;
+    attachment.windowMs = Math.min(attachment.windowMs, untilMs - attachment.confirmedMs);
+    attachment.grantedMs = untilMs;
+    return { generation: attachment.generation, serial, windowMs: untilMs - nowMs };
+  }
+
+  private renewal(attachment: Attachment, isWaiting: boolean, nowMs: number): number | null {
+    const { timeoutMs, grantedMs, reportedMs } = attachment;
+    const delaysMs = DELAYS_PER_GRANT * Math.max(this.heartbeatMs, this.roundTripMs);
+    const windowMs = Math.min(Math.max(this.slackMs, delaysMs), timeoutMs * EXPIRY_SLACK);
+    if (grantedMs === Number.POSITIVE_INFINITY) return nowMs + windowMs;
+    const mayBeLost = reportedMs === Number.NEGATIVE_INFINITY;
+    if (!isWaiting && !mayBeLost && grantedMs - nowMs > windowMs / 2) return null;
+    return Math.max(grantedMs, nowMs + windowMs);
+  }
+
+  private ending(attachment: Attachment, nowMs: number): number | null {
+    const { timeoutMs, lease, grantedMs, reportedMs } = attachment;
+    const isNews = lease.heardMs > reportedMs && nowMs - lease.heardMs <= timeoutMs * PING_SHARE;
+    // Output that was sent until now keeps a ZooKeeper client connected for another 2T/3.
+    const untilMs = Math.max(
+      lease.heardMs + this.slackOf(timeoutMs),
+      nowMs - timeoutMs * PING_SHARE,
+    );
+    // Without new activity or a longer grant to shorten, a dead client would never expire.
+    return isNews || untilMs < grantedMs ? untilMs : null;
+  }
+}
+
+function isInUse({ usedMs, timeoutMs }: Attachment, nowMs: number): boolean {
+  return nowMs - usedMs < timeoutMs * RENEWAL_SHARE;
+}

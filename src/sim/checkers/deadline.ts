@@ -1,0 +1,41 @@
+import { CommandKind } from '../../state/command.ts';
+import { Level } from '../../state/ensemble.ts';
+import type { Evidence } from '../evidence.ts';
+
+/** The leader's clock may be 5 % slow, and the reporting server's 5 % fast. */
+const DRIFT = 0.08;
+
+/**
+ * Without faults, a dead client's session is closed within its timeout plus one tick (programmer's
+ * guide, "ZooKeeper Sessions"). This holds for sessions that were attached once, at a feature level
+ * with grants, and under the leader that expires them.
+ */
+export function checkDeadline(
+  { history, log }: Evidence,
+  endUs: number,
+  calmTickMs: number | undefined,
+): string[] {
+  if (calmTickMs === undefined) return [];
+  const dueUs = new Map<bigint, number>();
+  const breaches: string[] = [];
+  const judge = (session: bigint, nowUs: number): void => {
+    const lateUs = nowUs - (dueUs.get(session) ?? nowUs);
+    if (lateUs > 0)
+      breaches.push(`session ${session} outlived its client by ${lateUs} µs too long`);
+    dueUs.delete(session);
+  };
+  let level = 1;
+  for (const command of log) {
+    const { kind, session, opening, outcome, decidedUs } = command;
+    level = Math.max(level, command.level ?? 0);
+    if (command.opensEpoch === true) dueUs.clear();
+    if (kind === CommandKind.attachSession) dueUs.delete(session);
+    if (outcome.closedSession) judge(session, decidedUs);
+    const goneUs = history.abandoned.get(session);
+    if (kind !== CommandKind.openSession || opening === undefined || goneUs === undefined) continue;
+    const allowedUs = (opening.timeoutMs * (1 + DRIFT) + calmTickMs) * 1_000;
+    if (level >= Level.sessionGrants) dueUs.set(session, goneUs + allowedUs);
+  }
+  for (const session of [...dueUs.keys()]) judge(session, endUs);
+  return breaches;
+}

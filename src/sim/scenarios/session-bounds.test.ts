@@ -1,0 +1,197 @@
+import { describe, expect, it } from 'vitest';
+import { CreateMode, Err } from '../../protocol/constants.ts';
+import { CommandKind } from '../../state/command.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import type { Actor } from '../actor.ts';
+import { commandsOf } from '../commands.ts';
+import type { SimServer } from '../server.ts';
+import { Bench, FORMED_US } from './bench.test-helper.ts';
+
+const TICK_MS = 500;
+const TIMEOUT_MS = 10_000;
+const ROLES = ['leader', 'follower', 'observer', 'dynamic observer'] as const;
+
+/** A server, or three voters and both kinds of observer, and a client that holds `/lock`. */
+class Site extends Bench {
+  holder = null as unknown as Actor;
+  home = null as unknown as SimServer;
+  /** When the holder last sent a request that was answered. */
+  activeMs = 0;
+
+  static async open(role: (typeof ROLES)[number] | 'standalone', level = LEVEL_SUPPORTED) {
+    const lines = [`tickTime=${TICK_MS}`];
+    const site =
+      role === 'standalone'
+        ? new Site(1, lines, { level })
+        : new Site(4, lines, { level, observers: 1, joined: 1, gossip: true });
+    await site.world.run(5 * FORMED_US);
+    const { servers, joined } = site.cluster;
+    const leader = site.cluster.leader ?? servers[0];
+    const follower = servers.find((server) => server !== leader);
+    const others = { follower, observer: servers[3], 'dynamic observer': joined[0] };
+    site.home = (role === 'leader' || role === 'standalone' ? leader : others[role]) as SimServer;
+    site.holder = site.client('holder', site.home, TIMEOUT_MS);
+    void site.holder.create('/lock', '', CreateMode.ephemeral);
+    await site.pass(500);
+    return site;
+  }
+
+  get nowMs(): number {
+    return this.world.nowUs / 1_000;
+  }
+
+  get hasExpiry(): boolean {
+    return this.cluster.decided.entries
+      .flatMap(commandsOf)
+      .some(({ kind }) => kind === CommandKind.expireSession);
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.world.run(ms * 1_000);
+  }
+
+  /** Returns how long the read took. */
+  async read(): Promise<number> {
+    const sentMs = this.nowMs;
+    let err: number | null = null;
+    void this.holder.exists('/lock').then((call) => {
+      err = call.outcome === 'answered' ? call.err : Err.connectionLoss;
+    });
+    await this.world.run(TIMEOUT_MS * 1_000, () => err !== null);
+    expect(err).toBe(Err.ok);
+    this.activeMs = sentMs;
+    return this.nowMs - sentMs;
+  }
+
+  async readFor(ms: number): Promise<void> {
+    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; await this.read()) {
+      await this.pass(70);
+    }
+  }
+
+  /** The holder's host loses power, so its connection does not close. */
+  silence(): void {
+    const names = this.cluster.everyone.map(({ name }) => name);
+    this.network.links.split(['holder'], names);
+  }
+
+  /** The time from the holder's last request to the expiry of its session. */
+  async expiresAfterMs(): Promise<number> {
+    while (!this.hasExpiry && this.nowMs - this.activeMs < 3 * TIMEOUT_MS) await this.pass(10);
+    return this.nowMs - this.activeMs;
+  }
+}
+
+describe('a dead client loses its session within the timeout plus one tick', () => {
+  const expectInTime = (tookMs: number): void => {
+    expect(tookMs).toBeGreaterThan(TIMEOUT_MS);
+    expect(tookMs).toBeLessThan(TIMEOUT_MS + TICK_MS);
+  };
+
+  it.each([...ROLES, 'standalone' as const])('if it falls silent (%s)', async (role) => {
+    const site = await Site.open(role);
+    await site.readFor(1_000);
+    site.silence();
+    expectInTime(await site.expiresAfterMs());
+  });
+
+  it.each(ROLES)('if its connection closes (%s)', async (role) => {
+    const site = await Site.open(role);
+    await site.readFor(1_000);
+    void site.holder.client.abandonSession();
+    expectInTime(await site.expiresAfterMs());
+  });
+
+  it.each(ROLES.slice(1))('if it dies together with its %s', async (role) => {
+    const site = await Site.open(role);
+    await site.readFor(1_000);
+    site.silence();
+    site.home.powerOff();
+    expectInTime(await site.expiresAfterMs());
+  });
+});
+
+describe('the old slack of a quarter of the timeout', () => {
+  it('applies below feature level 3', async () => {
+    const site = await Site.open('follower', 2);
+    await site.read();
+    site.silence();
+    expect(await site.expiresAfterMs()).toBeGreaterThan(1.25 * TIMEOUT_MS - 1_000);
+  });
+});
+
+describe.each(ROLES.slice(1))('the %s', (role) => {
+  it('answers a session that is in use without asking the leader', async () => {
+    const site = await Site.open(role);
+    const leader = [site.cluster.leader?.name ?? ''];
+    const all = site.cluster.everyone.map(({ name }) => name);
+    site.network.links.change(leader, all, { latencyUs: 50_000 });
+    await site.readFor(1_000);
+    for (const idleMs of [100, 700, 2_000]) {
+      await site.pass(idleMs);
+      expect(await site.read()).toBeLessThan(10);
+    }
+  });
+
+  it('answers although a report takes longer than a tick', async () => {
+    const site = await Site.open(role);
+    const others = site.cluster.everyone.filter((one) => one !== site.home).map(({ name }) => name);
+    site.network.links.change([site.home.name], others, { latencyUs: 600_000 });
+    await site.pass(TIMEOUT_MS / 2);
+    await site.readFor(TIMEOUT_MS);
+    expect(site.hasExpiry).toBe(false);
+  });
+});
+
+describe('a stall of the servers', () => {
+  const STALLED = 500_000;
+
+  it.each(['standalone', 'leader', 'follower'] as const)(
+    'ends no live session if all disks hang (%s)',
+    async (role) => {
+      const site = await Site.open(role);
+      for (const { speed } of site.cluster.everyone) speed.slowness = STALLED;
+      let isBack = false;
+      void site.holder.set('/lock', 'stuck');
+      const { length } = site.cluster.decided.entries;
+      await site.pass(500);
+      for (const { speed } of site.cluster.everyone) speed.slowness = 1;
+      await site.pass(2 * TIMEOUT_MS);
+      expect(site.cluster.decided.entries).toHaveLength(length);
+      void site.holder.client.ready().then(() => {
+        isBack = true;
+      });
+      await site.world.run(3e9, () => isBack);
+      await site.pass(2 * TIMEOUT_MS);
+      await site.read();
+    },
+  );
+
+  it.each(['standalone', ...ROLES] as const)(
+    'ends no live session if all processes stop (%s)',
+    async (role) => {
+      const site = await Site.open(role);
+      await site.readFor(500);
+      for (const server of site.cluster.everyone) server.pause();
+      await site.pass(3 * TIMEOUT_MS);
+      for (const server of site.cluster.everyone) server.resume();
+      await site.pass(2 * TIMEOUT_MS);
+      await site.read();
+    },
+  );
+
+  it('does not keep a dead session alive if it recurs', async () => {
+    const site = await Site.open('standalone');
+    await site.read();
+    site.silence();
+    let ranMs = 0;
+    for (; !site.hasExpiry && ranMs < 2 * TIMEOUT_MS; ranMs += 200) {
+      site.home.pause();
+      await site.pass(1_000);
+      site.home.resume();
+      await site.pass(200);
+    }
+    expect(ranMs).toBeGreaterThan(TIMEOUT_MS / 2);
+    expect(ranMs).toBeLessThan(TIMEOUT_MS + TICK_MS);
+  });
+});
