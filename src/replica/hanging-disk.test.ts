@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { TestGroup } from './group.test-helper.ts';
 
 const DATA = 'x'.repeat(20_000);
@@ -57,7 +57,7 @@ describe('a disk that does not answer', () => {
     const [follower] = group.followers();
     const client = group.client(follower, 20_000);
     group.store(leader).automatic = false;
-    vi.spyOn(group.replica(leader).runAhead, 'update').mockReturnValue(false);
+    group.store(leader).isFull = true;
     for (const path of ['/a', '/b', '/c', '/d']) {
       group.create(follower, client, path);
       group.clock.advance(500);

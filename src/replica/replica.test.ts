@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { TestClient, TestGroup } from './group.test-helper.ts';
 
 describe('replicas that decide together', () => {
@@ -183,7 +183,7 @@ describe('replicas that decide together', () => {
     const [one] = group.followers();
     const [writer, reader] = [group.client(leader), group.client(one)];
     group.store(one).automatic = false;
-    vi.spyOn(group.replica(one).runAhead, 'update').mockReturnValue(false);
+    group.store(one).isFull = true;
     group.create(leader, writer, '/a');
     group.clock.advance(10);
     expect(writer.told).toEqual(['attached', 'reply 1']);
@@ -344,7 +344,7 @@ describe('replicas that decide together', () => {
     const client = group.client(lagging, 4_000);
     if (client.attachment === null) throw new Error('no session');
     group.store(lagging).automatic = false;
-    vi.spyOn(group.replica(lagging).runAhead, 'update').mockReturnValue(false);
+    group.store(lagging).isFull = true;
     group.clock.advance(7_000);
     expect(group.replica(leader).state.sessions.size).toBe(0);
     expect(group.replica(lagging).state.sessions.size).toBe(1);

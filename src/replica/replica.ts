@@ -440,6 +440,8 @@ export class Replica {
 
   /** Calls back once no write is in flight. */
   whenWritten(task: () => void): void {
+    // Its timer would start another write after the callback.
+    this.groupCommit.endWait();
     if (this.writes.isSettled) task();
     else this.clock.after(1, () => this.whenWritten(task));
   }

@@ -94,7 +94,8 @@ export class GroupCommit {
     this.penalty = Math.max(0, Math.min(PENALTY_MAX, this.penalty + (hasHelped ? -1 : 1)));
   }
 
-  private endWait(): void {
+  /** Cancels the wait and its timer. */
+  endWait(): void {
     this.cancelTimer?.();
     this.cancelTimer = null;
     this.expected = 0;

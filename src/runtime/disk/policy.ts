@@ -17,6 +17,8 @@ const LONG_STALL_MS = 10_000;
 const LONG_STALL_WEIGHT = 10;
 /** A leader that has used this share of its memory for running ahead transfers at once. */
 const UNWRITTEN_SHARE_MAX = 0.5;
+/** A shorter write shows only that the followers were faster this time. */
+const SHORT_STALL_MS = 200;
 
 export interface DiskPolicyOptions {
   readonly clock: Clock;
@@ -60,9 +62,12 @@ export class DiskPolicy {
 
   /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
-    const { replica, hasRoom } = this.options;
+    const { logger, replica, hasRoom } = this.options;
+    const { stalledMs } = replica.runAhead;
     const isFull = !hasRoom();
-    this.stalledChecks = replica.runAhead.stalledMs > HELD_UP_MS_MAX ? this.stalledChecks + 1 : 0;
+    this.stalledChecks = stalledMs > HELD_UP_MS_MAX ? this.stalledChecks + 1 : 0;
+    if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0)
+      logger.warn({ stalledMs }, 'disk stalled: keeping new log entries in memory');
     this.checkClients(isFull);
     this.checkLeadership(isFull);
   }
@@ -95,7 +100,8 @@ export class DiskPolicy {
   /** A stalled disk cannot promise, so the followers must be an election quorum by themselves. */
   private get shouldLeaveStalledDisk(): boolean {
     const { paxos, runAhead } = this.options.replica;
-    const isShortOfMemory = runAhead.stalledMs > 0 && paxos.unwrittenShare >= UNWRITTEN_SHARE_MAX;
+    const isShortOfMemory =
+      runAhead.stalledMs > SHORT_STALL_MS && paxos.unwrittenShare >= UNWRITTEN_SHARE_MAX;
     const isDue = isShortOfMemory || this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
     return isDue && paxos.canElectSuccessor(false);
   }
