@@ -8,6 +8,7 @@ import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.
 import { AGES_MARK, Leadership } from './leadership.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
+import { activeMsOf, type Timer } from './sessions/expiry.ts';
 
 const SELF = 1;
 const TICK_MS = 100;
@@ -228,7 +229,7 @@ describe('a leader that stalled', () => {
     bench.leadership.sweep(10 * TIMEOUT_MS);
     const nowMs = bench.clock.monotonicMs();
     const silentMs = [1, 2, 3].map(
-      (low) => nowMs - (bench.leadership.expiry.get(0, low)?.heardMs ?? 0),
+      (low) => nowMs - activeMsOf(bench.leadership.expiry.get(0, low) as Timer),
     );
     expect(silentMs).toEqual([0, (3 * TIMEOUT_MS) / 4, 0]);
     expect(bench.decide()).not.toContain('expire 2');
@@ -247,6 +248,18 @@ describe('a leader that stalled', () => {
     bench.touch(2);
     bench.decide();
     expect(bench.age(1)).toBe(2);
+  });
+});
+
+describe('a log that does not advance', () => {
+  it('stops the timers, apart from an eighth of the timeout', () => {
+    const bench = new Bench(true);
+    bench.session(1);
+    bench.lead();
+    bench.paxos.lastSlot = bench.state.slot + 1;
+    expect(bench.pass(10 * TIMEOUT_MS)).toEqual([]);
+    bench.paxos.lastSlot = 0;
+    expect(bench.pass(TIMEOUT_MS)).toEqual(['expire 1 at 43500']);
   });
 });
 

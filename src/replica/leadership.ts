@@ -7,7 +7,7 @@ import type { Outcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { Expiry, type Timer } from './sessions/expiry.ts';
+import { activeMsOf, Expiry, type Timer } from './sessions/expiry.ts';
 import { EXPIRY_SLACK } from './sessions/grants.ts';
 
 /** A session activity report that awaits confirmation. */
@@ -376,7 +376,7 @@ interface Aged {
 }
 
 /** Quarters of its timeout for which a session has been silent; 0 if less than a half. */
-function ageOf({ heardMs, grantedMs, timeoutMs }: Timer, nowMs: number): number {
-  const quarters = Math.floor(((nowMs - Math.max(heardMs, grantedMs)) * QUARTERS) / timeoutMs);
+function ageOf(lease: Timer, nowMs: number): number {
+  const quarters = Math.floor(((nowMs - activeMsOf(lease)) * QUARTERS) / lease.timeoutMs);
   return quarters < QUARTERS / 2 ? 0 : Math.min(quarters, QUARTERS - 1);
 }

@@ -138,3 +138,16 @@ describe('the relay', () => {
     expect(newer.told.at(-1)).toBe('mark 1 at 2');
   });
 });
+
+it('merges the grants of one session so that none is lost', () => {
+  const { relay, ears } = relayWith(256);
+  const [observer] = ears as [Ears];
+  const touch = (low: number, generation: number, serial: number) => ({
+    high: 0,
+    low,
+    grant: { generation, serial, windowMs: 100 },
+  });
+  relay.report(observer, observer.relayEpoch, 1, [touch(1, 1, 9), touch(2, 1, 9)]);
+  relay.report(observer, observer.relayEpoch, 2, [touch(1, 1, 8), touch(2, 2, 1)]);
+  expect(relay.takeReport(1)).toEqual([touch(1, 1, 9), { high: 0, low: 2 }]);
+});

@@ -18,6 +18,8 @@ export interface Timer extends Lease {
   serial: number;
   /** The end of the windows that no replica can shorten. */
   fixedMs: number;
+  /** The start of those windows. Not `heardMs`, or the leader would report it as new activity. */
+  touchedMs: number;
   /** The interval in which the sweep next checks this timer. */
   bucket: number;
 }
@@ -25,6 +27,11 @@ export interface Timer extends Lease {
 /** The sweep's timer and its buckets each delay an expiry by up to this fraction of a tick. */
 export const SWEEPS_PER_TICK = 8;
 const NEVER = Number.NEGATIVE_INFINITY;
+
+/** The time from which a session's age counts. */
+export function activeMsOf({ heardMs, grantedMs, touchedMs }: Timer): number {
+  return Math.max(heardMs, grantedMs, touchedMs);
+}
 
 /**
  * Session timers in buckets, as in ZooKeeper: an idle session expires at most one interval after
@@ -69,6 +76,7 @@ export class Expiry {
         generation: 0,
         serial: 0,
         fixedMs: this.unknownMs,
+        touchedMs: NEVER,
         bucket: 0,
       };
       this.leases.set(high, low, lease);
@@ -89,7 +97,7 @@ export class Expiry {
     }
     const windowMs = Math.min(grant?.windowMs ?? Infinity, lease.timeoutMs * EXPIRY_SLACK);
     if (grant === undefined || grant.generation < lease.generation) {
-      lease.heardMs = Math.max(lease.heardMs, nowMs + Math.min(windowMs, 0));
+      lease.touchedMs = Math.max(lease.touchedMs, nowMs + Math.min(windowMs, 0));
       lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);
       return;
     }
@@ -111,6 +119,7 @@ export class Expiry {
     lease.heardMs = later(lease.heardMs);
     lease.grantedMs = later(lease.grantedMs);
     lease.fixedMs = later(lease.fixedMs);
+    lease.touchedMs = later(lease.touchedMs);
   }
 
   stop(high: number, low: number): void {

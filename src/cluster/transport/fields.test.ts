@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
+import type { Touch } from '../../replica/peer-port.ts';
+import { putTouches, takeTouches } from './fields.ts';
+
+const PLAIN: Touch[] = [1, 2].map((low) => ({ high: -5, low }));
+const MIXED: Touch[] = [
+  { high: -5, low: 1 },
+  { high: -5, low: 2, grant: { generation: 3, serial: 2 ** 40, windowMs: -700 } },
+];
+
+function encode(touches: readonly Touch[]): Uint8Array {
+  const writer = new Writer();
+  putTouches(writer, touches);
+  return writer.written();
+}
+
+it('encodes touches with and without grants', () => {
+  for (const touches of [[], PLAIN, MIXED]) {
+    expect(takeTouches(new Reader(encode(touches)))).toEqual(touches);
+  }
+});
+
+it('puts grants after the bytes that earlier versions read', () => {
+  const plain = encode(PLAIN);
+  expect(plain).toHaveLength(4 + 2 * 8);
+  expect(encode(MIXED).slice(0, plain.length)).toEqual(plain);
+});

@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import { Prng } from '../../base/prng.ts';
+import { Outcome } from '../../state/outcome.ts';
+import { TestClient } from '../group.test-helper.ts';
+import { Attachment } from './attachment.ts';
+import { Expiry } from './expiry.ts';
+import { Freshness, type TouchReport } from './freshness.ts';
+import { Grants } from './grants.ts';
+
+const TIMEOUT_MS = 8_000;
+const TICK_MS = 400;
+const STEP_MS = 10;
+
+/** One session on a replica, and the leader's timer for it. */
+class Pair {
+  readonly freshness = new Freshness();
+  readonly expiry = new Expiry(1, 0);
+  readonly attachment: Attachment;
+
+  constructor(isLeader = false) {
+    const outcome = Object.assign(new Outcome(), { generation: 1, timeoutMs: TIMEOUT_MS });
+    const timer = this.expiry.start(0, 0, TIMEOUT_MS, 0);
+    this.touch(1, 0, Number.POSITIVE_INFINITY, 0);
+    this.attachment = new Attachment(outcome, new TestClient(), isLeader ? timer : { ...timer });
+    this.attachment.confirmedMs = 0;
+  }
+
+  get deadlineMs(): number {
+    const [deadlineMs = 0] = this.expiry.byDeadline().keys();
+    return deadlineMs - 1;
+  }
+
+  touch(generation: number, serial: number, windowMs: number, nowMs: number): void {
+    this.expiry.touch({ high: 0, low: 0, grant: { generation, serial, windowMs } }, nowMs);
+  }
+
+  receive(report: TouchReport, nowMs: number): void {
+    for (const touch of report.sessions) this.expiry.touch(touch, nowMs);
+  }
+}
+
+describe('the leader', () => {
+  it('replaces a grant by a later one, and ignores one that was overtaken', () => {
+    const pair = new Pair();
+    expect(pair.deadlineMs).toBe(1.25 * TIMEOUT_MS);
+    pair.touch(1, 5, 300, 100);
+    pair.touch(1, 4, -50, 110);
+    expect(pair.deadlineMs).toBe(TIMEOUT_MS + 400);
+  });
+
+  it('keeps the grant of an old connection when a new one shortens its own', () => {
+    const pair = new Pair();
+    pair.touch(1, 1, 900, 100);
+    pair.touch(2, 1, 0, 200);
+    expect(pair.deadlineMs).toBe(TIMEOUT_MS + 1_000);
+    pair.touch(1, 2, 900, 300);
+    pair.touch(2, 2, 0, 400);
+    expect(pair.deadlineMs).toBe(TIMEOUT_MS + 1_200);
+  });
+
+  it('never shortens the window of a report from before feature level 3', () => {
+    const pair = new Pair();
+    pair.expiry.touch({ high: 0, low: 0 }, 100);
+    pair.touch(1, 1, 0, 200);
+    expect(pair.deadlineMs).toBe(1.25 * TIMEOUT_MS + 100);
+  });
+
+  it('honours a grant that arrives before the session has been opened here', () => {
+    const { expiry } = new Pair();
+    expiry.touch({ high: 0, low: 7, grant: { generation: 1, serial: 2, windowMs: 500 } }, 0);
+    expect(expiry.start(0, 7, TIMEOUT_MS, 10).fixedMs).toBe(500);
+  });
+
+  it('does not take its own report for new activity of the client', () => {
+    const pair = new Pair(true);
+    pair.attachment.lease.heardMs = 1;
+    for (let nowMs = 100; nowMs < 3 * TIMEOUT_MS; nowMs += 100) {
+      const report = pair.freshness.report([pair.attachment], nowMs);
+      if (report !== null) pair.receive(report, nowMs + 1);
+    }
+    expect(pair.deadlineMs).toBe(1.25 * TIMEOUT_MS + 101);
+  });
+});
+
+/** Reports and confirmations are delayed, reordered and lost. Returns the number of answers. */
+function runSchedule(prng: Prng): number {
+  const pair = new Pair();
+  const { freshness, attachment } = pair;
+  const [delayMs, requestChance] = [prng.magnitude(1, 1_500), 1 / prng.magnitude(1, 300)];
+  const levelAtMs = prng.pick([0, prng.below(5_000)]);
+  const events = new Map<number, (() => void)[]>();
+  let nowMs = 0;
+  const later = (event: () => void): void => {
+    const atMs = nowMs + STEP_MS * (1 + prng.below(Math.ceil(delayMs / STEP_MS)));
+    if (prng.chance(0.9)) events.set(atMs, [...(events.get(atMs) ?? []), event]);
+  };
+  let [trustedMs, answers] = [0, 0];
+  for (; nowMs < 20_000; nowMs += STEP_MS) {
+    if (nowMs >= levelAtMs) freshness.grants ??= new Grants(TICK_MS, 100);
+    for (const event of events.get(nowMs) ?? []) event();
+    if (prng.chance(requestChance) && freshness.mayAnswer(attachment, nowMs)) {
+      attachment.lease.heardMs = nowMs;
+      if (prng.chance(0.5)) attachment.usedMs = nowMs;
+      trustedMs = nowMs + TIMEOUT_MS;
+      answers++;
+    }
+    if (pair.deadlineMs < trustedMs) throw new Error(`expires too early at ${nowMs}`);
+    const report = nowMs % 100 === 0 ? freshness.report([attachment], nowMs) : null;
+    if (report === null) continue;
+    later(() => {
+      pair.receive(report, nowMs);
+      later(() => freshness.confirmed(report.number, nowMs));
+    });
+  }
+  return answers;
+}
+
+it('no schedule of reports lets the leader expire a session that its client trusts', () => {
+  let answers = 0;
+  for (let seed = 1; seed <= 100; seed++) answers += runSchedule(new Prng(seed));
+  expect(answers).toBeGreaterThan(10_000);
+});
+
+it('a replica gives up a grant when it shortens it, even if a confirmation follows', () => {
+  const { freshness, attachment } = new Pair();
+  freshness.grants = new Grants(TICK_MS, 100);
+  attachment.usedMs = attachment.lease.heardMs = 0;
+  const long = freshness.report([attachment], 1_900);
+  const short = freshness.report([attachment], 2_000);
+  expect([long, short].map((one) => one?.sessions[0]?.grant?.windowMs)).toEqual([400, -1_800]);
+  freshness.confirmed(long?.number ?? 0, 2_010);
+  expect(freshness.mayAnswer(attachment, 2_020)).toBe(false);
+});
