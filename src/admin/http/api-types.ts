@@ -60,6 +60,8 @@ export interface Stats {
   fsyncs: Timing;
   residentBytes: number;
   treeBytes: number;
+  /** Null if this server does not archive. */
+  archiveLagMs: number | null;
   diskBytes: number;
   znodes: number;
   sessions: number;

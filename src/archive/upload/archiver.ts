@@ -20,12 +20,15 @@ const RIVAL_CHECK_MS = 10_000;
 const RETRY_MS = 1_000;
 const FAILURES_BEFORE_STANDBY = 3;
 const WARN_EVERY_MS = 60_000;
+const BEHIND_MS = 30_000;
 const FLUSH_MS = 2_000;
 const FLUSH_POLL_MS = 10;
 
 export interface ArchiveStatus {
   /** The age of the oldest applied write that this server does not know to be restorable. */
   readonly lagMs: number;
+  /** The lag is longer than any working store explains. */
+  readonly isBehind: boolean;
   readonly isUploader: boolean;
   /** The last failure, while the archive is behind because of it. */
   readonly error: string | null;
@@ -82,6 +85,10 @@ export class Archiver implements ArchiveStatus {
     const { nowMs } = this;
     const sinceMs = this.upkeep.unprotectedSinceMs ?? nowMs;
     return Math.round(nowMs - Math.min(sinceMs, this.trail.pendingSinceMs ?? nowMs));
+  }
+
+  get isBehind(): boolean {
+    return this.lagMs > this.options.intervalMs + BEHIND_MS;
   }
 
   get error(): string | null {

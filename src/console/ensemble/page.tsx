@@ -42,6 +42,7 @@ function Totals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): VNode 
     Connections: formatCount(stats.connections),
     Watches: formatCount(stats.watches),
     'On disk': formatBytes(stats.diskBytes),
+    ...(stats.archiveLagMs === null ? {} : { 'Archive lag': formatDuration(stats.archiveLagMs) }),
     Uptime: formatDuration(uptimeMs),
   };
   return <Facts kind="tiles" of={totals} />;

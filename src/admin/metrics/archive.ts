@@ -1,0 +1,12 @@
+import type { ServerStatus } from '../status.ts';
+import type { MetricsSink } from './sink.ts';
+
+export function emitArchive({ archive }: ServerStatus, sink: MetricsSink): void {
+  if (archive == null) return;
+  sink.fraction('quoll_archive_lag_seconds', archive.lagMs / 1_000);
+  sink.gauge('quoll_archive_behind', archive.isBehind ? 1 : 0);
+  sink.gauge('quoll_archive_uploader', archive.isUploader ? 1 : 0);
+  sink.counter('quoll_archive_uploads', archive.uploads);
+  sink.counter('quoll_archive_uploaded_bytes', archive.uploadedBytes);
+  sink.counter('quoll_archive_failures', archive.failures);
+}
