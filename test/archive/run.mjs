@@ -61,7 +61,10 @@ async function checkS3(seaweed, url, clusterId) {
   const before = await list(url);
   // These names sort before all others, and fill the first page of 1,000.
   for (let page = 0; page < 21; page++) {
-    const names = Array.from({ length: 50 }, (_, i) => `site a/quoll/v1/${clusterId}/index/0-${page}-${i}`);
+    const names = Array.from(
+      { length: 50 },
+      (_, i) => `site a/quoll/v1/${clusterId}/index/0-${page}-${i}`,
+    );
     await Promise.all(names.map((name) => seaweed.put(name, '')));
   }
   const rangesOf = ({ stdout }) => JSON.parse(stdout).map(({ ranges }) => ranges);
@@ -105,7 +108,9 @@ function startWriter(client) {
 }
 
 async function figures(ensemble, name) {
-  const texts = await Promise.all(ensemble.ids.map((id) => fourLetterWord(ensemble.port(id), 'mntr')));
+  const texts = await Promise.all(
+    ensemble.ids.map((id) => fourLetterWord(ensemble.port(id), 'mntr')),
+  );
   return texts.map((text) => Number(new RegExp(`^zk_${name}\t(.*)$`, 'm').exec(text)?.[1]));
 }
 
@@ -114,7 +119,9 @@ async function archived(ensemble) {
   const sinceMs = performance.now();
   await until('the archive catches up', async () => {
     const passedS = (performance.now() - sinceMs) / 1_000;
-    return (await figures(ensemble, 'quoll_archive_lag_seconds')).every((lag) => lag < passedS - 0.5);
+    return (await figures(ensemble, 'quoll_archive_lag_seconds')).every(
+      (lag) => lag < passedS - 0.5,
+    );
   });
 }
 
@@ -148,7 +155,10 @@ async function loseEverything(ensemble, store) {
   await until('every server reports the failure', async () =>
     (await figures(ensemble, 'quoll_archive_failures')).every((count) => count > 0),
   );
-  assert.match((await runQuoll(['status', '--server', ensemble.connectString])).stdout, /^archive: .*failing/m);
+  assert.match(
+    (await runQuoll(['status', '--server', ensemble.connectString])).stdout,
+    /^archive: .*failing/m,
+  );
   await store.resume();
   const safe = writer.count;
   await archived(ensemble);
@@ -181,15 +191,20 @@ async function check(name, store) {
   assert(numbers.length >= safe && numbers.length <= writer.count + 1);
   assert.deepEqual(numbers, [...numbers.keys()]);
   const values = await Promise.all(numbers.map((i) => client.getData(`/w/${i}`)));
-  for (const [i, { data }] of values.entries()) assert.equal(String(Buffer.from(data)), writer.dataOf(i));
+  for (const [i, { data }] of values.entries())
+    assert.equal(String(Buffer.from(data)), writer.dataOf(i));
   assert.equal(values[safe - 1].stat.czxid, czxid);
-  for (const [i, data] of LARGE.entries()) assert(data.equals((await client.getData(`/large-${i}`)).data));
+  for (const [i, data] of LARGE.entries())
+    assert(data.equals((await client.getData(`/large-${i}`)).data));
 
   // The new ensemble archives to the same place, and is now the one that a restore takes.
   await client.create('/after');
   await client.close();
   await archived(ensemble);
-  await until('the new history replaces the old', async () => (await list())[0].replacedBy !== null);
+  await until(
+    'the new history replaces the old',
+    async () => (await list())[0].replacedBy !== null,
+  );
   assert.deepEqual((await list())[0].ranges, lost.ranges);
   assert.match(await quoll(['restore', ...store.source, '--dry-run']), /Dry run/);
   await ensemble.stopAll();

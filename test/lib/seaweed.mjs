@@ -11,7 +11,8 @@ export const SECRET_KEY = 'secret-key-of-the-tests';
 
 /** Gives this process and its children the static keys, and no other source of credentials. */
 function useStaticKeys() {
-  for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name];
+  for (const name of Object.keys(process.env))
+    if (name.startsWith('AWS_')) delete process.env[name];
   Object.assign(process.env, {
     AWS_ACCESS_KEY_ID: 'quoll',
     AWS_SECRET_ACCESS_KEY: SECRET_KEY,
@@ -33,7 +34,9 @@ export class Seaweed {
     store.#directory = directory;
     mkdirSync(directory, { recursive: true });
     const credentials = [{ accessKey: 'quoll', secretKey: SECRET_KEY }];
-    const identities = [{ name: 'quoll', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
+    const identities = [
+      { name: 'quoll', credentials, actions: ['Admin', 'Read', 'Write', 'List'] },
+    ];
     writeFileSync(`${directory}/s3.json`, JSON.stringify({ identities }));
     for (const service of ['master', 'volume', 'filer', 's3']) {
       const port = await freePort();

@@ -1,6 +1,13 @@
 import type { Diagnosis } from '../diagnosis.ts';
 import type { FollowerStatus, ServerPhase, ServerStatus, Volume } from '../status.ts';
 
+export interface ArchiveHealth {
+  readonly lagMs: number;
+  readonly isBehind: boolean;
+  readonly isUploader: boolean;
+  readonly isFailing: boolean;
+}
+
 /** The answer to `hlth`. Other versions of `quoll status` read it, so only add fields. */
 export interface Health {
   readonly version: string;
@@ -14,6 +21,8 @@ export interface Health {
   readonly diagnosis?: Diagnosis | undefined;
   /** The highest of any znode. */
   readonly sequenceCounter?: number | undefined;
+  /** Absent if the server does not archive. */
+  readonly archive?: ArchiveHealth | undefined;
   readonly ensemble: {
     readonly membership: string;
     /** 0 means a majority. */
@@ -39,6 +48,7 @@ export function healthText(status: ServerStatus): string {
     refusesWrites: status.storage.refusesWrites(),
     diagnosis: status.diagnosis?.() ?? undefined,
     sequenceCounter: status.sequenceCounter?.(),
+    archive: archiveHealth(status),
     ensemble: ensemble && {
       membership: ensemble.membershipText(),
       electionSize,
@@ -48,4 +58,10 @@ export function healthText(status: ServerStatus): string {
     },
   };
   return `${JSON.stringify(health)}\n`;
+}
+
+function archiveHealth({ archive }: ServerStatus): ArchiveHealth | undefined {
+  if (archive == null) return undefined;
+  const { lagMs, isBehind, isUploader, error } = archive;
+  return { lagMs, isBehind, isUploader, isFailing: error !== null };
 }

@@ -2,6 +2,7 @@ import { Summary } from '../../base/summary.ts';
 import { Event } from '../../protocol/constants.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { ServerStatus } from '../status.ts';
+import { emitArchive } from './archive.ts';
 import { emitEnsemble } from './ensemble.ts';
 import { ephemeralsCount, nodeCount, outstandingRequests } from './figures.ts';
 import { emitGossip } from './gossip.ts';
@@ -23,6 +24,7 @@ export function emitMetrics(status: ServerStatus, context: ServerContext, sink: 
   emitEnsemble(status, context, sink);
   emitGossip(status, sink);
   emitTls(status, sink);
+  emitArchive(status, sink);
 }
 
 function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {

@@ -43,6 +43,10 @@ const FINDINGS = {
     'warning',
     'Search the server log for "sequence counter" to find the znode. Delete and recreate it, or move its users to a new parent.',
   ],
+  'archive-behind': [
+    'warning',
+    'Search its log for "archive request failed". Until it catches up, recent writes may have no backup.',
+  ],
   'not-inspected': [
     'note',
     'To check its disk, add an address that is reachable from here to --server.',
@@ -159,6 +163,10 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
       Math.min(FREE_SHARE_MIN * volume.totalBytes, FREE_BYTES_MIN + health.usedBytes)
   ) {
     yield finding('low-disk', `${name} has only ${bytesText(volume.freeBytes)} of free disk space`);
+  }
+  if (health?.archive?.isBehind) {
+    const seconds = Math.round(health.archive.lagMs / 1_000);
+    yield finding('archive-behind', `${name} has found no backup of its last ${seconds} s`);
   }
   if (member.hasMismatch)
     yield finding('membership-mismatch', `the server lines of ${name} differ from the membership`);

@@ -13,6 +13,15 @@ const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`
 
 const DUPLICATE = mostUrgent({ conflict: null, leaderless: null, admission: { duplicates: [3] } });
 
+const ARCHIVE = {
+  lagMs: 0,
+  isUploader: false,
+  error: null,
+  failures: 0,
+  uploads: 0,
+  uploadedBytes: 0,
+};
+
 /** Surveys a mock ensemble through server 2. Server 1 leads. `faults` is by server. */
 async function check(faults: string[], { version = STATUS.version, words = ['hlth'] } = {}) {
   const ask = async ({ host }: { host: string }, word: string) => {
@@ -42,6 +51,7 @@ async function check(faults: string[], { version = STATUS.version, words = ['hlt
       storage: { ...STATUS.storage, refusesWrites: () => fault === 'full' },
       volume: () => ({ totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 }),
       diagnosis: () => (fault === 'copied' ? DUPLICATE : null),
+      archive: { ...ARCHIVE, isBehind: fault === 'unarchived' },
       ensemble: ensemble as unknown as EnsembleStatus,
     });
   };
@@ -52,6 +62,7 @@ async function check(faults: string[], { version = STATUS.version, words = ['hlt
 
 it.each([
   [[], ['healthy', 1]],
+  [['unarchived'], ['degraded', 1, 'archive-behind']],
   [
     ['', '', 'down'],
     ['degraded', 0, 'unreachable'],

@@ -24,6 +24,13 @@ export interface Report extends Assessment {
     readonly diskUsedBytes: number | null;
     readonly diskFreeBytes: number | null;
   }[];
+  /** Null if no server archives. */
+  readonly archive: {
+    readonly lagMs: number;
+    /** The id of the server that uploads. */
+    readonly uploader: number | null;
+    readonly failing: boolean;
+  } | null;
 }
 
 export function reportOf(survey: Survey): Report {
@@ -36,7 +43,27 @@ export function reportOf(survey: Survey): Report {
     diskUsedBytes: member.usedBytes ?? null,
     diskFreeBytes: member.health?.volume?.freeBytes ?? null,
   }));
-  return { ...assess(survey), members };
+  return { ...assess(survey), members, archive: archiveOf(survey) };
+}
+
+/** The uploader knows the lag exactly. The others look at the store only every few seconds. */
+function archiveOf({ members }: Survey): Report['archive'] {
+  const views = members.flatMap(({ id, health }) =>
+    health?.archive === undefined ? [] : { ...health.archive, id: id ?? null },
+  );
+  const [best] = views.sort(
+    (a, b) => Number(b.isUploader) - Number(a.isUploader) || a.lagMs - b.lagMs,
+  );
+  if (best === undefined) return null;
+  return { lagMs: best.lagMs, uploader: best.isUploader ? best.id : null, failing: best.isFailing };
+}
+
+function archiveLine({ archive }: Report): string {
+  if (archive === null) return '';
+  const { lagMs, uploader, failing } = archive;
+  const lag = lagMs === 0 ? 'up to date' : `${(lagMs / 1_000).toFixed(1)} s behind`;
+  const by = uploader === null ? '' : `, server ${uploader} uploads`;
+  return `archive: ${printable(lag + (failing ? ', requests are failing' : by))}\n`;
 }
 
 export function reportText(report: Report, colours: boolean): string {
@@ -50,7 +77,7 @@ export function reportText(report: Report, colours: boolean): string {
       `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${printable(advice)}\n`,
   );
   const status = paint(colours, COLOURS[report.status], report.status);
-  return `${columns([head, ...rows])}\n${status}: ${summary(report)}\n${findings.join('')}`;
+  return `${columns([head, ...rows])}\n${status}: ${summary(report)}\n${archiveLine(report)}${findings.join('')}`;
 }
 
 function summary({ status, failuresTolerated: count, members }: Report): string {

@@ -130,6 +130,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to write a snapshot"
           description: The transaction log grows until a snapshot succeeds. The server log has the error.
+      - alert: QuollArchiveBehind
+        expr: quoll_archive_behind == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} finds that the continuous backup is behind"
+          description: Recent writes may have no backup. Search the server log for "archive request failed".
       - alert: QuollFileDescriptorsLow
         expr: open_file_descriptor_count / (max_file_descriptor_count > 0) > 0.85 and on (job, instance) quoll_serving
         for: 5m
