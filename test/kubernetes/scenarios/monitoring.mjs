@@ -58,9 +58,10 @@ export async function prometheus(site) {
   const query = await startPrometheus(pods.map(({ ip }) => `${ip}:8080`));
   const [first, , third] = [0, 1, 2].map((ordinal) => site.voter(ordinal));
   await withClient(first, (zk) => checkDashboard(query, zk));
-  // The settings scenario covers the certificate metric.
+  // The settings scenario covers the certificate metric, and test/archive the archive's.
   for (const name of Object.values(causes).flatMap(Object.keys)) {
-    if (!name.includes('_tls_')) assert.notDeepEqual(await query(name), [], `${name} is exported`);
+    if (!/_tls_|_archive_/.test(name))
+      assert.notDeepEqual(await query(name), [], `${name} is exported`);
   }
 
   const dependsOnMachine = /SlowFsync|FrequentElections|DiskSpaceLow/;
