@@ -21,6 +21,10 @@ export interface MemoryBudget {
   readonly unreadBytes: number;
   readonly childListBytes: number;
   readonly answerChars: number;
+  /** The HTTP bodies in flight. Each is on the heap as text, and again when it is parsed. */
+  readonly bodyBytes: number;
+  /** The heap that a command or an import may fill with what it reads. */
+  readonly inputBytes: number;
 }
 
 const UNLIMITED: ProcessMemory = {
@@ -39,5 +43,7 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
     unreadBytes: Math.min(totalBytes / 16, OUTPUT_ALL_MAX_BYTES),
     childListBytes: Math.min(totalBytes / 32, CHILD_LISTS_BYTES_MAX),
     answerChars: Math.min(heap / 128, FOUR_LETTER_ANSWER_CHARS_MAX),
+    bodyBytes: heap / 16,
+    inputBytes: heap / 2,
   };
 }

@@ -1,3 +1,6 @@
+/** Each unknown key is compared with all known ones, and gets a message. */
+const SETTINGS_MAX = 5_000;
+
 /** A key and its value, with the line where the key begins. */
 export interface PropertyLine {
   readonly line: number;
@@ -32,6 +35,10 @@ export function parseProperties(text: string): ParsedProperties {
   const lines: PropertyLine[] = [];
   const errors: PropertiesError[] = [];
   for (const { line, text: content } of logicalLines(text)) {
+    if (lines.length + errors.length === SETTINGS_MAX) {
+      const message = `the file has more than ${SETTINGS_MAX} settings; check that it is the right file`;
+      return { lines: [], errors: [{ line, message }] };
+    }
     const keyEnd = endOfKey(content);
     const key = unescapeText(content.slice(0, keyEnd));
     const value = unescapeText(content.slice(startOfValue(content, keyEnd)));

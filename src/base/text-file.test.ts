@@ -14,3 +14,13 @@ it.each([
 ])('decodes %s', (_, bytes) => {
   expect(decodeTextFile(bytes)).toBe(TEXT);
 });
+
+it.each(['\r\n', '\r\r\n', '\r'])('joins blocks at any offset in the line ending %j', (end) => {
+  for (let length = 8_188; length < 8_196; length++) {
+    const line = 'é'.repeat(length);
+    for (const encoding of ['utf8', 'latin1', 'utf16le'] as const) {
+      const bytes = Buffer.from(`${line}${end}${line}${end}`, encoding);
+      expect(decodeTextFile(bytes)).toBe(`${line}\n${line}\n`);
+    }
+  }
+});

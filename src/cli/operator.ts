@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { errorOf } from '../base/error-of.ts';
+import { parseBoundedJson } from '../base/json-size.ts';
 import { printable } from '../base/printable.ts';
 import type {
   OperatorCommand,
@@ -51,7 +52,7 @@ export class OperatorClient {
     );
     let reply: OperatorReply<OperatorResults[C['command']]>;
     try {
-      reply = Object(JSON.parse(text));
+      reply = Object(parseBoundedJson(text));
     } catch {
       throw new NoAnswerError(
         `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later. On a stopped server, use "quoll rescue"`,

@@ -1,3 +1,4 @@
+import type { ProcessMemory } from '../base/memory-budget.ts';
 import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../cluster/voters.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
@@ -20,6 +21,7 @@ export interface OfflineIo {
   readonly checksums: Checksums;
   readonly clock: Clock;
   readonly secrets: Secrets;
+  readonly memory?: ProcessMemory | undefined;
   readonly storageSizes?: Pick<
     StorageOptions,
     'segmentBytesFirst' | 'segmentBytesMax' | 'reserveBytes'

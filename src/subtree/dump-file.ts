@@ -1,17 +1,21 @@
 /** The dump format of docs/operating/editing.md. Every later release must read version 1. */
+import { jsonExcess } from '../base/json-size.ts';
 import { printable } from '../base/printable.ts';
 import { type Acl, entryText, parseEntry } from './acl.ts';
 import { decodeBase64, decodeDataFile, isText, lineAt } from './encoding.ts';
-import { SubtreeError } from './errors.ts';
+import { RAISE_HEAP, SubtreeError } from './errors.ts';
 import { compareNatural } from './order.ts';
 import { isPath, isWithin, parentOf } from './paths.ts';
-import type { Subtree, Znode } from './read.ts';
+import { type Subtree, ZNODE_HEAP_BYTES, type Znode } from './read.ts';
 import type { Data } from './tree.ts';
 
 const FORMAT = 'quoll-subtree';
 const VERSION = 1;
 /** A dump is parsed as one string, and V8 limits a string to about 512 MiB. */
 export const DUMP_BYTES_MAX: number = 500 * 2 ** 20;
+/** The text, and the strings parsed from it, with two bytes per character. */
+const HEAP_BYTES_PER_BYTE = 4;
+const VALUE_HEAP_BYTES = 200;
 const ZNODE_KEYS = ['path', 'text', 'base64', 'acl', 'ephemeral'];
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -52,9 +56,18 @@ function badFile(problem: string): SubtreeError {
   return new SubtreeError('badFile', problem);
 }
 
+/** The largest dump that fits into this much heap. */
+export function dumpBytesMax(heapBytes: number): number {
+  return Math.min(DUMP_BYTES_MAX, Math.floor(heapBytes / HEAP_BYTES_PER_BYTE));
+}
+
 /** Checks the whole file, and throws `badFile` with the first problem. */
-export function parseDump(bytes: Uint8Array): Subtree {
-  const { format, version, root, znodes: entries } = fieldsIn(parseJson(bytes), 'the file');
+export function parseDump(
+  bytes: Uint8Array,
+  heapBytes: number = Number.POSITIVE_INFINITY,
+): Subtree {
+  const json = parseJson(bytes, Math.floor(heapBytes / VALUE_HEAP_BYTES));
+  const { format, version, root, znodes: entries } = fieldsIn(json, 'the file');
   if (format !== FORMAT) throw badFile(`this is not a subtree dump: "format" is not "${FORMAT}"`);
   if (version !== VERSION) {
     const problem = `the dump has version ${JSON.stringify(version)}, and this release reads version ${VERSION}`;
@@ -62,6 +75,8 @@ export function parseDump(bytes: Uint8Array): Subtree {
   }
   if (typeof root !== 'string' || !isPath(root)) throw badFile('"root" is not a znode path');
   if (!Array.isArray(entries)) throw badFile('"znodes" is not an array');
+  if (entries.length * ZNODE_HEAP_BYTES > heapBytes)
+    throw badFile(`the file has too many znodes; ${RAISE_HEAP}`);
   const znodes = entries.map(znodeOf).sort((a, b) => compareNatural(a.path, b.path));
   const seen = new Map<string, Znode>();
   for (const znode of znodes) {
@@ -77,10 +92,13 @@ export function parseDump(bytes: Uint8Array): Subtree {
   return { root, znodes };
 }
 
-function parseJson(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array, valuesMax: number): unknown {
   if (bytes.length > DUMP_BYTES_MAX) throw badFile('the file is larger than 500 MiB');
   const text = decodeDataFile(bytes);
   if (text.trim() === '') throw badFile('the file is empty');
+  const excess = jsonExcess(text, valuesMax);
+  if (excess !== null)
+    throw badFile(`the file has ${excess}${excess.endsWith('values') ? `; ${RAISE_HEAP}` : ''}`);
   try {
     return JSON.parse(text);
   } catch (error) {

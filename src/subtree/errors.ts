@@ -62,3 +62,5 @@ export function unless<T>(request: Promise<T>, ...codes: SubtreeErrorCode[]): Pr
     throw error;
   });
 }
+
+export const RAISE_HEAP = 'raise the heap with NODE_OPTIONS=--max-old-space-size=MIB';

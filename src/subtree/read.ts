@@ -1,11 +1,18 @@
 import type { Stat } from '../protocol/records.ts';
 import type { Acl } from './acl.ts';
 import { isRedacted } from './digest.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
+import { hasCode, RAISE_HEAP, SubtreeError, unless } from './errors.ts';
 import { compareNatural } from './order.ts';
 import { checkPath, childPath, isReserved } from './paths.ts';
 import { type StepOptions, Steps } from './steps.ts';
 import type { Data, Tree } from './tree.ts';
+
+/** Estimates for a znode, its counterpart at the destination and their plan. Data is off the heap. */
+export const ZNODE_HEAP_BYTES = 1_300;
+const LISTED_HEAP_BYTES = 500;
+const ACL_ENTRY_HEAP_BYTES = 200;
+/** Source and destination, with two bytes per character. */
+const PATH_COPIES = 4;
 
 export interface Znode {
   readonly path: string;
@@ -28,6 +35,8 @@ export interface Subtree<Z = Znode> {
 export interface ListOptions extends StepOptions {
   /** Fails with `tooLarge` beyond this many znodes. */
   readonly znodesMax?: number | undefined;
+  /** Fails with `tooLarge` if the operation would need more heap than this. */
+  readonly heapBytesMax?: number | undefined;
 }
 
 export interface ReadOptions extends ListOptions {
@@ -48,7 +57,8 @@ export interface Listed {
  * snapshot: it skips znodes that are deleted meanwhile. An unreadable znode fails it.
  */
 export function listSubtree(tree: Tree, root: string, options: ListOptions): Promise<Listed[]> {
-  return walk(tree, root, options, async (path) => ({ path, ...(await tree.getAcl(path)) }));
+  const visit = async (path: string): Promise<Listed> => ({ path, ...(await tree.getAcl(path)) });
+  return walk(tree, root, options, LISTED_HEAP_BYTES, visit);
 }
 
 /** Reads the data and ACLs of what `listSubtree` lists, in natural order. */
@@ -59,7 +69,7 @@ export async function readSubtree(
 ): Promise<Subtree<LiveZnode>> {
   const { bytesMax = Number.POSITIVE_INFINITY, acl = true } = options;
   let bytes = 0;
-  const znodes = await walk(tree, root, options, async (path) => {
+  const znodes = await walk(tree, root, options, ZNODE_HEAP_BYTES, async (path) => {
     const znode = await readZnode(tree, path, acl);
     if (znode.acl?.some(isRedacted)) {
       const message = `the ACL of ${path} hides its password hashes from this user; authenticate with the admin permission, or leave ACLs out`;
@@ -93,18 +103,32 @@ export function isSameData(a: Data, b: Data): boolean {
   return a === null || b === null ? !(a?.length || b?.length) : Buffer.compare(a, b) === 0;
 }
 
-async function walk<T extends { readonly stat: Stat }>(
+function heapBytesOf(acl: Acl | null): number {
+  return (acl ?? []).reduce((sum, { id }) => sum + ACL_ENTRY_HEAP_BYTES + 2 * id.length, 0);
+}
+
+async function walk<T extends { readonly stat: Stat; readonly acl: Acl | null }>(
   tree: Tree,
   root: string,
   options: ListOptions,
+  bytesEach: number,
   visit: (path: string) => Promise<T>,
 ): Promise<T[]> {
-  const { znodesMax = Number.POSITIVE_INFINITY } = options;
+  const { znodesMax = Number.POSITIVE_INFINITY, heapBytesMax = Number.POSITIVE_INFINITY } = options;
   checkPath(root);
   await tree.sync();
   const steps = new Steps(options, 'read', null);
   const found: T[] = [];
   let known = 1;
+  let heapBytes = 0;
+  const charge = (bytes: number): void => {
+    heapBytes += bytes;
+    if (heapBytes <= heapBytesMax) return;
+    throw new SubtreeError(
+      'tooLarge',
+      `${root} is too large; take smaller subtrees, or ${RAISE_HEAP}`,
+    );
+  };
   for (let level = [root]; level.length > 0; ) {
     const next: string[] = [];
     await steps.each(level, async (path) => {
@@ -116,7 +140,9 @@ async function walk<T extends { readonly stat: Stat }>(
         if (known > znodesMax) {
           throw new SubtreeError('tooLarge', `${root} has more than ${znodesMax} znodes`);
         }
+        charge(numChildren * (bytesEach + PATH_COPIES * path.length) + heapBytesOf(znode.acl));
         const children = numChildren === 0 ? [] : (await tree.getChildren(path)).children;
+        charge(PATH_COPIES * children.reduce((sum, name) => sum + name.length, 0));
         found.push(znode);
         for (const name of children) next.push(childPath(path, name));
       } catch (error) {

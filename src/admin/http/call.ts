@@ -12,6 +12,8 @@ import type { HttpSocket } from './socket.ts';
 
 /** Limits the memory of bodies, scans and unsent responses. Probes and metrics do not count. */
 const IN_FLIGHT_MAX = 64;
+/** Always admitted, so that a slow upload does not block ordinary writes. */
+const SMALL_BODY_BYTES = 65_536;
 
 /** What the requests of one admin port share. */
 export interface AdminPort extends HttpHost {
@@ -26,6 +28,8 @@ export class Call {
   readonly request: Request;
   readonly outgoing: ServerResponse;
   readonly socket: HttpSocket;
+  /** Of its body, so far. */
+  private bodyBytes = 0;
   private authorized: LocalSession | null = null;
 
   constructor(port: AdminPort, request: Request, outgoing: ServerResponse) {
@@ -61,6 +65,17 @@ export class Call {
       this.authorized = session;
       return handler();
     });
+  }
+
+  /** Counts received bytes. One body may exceed the budget, so that every valid one can pass. */
+  chargeBody(bytes: number): void {
+    this.bodyBytes += bytes;
+    let total = 0;
+    for (const call of this.port.inFlight) total += call.bodyBytes;
+    const limit = this.session.connection.context.limits.memory.bodyBytes;
+    if (total <= limit || total === this.bodyBytes || this.bodyBytes <= SMALL_BODY_BYTES) return;
+    this.bodyBytes = 0;
+    throw new HttpError(429, 'tooManyRequests', 'too many large request bodies are in flight');
   }
 
   private admit(): void {

@@ -18,8 +18,8 @@ export function parseWords(words: readonly string[], spec: string): ParsedWords 
   const known = spec.split(' ');
   const operands: string[] = [];
   const options = new Map<string, string>();
-  const rest = [...words];
-  for (let word = rest.shift(); word !== undefined && word !== '--'; word = rest.shift()) {
+  let at = 0;
+  for (let word = words[at++]; word !== undefined && word !== '--'; word = words[at++]) {
     if (!/^-\D/.test(word)) {
       operands.push(word);
       continue;
@@ -33,13 +33,13 @@ export function parseWords(words: readonly string[], spec: string): ParsedWords 
         options.set(name, '');
         continue;
       }
-      const value = text === '' ? rest.shift() : text.replace(/^=/, '');
+      const value = text === '' ? words[at++] : text.replace(/^=/, '');
       if (value === undefined) throw new CommandError(`Missing argument for option: ${name}`);
       options.set(name, options.has(name) ? `${options.get(name)},${value}` : value);
       break;
     }
   }
-  return { operands: [...operands, ...rest], options };
+  return { operands: [...operands, ...words.slice(at)], options };
 }
 
 export function parseInteger(text: string, problem: string): number {

@@ -1,5 +1,6 @@
 import type { Health } from '../../admin/four-letter/health.ts';
 import { errorOf } from '../../base/error-of.ts';
+import { parseBoundedJson } from '../../base/json-size.ts';
 import type { Peer } from '../../io/network.ts';
 
 export interface StatusHost {
@@ -51,7 +52,7 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
 
 async function askHealth(host: StatusHost, peer: Peer): Promise<Health | null> {
   try {
-    return JSON.parse(await host.ask(peer, 'hlth'));
+    return parseBoundedJson(await host.ask(peer, 'hlth')) as Health;
   } catch {
     return null;
   }

@@ -1,14 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { errorOf } from '../../base/error-of.ts';
-import { DUMP_BYTES_MAX, dumpLines, parseDump } from '../../subtree/dump-file.ts';
+import { DUMP_BYTES_MAX, dumpBytesMax, dumpLines, parseDump } from '../../subtree/dump-file.ts';
+import { RAISE_HEAP } from '../../subtree/errors.ts';
 import { readSubtree, type Subtree } from '../../subtree/read.ts';
 import { CommandError } from '../exit-code.ts';
 import { count } from './format.ts';
 import { parseInput } from './input.ts';
 import { type Run, withoutTrailingSlash } from './run.ts';
 import { type Location, requireLocation } from './sessions.ts';
-import { withSteps } from './steps.ts';
+import { inputHeapBytes, withSteps } from './steps.ts';
 
 const CHUNK_CHARS = 65_536;
 
@@ -18,8 +19,11 @@ export interface SelectionArguments {
 }
 
 export function readDump(file: string, { stdin }: Run): Promise<Subtree> {
-  const limit = { bytes: DUMP_BYTES_MAX, problem: 'a dump is limited to 500 MiB' };
-  return parseInput(file, stdin, limit, parseDump);
+  const heapBytes = inputHeapBytes();
+  const bytes = dumpBytesMax(heapBytes);
+  const advice = bytes < DUMP_BYTES_MAX ? `; ${RAISE_HEAP}` : '';
+  const problem = `a dump is limited to ${Math.floor(bytes / 2 ** 20)} MiB${advice}`;
+  return parseInput(file, stdin, { bytes, problem }, (read) => parseDump(read, heapBytes));
 }
 
 export async function readLocation(

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { errorOf } from '../../base/error-of.ts';
+import { parseBoundedJson } from '../../base/json-size.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
 import { BadVersionError, NoNodeError } from '../../client/errors.ts';
 import type { Stat } from '../../protocol/records.ts';
@@ -73,10 +74,15 @@ function fileName(path: string, data: Buffer): string {
   return jsonProblem(data) === null && !name.endsWith('.json') ? `${name}.json` : name;
 }
 
+/** As many as a znode of the default size can have. */
+const JSON_VALUES_MAX = 1_048_576;
+
 /** Null for a JSON object or array. */
 function jsonProblem(data: Buffer): string | null {
   try {
-    return JSON.parse(data.toString()) instanceof Object ? null : 'it is no object or array';
+    return parseBoundedJson(data.toString(), JSON_VALUES_MAX) instanceof Object
+      ? null
+      : 'it is no object or array';
   } catch (error) {
     return errorOf(error).message;
   }

@@ -1,7 +1,10 @@
 import { errorOf } from '../../base/error-of.ts';
+import { memoryBudget } from '../../base/memory-budget.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
+import { processMemory } from '../../io/node/process-facts.ts';
 import { hasCode } from '../../subtree/errors.ts';
-import type { Progress, StepOptions } from '../../subtree/steps.ts';
+import type { ListOptions } from '../../subtree/read.ts';
+import type { Progress } from '../../subtree/steps.ts';
 import { CommandError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { interruptible } from '../signals.ts';
@@ -14,12 +17,16 @@ const LABELS: Readonly<Record<Progress['phase'], string>> = {
   acl: 'setting ACLs',
 };
 
+export function inputHeapBytes(): number {
+  return memoryBudget(processMemory()).inputBytes;
+}
+
 /**
  * Runs a subtree operation with a status line, and stops it between requests on Ctrl-C. An error
  * gets `ifPartial` appended if the operation may have written something.
  */
 export async function withSteps<T>(
-  work: (steps: StepOptions) => Promise<T>,
+  work: (steps: ListOptions) => Promise<T>,
   ifPartial = '',
 ): Promise<T> {
   let hasWritten = false;
@@ -30,7 +37,7 @@ export async function withSteps<T>(
       const soFar = total === null && done >= 1_000 ? `: ${done - (done % 1_000)} znodes` : '';
       show({ step: LABELS[phase] + soFar, done, total: total ?? 0 });
     };
-    return work({ signal, onProgress });
+    return work({ signal, onProgress, heapBytesMax: inputHeapBytes() });
   };
   try {
     return await interruptible((signal) => withProgress((show) => run(signal, show)));

@@ -1,6 +1,7 @@
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
 import { bytesText, columns } from '../terminal.ts';
 import { statJson } from './format.ts';
+import { matchesGlob } from './glob.ts';
 import type { ZnodeRun } from './run.ts';
 import { traverse, type Visit } from './traverse.ts';
 
@@ -33,18 +34,13 @@ export interface FindArguments {
   readonly minBytes?: number;
 }
 
-function globPattern(glob: string): RegExp {
-  const escaped = glob.replace(/[\\^$.+()[\]{}|]/g, '\\$&');
-  return new RegExp(`^${escaped.replaceAll('?', '.').replace(/\*+/g, '.*')}$`, 's');
-}
-
 export async function find(run: ZnodeRun, args: FindArguments): Promise<void> {
   const { zk, path, json, output, fail } = run;
   const { depth, contains, ephemeral, minBytes = 0 } = args;
-  const name = globPattern(args.name ?? '*');
+  const glob = args.name ?? '*';
   const bytesMin = Math.max(minBytes, Buffer.byteLength(contains ?? ''));
   for await (const visit of traverse(zk, path, { depth, onDenied: fail })) {
-    if (!name.test(visit.name) || (visit.stat?.dataLength ?? 0) < bytesMin) continue;
+    if (!matchesGlob(glob, visit.name) || (visit.stat?.dataLength ?? 0) < bytesMin) continue;
     if (ephemeral && !visit.stat?.ephemeralOwner) continue;
     if (contains && !(await hasText(run, visit.path, contains))) continue;
     if (json) output.json(visitJson(visit));

@@ -11,6 +11,7 @@ import {
   RECORD_LIMIT_TEXT,
   readFileHeader,
 } from './format.ts';
+import type { HeapLimit } from './heap.ts';
 import { fileSource, Input } from './input.ts';
 import { Transaction } from './transaction.ts';
 
@@ -37,8 +38,12 @@ export class LogCursor {
   private lastChecksum = 0;
   /** The entry at `offset` is complete, but its checksum is wrong. */
   private hasBadChecksum = false;
-  private readonly transaction = new Transaction();
+  private readonly transaction: Transaction;
   private readonly body = new Reader();
+
+  constructor(heap?: HeapLimit) {
+    this.transaction = new Transaction(heap);
+  }
 
   /** False if ZooKeeper has truncated entries that were already read. */
   async isCurrent(file: DiskFile): Promise<boolean> {

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import type { ProcessMemory } from '../../base/memory-budget.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../io/disk.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -18,6 +19,7 @@ import {
   type ZooKeeperFile,
 } from './directory.ts';
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
+import { HeapLimit } from './heap.ts';
 import { fileSource, TRUNCATED } from './input.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import type { LogEnd } from './log-watch.ts';
@@ -35,6 +37,7 @@ export interface ZooKeeperReaderOptions {
   readonly gunzip: Gunzip | null;
   readonly directories: ZooKeeperDirectories;
   readonly maxTreeBytes: number;
+  readonly memory?: ProcessMemory | undefined;
   readonly levelSupported?: number;
   /** Makes a digest mismatch a warning, as it is in ZooKeeper. */
   readonly ignoreDigest?: boolean;
@@ -94,11 +97,13 @@ export class ZooKeeperReader {
   private readonly options: ZooKeeperReaderOptions;
   private readonly stateOptions: StateOptions;
   private readonly directories: ZooKeeperDirectories;
+  private readonly heap: HeapLimit;
   private load: Load | null = null;
 
   constructor(options: ZooKeeperReaderOptions) {
     const { secrets, maxTreeBytes, levelSupported } = options;
     this.options = options;
+    this.heap = new HeapLimit(options.memory);
     this.directories = options.directories;
     this.stateOptions = {
       seed: seedOf(secrets),
@@ -184,7 +189,10 @@ export class ZooKeeperReader {
         skipped.push(error);
       }
     }
-    return { replay: new Replay(new TreeBuilder(this.stateOptions), null), ...rest };
+    return {
+      replay: new Replay(new TreeBuilder({ ...this.stateOptions, heap: this.heap }), null),
+      ...rest,
+    };
   }
 
   private async readSnapshot(file: DiskFile, zxid: number): Promise<Replay> {
@@ -194,7 +202,7 @@ export class ZooKeeperReader {
     const raw = fileSource(file, 0, (done) =>
       onProgress?.({ step: `reading ${path}`, done, total }),
     );
-    const builder = new TreeBuilder(this.stateOptions);
+    const builder = new TreeBuilder({ ...this.stateOptions, heap: this.heap });
     const summary = await withDecompression(path, raw, gunzip, (source) =>
       new SnapshotReader(path, source, builder).read(),
     );
@@ -216,7 +224,8 @@ export class ZooKeeperReader {
     if (pass !== 'verify' && (await this.isSuperseded(load, logs)))
       throw changed(this.directories.logs);
     for (const log of logs) {
-      if (load.log?.zxid !== log.zxid) load.log = { zxid: log.zxid, cursor: new LogCursor() };
+      if (load.log?.zxid !== log.zxid)
+        load.log = { zxid: log.zxid, cursor: new LogCursor(this.heap) };
       await withFile(disk, log.path, (file) =>
         this.readLog(load, file, log === logs.at(-1) ? pass : 'final'),
       );

@@ -2,6 +2,7 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
 import { CONTAINER_HIGH, TTL_MS_MAX, ttlOwnerHigh, ttlOwnerLow } from '../../state/node-kind.ts';
 import { DIGEST_VERSION, readExactLong, type ZxidDigest } from './format.ts';
+import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
 
 const DIGEST_BYTES = 12;
 
@@ -43,6 +44,11 @@ export class Transaction {
   operations: Operation[] = [];
   digest: ZxidDigest | null = null;
   private readonly part = new Reader();
+  private readonly heap: HeapLimit;
+
+  constructor(heap: HeapLimit = new HeapLimit()) {
+    this.heap = heap;
+  }
 
   decode(body: Reader): void {
     this.bytes = body.bytes;
@@ -89,6 +95,7 @@ export class Transaction {
   }
 
   private decodeOperation(type: number, body: Reader): void {
+    this.heap.check(this.file, this.operations.length * ITEM_HEAP_BYTES);
     if (type === Op.error) {
       const error = body.i32();
       this.error ||= error;

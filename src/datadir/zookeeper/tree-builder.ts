@@ -1,3 +1,4 @@
+import { viewOf } from '../../base/bytes.ts';
 import { PairMap } from '../../base/pair-map.ts';
 import { DecodeError } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
@@ -11,6 +12,7 @@ import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import { unusable } from '../unusable.ts';
 import { sortList, sortRows } from './canonical-order.ts';
+import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
 import { isCreate, isDelete, type Operation, type Transaction } from './transaction.ts';
 
 const OWNER_HEAP_BYTES = 384;
@@ -49,8 +51,13 @@ export class TreeBuilder {
   isSorted = false;
   watcher: RowWatcher | null = null;
   private lastAcl: Acl;
+  private readonly heap: HeapLimit;
 
-  constructor(options: StateOptions, context: Context = freshContext(options)) {
+  constructor(
+    options: StateOptions & { readonly heap?: HeapLimit },
+    context: Context = freshContext(options),
+  ) {
+    this.heap = options.heap ?? new HeapLimit();
     this.context = context;
     this.state = new State(options, context);
     this.tree = this.context.tree;
@@ -60,6 +67,7 @@ export class TreeBuilder {
   checkMemory(file: string, otherBytes = 0): void {
     const { tree, acls } = this.context;
     const heapBytes = acls.bytesUsed + this.owners.size * OWNER_HEAP_BYTES + otherBytes;
+    this.heap.check(file, heapBytes);
     if (tree.bytesUsed + heapBytes <= tree.maxBytes) return;
     throw unusable(
       file,
@@ -80,6 +88,9 @@ export class TreeBuilder {
   decodeAcl(bytes: Uint8Array, from: number, to: number): Acl {
     if (this.lastAcl.isEncodedAs(bytes, from, to)) return this.lastAcl;
     const { acls } = this.context;
+    const count = to - from < 4 ? 0 : viewOf(bytes).getInt32(from);
+    // An entry has at least 12 bytes, so a higher count is corrupt, which decoding reports.
+    if (count * 12 <= to - from) this.heap.check('an ACL', count * ITEM_HEAP_BYTES);
     const entries = decodeAcl(bytes, from, to).map(({ perms, scheme, id }) => ({
       perms,
       scheme: scheme ?? '',

@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { jsonExcess } from '../../../base/json-size.ts';
 import type { Call } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { sendJson } from '../send.ts';
@@ -23,6 +24,8 @@ export interface Route extends Spec<unknown, unknown, unknown> {
 
 /** Room for the other fields of a body. */
 const ENVELOPE_BYTES = 4_096;
+/** The longest ACL has 4,000. */
+const VALUES_MAX = 10_000;
 
 export function route<Q, B, R>(
   spec: Spec<Q, B, R>,
@@ -57,6 +60,8 @@ function queryOf(request: Request): Record<string, string> {
 
 async function readJson(call: Call): Promise<unknown> {
   const bytes = await readBody(call, 2 * call.port.config.juteMaxbuffer + ENVELOPE_BYTES);
+  const excess = jsonExcess(bytes, VALUES_MAX);
+  if (excess !== null) throw badRequest(`the body has ${excess}`);
   try {
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
@@ -64,7 +69,8 @@ async function readJson(call: Call): Promise<unknown> {
   }
 }
 
-export async function readBody({ request, outgoing }: Call, limit: number): Promise<Buffer> {
+export async function readBody(call: Call, limit: number): Promise<Buffer> {
+  const { request, outgoing } = call;
   // A page cannot send this type to another origin without a preflight request.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? '')) {
     throw new HttpError(415, 'badMediaType', 'Content-Type must be application/json');
@@ -79,6 +85,7 @@ export async function readBody({ request, outgoing }: Call, limit: number): Prom
     for await (const chunk of outgoing.req.iterator({ destroyOnReturn: false })) {
       size += chunk.length;
       checkSize(size);
+      call.chargeBody(chunk.length);
       chunks.push(chunk);
     }
     return Buffer.concat(chunks);

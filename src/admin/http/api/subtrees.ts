@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import * as z from 'zod';
+import { jsonExcess } from '../../../base/json-size.ts';
 import { changeAcls } from '../../../subtree/change-acl.ts';
 import { dumpLines, parseDump } from '../../../subtree/dump-file.ts';
 import { type MoveReport, moveSubtree } from '../../../subtree/move.ts';
@@ -25,7 +26,6 @@ const CHUNK_CHARS = 65_536;
 const DESTINATION_CHARS_MAX = 1_024;
 /** Parsing blocks the event loop for a time that grows with the number of values. */
 const DUMP_VALUES_MAX = 20 * ZNODES_MAX;
-const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = [0x22, 0x5c, 0x2c, 0x5b, 0x7b];
 
 const query = z.strictObject({ path: pathSchema });
 const dryRun = z.boolean().default(false);
@@ -145,7 +145,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     (call, { path, ...choices }) =>
       runWithProgress(call, async ({ tree, options }) => {
         const bytes = await readBody(call, DUMP_BYTES_MAX);
-        if (hasTooManyValues(bytes)) throw tooLarge('the file');
+        if (jsonExcess(bytes, DUMP_VALUES_MAX) !== null) throw tooLarge('the file');
         const source = parseDump(bytes);
         if (source.znodes.length > ZNODES_MAX) throw tooLarge('the file');
         const to = { tree, path: path ?? source.root };
@@ -213,17 +213,4 @@ async function sendLines(call: Call, lines: Iterable<string>): Promise<Response>
   }
   outgoing.end(chunk);
   return RESPONSE_ALREADY_SENT;
-}
-
-/** Counts the separators and brackets of a JSON text that are not inside a string. */
-function hasTooManyValues(json: Uint8Array): boolean {
-  let values = 0;
-  let isInString = false;
-  for (let at = 0; at < json.length && values <= DUMP_VALUES_MAX; at++) {
-    const byte = json[at];
-    if (byte === QUOTE) isInString = !isInString;
-    else if (isInString && byte === BACKSLASH) at++;
-    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) values++;
-  }
-  return values > DUMP_VALUES_MAX;
 }

@@ -1,0 +1,13 @@
+/** Matches `*` and `?`. A regular expression would backtrack over every earlier `*`. */
+export function matchesGlob(glob: string, text: string): boolean {
+  let [at, next] = [0, 0];
+  let [star, resumeAt] = [-1, 0];
+  while (at < text.length) {
+    if (glob[next] === '*') [star, resumeAt] = [next++, at];
+    else if (glob[next] === '?' || glob[next] === text[at]) [at, next] = [at + 1, next + 1];
+    else if (star < 0) return false;
+    else [at, next] = [++resumeAt, star + 1];
+  }
+  while (glob[next] === '*') next++;
+  return next === glob.length;
+}
