@@ -6,6 +6,7 @@ import type { ZooKeeperStatus } from '../datadir/zookeeper/reader.ts';
 import type { Disk } from '../io/disk.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
+import { processMemory } from '../io/node/process-facts.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { inspect, openReader } from '../runtime/seed/preflight.ts';
 import { inspectDirectory } from '../runtime/startup/inspect.ts';
@@ -97,7 +98,7 @@ async function checkData(config: ServerConfig, disk: Disk, terminal: Terminal): 
     printWarning(terminal, 'there is no ZooKeeper data; quoll.firstInstall starts an empty tree');
     return;
   }
-  const io = { disk, secrets: new NodeSecrets(), gunzip: nodeGunzip };
+  const io = { disk, secrets: new NodeSecrets(), gunzip: nodeGunzip, memory: processMemory() };
   const startedMs = performance.now();
   const status = await withProgress(async (onProgress) => {
     const reader = openReader(config, io, onProgress);

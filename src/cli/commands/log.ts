@@ -122,14 +122,14 @@ async function visit(source: string, options: LogArguments, visitor: RecordVisit
   const io = offlineIo();
   const { disk } = io;
   if (!isDirectory(source) && /^log\.[0-9a-f]+\b/.test(basename(source))) {
-    return visitZooKeeperLog(disk, [{ path: source, zxid: 0 }], visitor);
+    return visitZooKeeperLog(io, [{ path: source, zxid: 0 }], visitor);
   }
   const { dataDir, dataLogDir } = sourceDirectories(source, options.dataLogDir);
   if (await isFormatted(disk, `${dataDir}/quoll`))
     return visitQuollLog(await StoredLog.open(io, dataDir, dataLogDir), visitor);
   const { logs: directory } = await locateDirectories(disk, dataDir, dataLogDir);
   const logs = await listFiles(disk, directory, 'log');
-  if (logs.length > 0) return visitZooKeeperLog(disk, logs, visitor);
+  if (logs.length > 0) return visitZooKeeperLog(io, logs, visitor);
   throw unusable(
     directory,
     'directory contains no transaction log',

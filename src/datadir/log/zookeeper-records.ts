@@ -1,16 +1,17 @@
 import { utf8Decode } from '../../base/utf8.ts';
-import type { Disk } from '../../io/disk.ts';
 import { Op } from '../../protocol/constants.ts';
 import { withFile } from '../../storage/files.ts';
+import type { OfflineIo } from '../offline.ts';
 import { logsFrom, type ZooKeeperFile } from '../zookeeper/directory.ts';
 import { gapText, longText, opensEpoch } from '../zookeeper/format.ts';
+import { HeapLimit } from '../zookeeper/heap.ts';
 import { LogCursor } from '../zookeeper/log-cursor.ts';
 import type { Transaction } from '../zookeeper/transaction.ts';
 import { dataOf, operationName, type RecordVisitor } from './record.ts';
 
 /** A gap is only a warning: a follower that was sent a snapshot has one, and the rest is valid. */
 export async function visitZooKeeperLog(
-  disk: Disk,
+  { disk, memory }: Pick<OfflineIo, 'disk' | 'memory'>,
   logs: readonly ZooKeeperFile[],
   visitor: RecordVisitor,
 ): Promise<void> {
@@ -30,7 +31,7 @@ export async function visitZooKeeperLog(
         visitor.onProgress({ step: `reading ${path}`, done, total });
         return visitor.drain();
       };
-      await new LogCursor().readToEnd(file, { onTransaction, onBlock });
+      await new LogCursor(new HeapLimit(memory)).readToEnd(file, { onTransaction, onBlock });
     });
   }
 }

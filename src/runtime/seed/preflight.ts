@@ -19,8 +19,9 @@ export function openReader(
     disk,
     secrets,
     gunzip,
+    memory,
     levelSupported,
-  }: Pick<Io, 'disk' | 'secrets' | 'gunzip' | 'levelSupported'>,
+  }: Pick<Io, 'disk' | 'secrets' | 'gunzip' | 'memory' | 'levelSupported'>,
   onProgress: OnProgress,
 ): ZooKeeperReader {
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
@@ -28,6 +29,7 @@ export function openReader(
     disk,
     secrets,
     gunzip: gunzip ?? null,
+    memory,
     directories,
     maxTreeBytes,
     ...(levelSupported === undefined ? {} : { levelSupported }),
