@@ -16,6 +16,7 @@ import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
 import type { SequenceCounters } from './sequence-counters.ts';
 import {
+  type Controls,
   type EnsembleStatus,
   type GossipStatus,
   type LoopDelay,
@@ -83,6 +84,7 @@ export interface InstanceSource {
 export interface ClientAccess {
   readonly context: ServerContext;
   readonly storage: Storage;
+  readonly controls: Controls;
   /** Null for a standalone server. */
   readonly lookup: SessionLookup | null;
   /** Null for a standalone server. */

@@ -161,6 +161,18 @@ export interface StorageStatus {
   refusesWrites(): boolean;
 }
 
+/** The parts of a running replica that ClickHouse Keeper's four-letter words use. */
+export interface Controls {
+  /** The oldest slot in the log. */
+  firstSlot(): number;
+  /** The slot of the newest snapshot; 0 if there is none. */
+  snapshotSlot(): number;
+  /** Starts a snapshot unless the newest is current. Returns the slot that it will include. */
+  requestSnapshot(): number;
+  /** Starts a transfer to this server id, or to any other voter. False if it cannot start. */
+  transferLeadership(to: number | null): boolean;
+}
+
 /**
  * What the four-letter words and the metrics tell that the server's own parts don't know. No call
  * may wait: a figure that takes a disk is sampled beforehand.
@@ -184,6 +196,8 @@ export interface ServerStatus {
   /** When the server started, on its monotonic clock. */
   readonly startedMs: number;
   readonly storage: StorageStatus;
+  /** Absent or null while no replica accepts clients. */
+  readonly clients?: { readonly controls: Controls } | null;
   /** Null where nobody measures it. */
   readonly loopDelay: LoopDelay | null;
   readonly phase: ServerPhase;

@@ -9,7 +9,7 @@ const TREE_BYTES_MAX = 34_359_738_368;
 
 type ClientPort = Pick<
   ServerConfig,
-  'clientPort' | 'clientPortAddress' | 'listenBacklog' | 'fourLetterWhitelist'
+  'clientPort' | 'clientPortAddress' | 'listenBacklog' | 'fourLetterWhitelist' | 'keeperExtensions'
 >;
 
 export function deriveClientPort(d: Derivation, server: OwnServer | null): ClientPort {
@@ -22,6 +22,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
     clientPortAddress,
     listenBacklog: backlog <= 0 ? undefined : backlog,
     fourLetterWhitelist: whitelist(d),
+    keeperExtensions: d.settings.boolean('quoll.keeperExtensions'),
   };
 }
 

@@ -1,17 +1,22 @@
 /** Every four-letter word that a whitelist may name. */
 export const FOUR_LETTER_WORDS: readonly string[] = [
+  'apiv',
   'conf',
   'cons',
   'crst',
+  'csnp',
   'dirs',
   'dump',
   'envi',
+  'ftfl',
   'gtmk',
   'hash',
   'hlth',
   'isro',
+  'lgif',
   'mbrs',
   'mntr',
+  'rqld',
   'ruok',
   'srst',
   'srvr',
@@ -20,4 +25,5 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   'wchc',
   'wchp',
   'wchs',
+  'ydld',
 ];

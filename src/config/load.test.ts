@@ -422,7 +422,7 @@ describe('four-letter words', () => {
   });
 
   it('are all there with *', () => {
-    expect(configOf('4lw.commands.whitelist=*').fourLetterWhitelist).toHaveLength(20);
+    expect(configOf('4lw.commands.whitelist=*').fourLetterWhitelist).toHaveLength(26);
     expect(warningsOf('4lw.commands.whitelist=*')).toEqual([]);
   });
 

@@ -99,6 +99,7 @@ export interface ServerConfig {
 
   /** Names of the four-letter words that answer, `*` and what is always on already spelt out. */
   readonly fourLetterWhitelist: readonly string[];
+  readonly keeperExtensions: boolean;
 
   /** False: answers do not wait for the disk, and a power cut loses acknowledged writes. */
   readonly forceSync: boolean;

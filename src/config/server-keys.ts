@@ -22,6 +22,11 @@ export interface ServerKeys {
    * Enabled four-letter words, or `*` for all. `srvr` is always enabled. Default: srvr,mbrs,hlth.
    */
   readonly '4lw.commands.whitelist'?: string | readonly string[];
+  /**
+   * Serves ClickHouse Keeper's opcodes, handshakes and feature flags. With `false`, ClickHouse
+   * treats the server as ZooKeeper. Default: true.
+   */
+  readonly 'quoll.keeperExtensions'?: boolean;
   /** Base time unit. Session timeouts are derived from it and rounded to it. Default: 3000. */
   readonly tickTime?: number;
   /**

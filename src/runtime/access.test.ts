@@ -1,12 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { FOUR_LETTER_WORDS } from '../config/four-letter-words.ts';
 import { configOf } from '../config/load.test-helper.ts';
 import { type Client, connect } from '../entry/client.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
-import { hasKeeperFlag, KeeperFlag, KeeperPath } from '../protocol/keeper.ts';
 import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
 import { operations } from '../protocol/operations.ts';
 import type { RecordName } from '../protocol/records.ts';
@@ -42,9 +41,6 @@ beforeAll(async () => {
   });
   await owner.create('/locked', '', OWNER);
   await owner.create('/locked/node', '', OWNER);
-  const hasWrites = async () =>
-    hasKeeperFlag((await owner.getData(KeeperPath.featureFlags)).data, KeeperFlag.checkStat);
-  await vi.waitUntil(hasWrites, { timeout: 20_000 });
 });
 afterAll(async () => {
   await owner.close();

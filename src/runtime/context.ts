@@ -65,7 +65,7 @@ export function createContext(options: {
       largeRequestBytes: thresholdBytes > 0 ? thresholdBytes : Number.POSITIVE_INFINITY,
       largeRequestsBytesMax: config.largeRequest.maxBytes,
       linearizableReads: config.ensemble?.linearizableReads ?? false,
-      keeperExtensions: true,
+      keeperExtensions: config.keeperExtensions,
     },
     authenticator: new Authenticator(authOptionsOf(config, localToken), secrets),
     secrets,

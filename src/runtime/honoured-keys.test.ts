@@ -424,6 +424,13 @@ const CASES: readonly Case[] = [
     otherwise: { expected: Err.unimplemented },
   },
   {
+    keys: ['quoll.keeperExtensions'],
+    lines: ['quoll.keeperExtensions=false'],
+    probe: async (run) => (await run.client()).call(Op.createIfNotExists, createBody('/a', '')),
+    expected: Err.unimplemented,
+    otherwise: { expected: Err.ok },
+  },
+  {
     keys: ['enforceQuota'],
     lines: ['enforceQuota=true'],
     probe: async (run) => {

@@ -119,6 +119,12 @@ export const ACCESS: AccessTable = {
     wchc: 'whitelist',
     wchp: 'whitelist',
     wchs: 'whitelist',
+    apiv: 'whitelist',
+    csnp: 'whitelist',
+    ftfl: 'whitelist',
+    lgif: 'whitelist',
+    rqld: 'whitelist',
+    ydld: 'whitelist',
   },
 };
 

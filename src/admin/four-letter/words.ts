@@ -10,6 +10,7 @@ import {
 import { connectionLines, resetConnections } from './connections.ts';
 import { dumpText } from './dump.ts';
 import { healthText } from './health.ts';
+import { KEEPER_ANSWERS } from './keeper.ts';
 import { membersText } from './members.ts';
 import { monitorText } from './monitor.ts';
 import { readOnlyText, resetServer, serverText, statusText } from './status.ts';
@@ -39,6 +40,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   dirs: directoriesText,
   hash: (_, { context }) => digestsText(context),
   mntr: (status, { context }) => monitorText(status, context),
+  ...KEEPER_ANSWERS,
 };
 
 /** These need neither a leader nor a replica. */

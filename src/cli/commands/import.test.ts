@@ -6,7 +6,10 @@ import { sample } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
+import { Op } from '../../protocol/constants.ts';
+import { encodeMultiRequest } from '../../protocol/multi.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { createRequest } from '../../server/keeper/keeper.test-helper.ts';
 import { runCommandLine } from '../program.ts';
 import { withProgress } from '../progress.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -200,6 +203,42 @@ describe('quoll log', () => {
     expect(await records(into, '--path', '/', '--since', String(stat.czxid))).toMatchObject([
       { path: '/n98' },
       { path: '/n99' },
+    ]);
+  });
+
+  it("shows each znode that Keeper's writes or a session's end changed", async () => {
+    const run = await TestRun.start([]);
+    onTestFinished(() => run.end());
+    const client = await run.client();
+    const multi = (...ops) => client.call(Op.multi, (out) => encodeMultiRequest(out, ops));
+    const create = (path, flags = 0) => ({
+      type: Op.createIfNotExists,
+      request: createRequest(path, { data: 'xy', flags }),
+    });
+    const long = `/k/${'p'.repeat(1_100)}`;
+    await multi(create('/k'), create('/k'), create('/k/a'), create('/k/a/b'));
+    await multi(
+      { type: Op.checkNotExists, request: { path: '/k/x', version: -1 } },
+      { type: Op.removeRecursive, request: { path: '/k/a', limit: 2 } },
+      { type: Op.tryRemove, request: { path: '/k/a', version: -1 } },
+      create(long),
+      create(`${long}/e`, 1),
+    );
+    await client.call(Op.closeSession);
+    const lines = await records(`${run.directory}/data`, '--path', '/k');
+    expect(
+      lines.map(({ operation, path, cause, bytes }) => [operation, path, cause, bytes]),
+    ).toEqual([
+      ['createIfNotExists', '/k', 'multi', 2],
+      ['createIfNotExists', '/k', 'noChange', undefined],
+      ['createIfNotExists', '/k/a', 'multi', 2],
+      ['createIfNotExists', '/k/a/b', 'multi', 2],
+      ['delete', '/k/a/b', 'removeRecursive', undefined],
+      ['delete', '/k/a', 'removeRecursive', undefined],
+      ['tryRemove', '/k/a', 'noChange', undefined],
+      ['createIfNotExists', long, 'multi', 2],
+      ['createIfNotExists', `${long}/e`, 'multi', 2],
+      ['delete', `${long}/e`, 'closeSession', undefined],
     ]);
   });
 

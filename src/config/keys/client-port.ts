@@ -60,6 +60,13 @@ export const clientPort: KeySection = {
       'srvr,mbrs,hlth',
       'Enabled four-letter words, or `*` for all. `srvr` is always enabled.',
     ),
+    honoured(
+      'quoll.keeperExtensions',
+      boolean,
+      'true',
+      "Serves ClickHouse Keeper's opcodes, handshakes and feature flags. With `false`, ClickHouse treats the server as ZooKeeper.",
+      { property: 'quoll.keeperExtensions' },
+    ),
     accepted(
       'clientTcpKeepAlive',
       boolean,

@@ -113,7 +113,7 @@ function requestParts({ changes, error }: Outcome, requests: readonly Request[])
     if (error !== 0 || opcode === Op.setACL) return part;
     const { data: _, ...withoutData } = part;
     const count = changes.countOf(index);
-    if (count === 0) return { ...withoutData, cause: 'no change' };
+    if (count === 0) return { ...withoutData, cause: 'noChange' };
     const each =
       opcode === Op.removeRecursive ? { operation: 'delete', cause: part.operation } : part;
     return Array.from({ length: count }, () => ({ ...each, path: changes.path(next++) }));

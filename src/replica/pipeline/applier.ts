@@ -112,8 +112,9 @@ export class Applier {
       const from = reader.at;
       reader.skip(length);
       command.reset(reader.bytes, reader.view, from, from + length);
-      this.onOutcome(this.state.apply(command));
-      this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2);
+      const outcome = this.state.apply(command);
+      this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2) + outcome.visitedZnodes;
+      this.onOutcome(outcome);
       if (this.untimed < CLOCK_EVERY_COMMANDS) continue;
       this.untimed = 0;
       this.appliedMs = this.clock.monotonicMs();

@@ -20,6 +20,7 @@ import type { Availability } from '../roles/availability.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
+import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { startSessionLookup } from './session-lookup.ts';
@@ -153,7 +154,10 @@ export class ReplicaInstance {
       stopCheck?.stop();
     };
     const { storage, status } = this.options;
-    status.clients = { context: this.context, storage, lookup, stopCheck, accept };
+    const { replica, peering } = this;
+    const writeSnapshot = (): void => this.requestSnapshot();
+    const controls = createControls({ io, storage, replica, peering, writeSnapshot });
+    status.clients = { context: this.context, storage, controls, lookup, stopCheck, accept };
     this.peering.start(this.replica, config, this.gossip);
     role.lineage?.attach({
       replica: this.replica,
@@ -368,12 +372,14 @@ export class ReplicaInstance {
     this.snapshotIfDue();
   }
 
+  private requestSnapshot(): void {
+    this.snapshotter.request();
+    this.snapshotIfDue();
+  }
+
   private openBackup(client: string): Promise<SnapshotHandle> {
     const { snapshotter, replica } = this;
-    const writeSnapshot = (): void => {
-      snapshotter.request();
-      this.snapshotIfDue();
-    };
+    const writeSnapshot = (): void => this.requestSnapshot();
     const isEnded = (): boolean => this.ended || this.restarting !== null;
     const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
     return openBackupSnapshot(

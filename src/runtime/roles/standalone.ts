@@ -94,7 +94,8 @@ export class StandaloneRole implements ServerRole {
       get isServing() {
         return replica.hasLeader;
       },
-      start: () => {},
+      // Not at the first sweep: a client reads the feature flags only when it connects.
+      start: () => replica.upgradeLog([]),
       stop: () => {},
     };
   }

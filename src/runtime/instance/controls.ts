@@ -1,0 +1,42 @@
+import type { Controls } from '../../admin/status.ts';
+import { isVoter } from '../../paxos/configuration.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+import type { Peering } from '../roles/peering.ts';
+
+interface ControlsOptions {
+  readonly io: Io;
+  readonly storage: Storage;
+  readonly replica: Replica;
+  readonly peering: Peering;
+  readonly writeSnapshot: () => void;
+}
+
+/** What the four-letter words may ask of a replica instance. A word cannot wait for the result. */
+export function createControls(options: ControlsOptions): Controls {
+  const { io, storage, replica, peering } = options;
+  let isTransferring = false;
+  return {
+    firstSlot: () => storage.log.firstSlot,
+    snapshotSlot: () => storage.snapshots.newestSlot,
+    requestSnapshot: () => {
+      const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
+      if (storage.snapshots.newestSlot < slot) options.writeSnapshot();
+      return slot;
+    },
+    transferLeadership: (to) => {
+      const transfer = peering.leaderTransfer;
+      if (!transfer || (to !== null && !isVoter(replica.paxos.configuration, to))) return false;
+      if (isTransferring) return true;
+      isTransferring = true;
+      void transfer.run(to).then((result) => {
+        isTransferring = false;
+        if (typeof result === 'string') {
+          io.logger.warn({ to, reason: result }, 'leadership was not transferred');
+        }
+      });
+      return true;
+    },
+  };
+}
