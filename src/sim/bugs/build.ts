@@ -1,5 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { drawOptions, type Options } from '../options.ts';
+import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
 import { runSuccession } from '../scenarios/succession.test-helper.ts';
 import { runTakeOver } from '../scenarios/take-over.test-helper.ts';
@@ -9,8 +10,9 @@ import type { Scenario } from './bug.ts';
 export type Judgement = Pick<Result, 'verdict' | 'reasons'>;
 
 /** Seeded scenarios that throw if they fail. */
-const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<void>>> = {
+const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> = {
   'take-over': runTakeOver,
+  changes: runChanges,
   succession: runSuccession,
   'port-mapping': runPortMapping,
 };

@@ -1,5 +1,6 @@
 import { ACCIDENT_BUGS } from './accidents.ts';
 import type { PlantedBug } from './bug.ts';
+import { CHANGE_BUGS } from './changes.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
 import { MEMBERSHIP_BUGS } from './membership.ts';
 import { REPLICA_BUGS } from './replica.ts';
@@ -17,5 +18,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STATE_BUGS,
   ...MEMBERSHIP_BUGS,
   ...ACCIDENT_BUGS,
+  ...CHANGE_BUGS,
   ...TAKE_OVER_BUGS,
 ];
