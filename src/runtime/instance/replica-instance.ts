@@ -1,6 +1,7 @@
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceCounters } from '../../admin/sequence-counters.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
+import { saveHistory } from '../../datadir/history-file.ts';
 import { sleep } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
@@ -118,6 +119,7 @@ export class ReplicaInstance {
     this.context = createContext({
       config,
       replica,
+      history: recovered.history,
       secrets,
       logger,
       audit: io.audit,
@@ -214,6 +216,7 @@ export class ReplicaInstance {
     const archived = this.archiver?.flush().finally(() => this.archiver?.stop());
     if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
     this.clientPort.close();
+    if (isWritten) await this.saveHistory();
     await left;
     await archived;
     if (isWritten && (await this.drain.diskWrites())) await storage.close();
@@ -227,6 +230,14 @@ export class ReplicaInstance {
     const quiesced = this.stopForRestart();
     this.restarting = quiesced.catch(() => {});
     return this.options.onStartOver(request, quiesced);
+  }
+
+  private async saveHistory(): Promise<void> {
+    const { config, io, storage, recovered, hasRoom } = this.options;
+    const point = this.snapshotPoint();
+    if (recovered.history === null || point === null || !hasRoom()) return;
+    const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
+    await saveHistory(place, recovered.history, point);
   }
 
   /** Null in the middle of a slot. */
