@@ -41,6 +41,31 @@ function setUp(): { store: Store; clock: SimClock; snapshotter: Snapshotter; fat
 
 const HASH = new Uint8Array(32);
 
+it('a snapshot of a state that is ahead of the log is written only after the log', async () => {
+  const store = new Store();
+  let reachSlot = (): void => {};
+  const stored = new Promise<void>((resolve) => {
+    reachSlot = resolve;
+  });
+  const snapshotter = new Snapshotter({
+    state: new State({ seed: [1, 2] }),
+    storage: store,
+    logger: silentLogger,
+    clock: new SimClock(),
+    logBytesMax: 100,
+    snapshotSlot: 0,
+    onFatal: () => {},
+    whenStored: () => stored,
+  });
+  snapshotter.request();
+  snapshotter.applied(7, HASH);
+  await new Promise(setImmediate);
+  expect(store.slots).toEqual([]);
+  reachSlot();
+  await snapshotter.settled();
+  expect(store.slots).toEqual([7]);
+});
+
 describe('snapshots', () => {
   it('follow after so many bytes of log, one at a time', async () => {
     const { store, snapshotter } = setUp();

@@ -2,6 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import { SECTOR_BYTES } from '../io/memory/inode.ts';
 import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import type { SimServer } from './server.ts';
+import { stalledDisk } from './stalled-disk.ts';
 import { takingTurns } from './taking-turns.ts';
 import type { Victims } from './victims.ts';
 
@@ -221,6 +222,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   flapping,
   slowDisk,
+  stalledDisk,
   fullDisk,
   diskError,
   rollingRestart,

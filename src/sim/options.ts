@@ -83,6 +83,7 @@ function drawOwnLines(prng: Prng): string[] {
     'maxSessionTimeout=1500',
     'snapSizeLimitInKb=8',
     'globalOutstandingLimit=10',
+    `quoll.leaderPriority=${prng.pick([0, 0, 5])}`,
   ];
   return possible.filter(() => prng.chance(0.3));
 }

@@ -1,4 +1,5 @@
 import { edit, LEADERS_CHANGE, type PlantedBug, TAKING_TURNS } from './bug.ts';
+import { STALLED_DISK_BUGS } from './stalled-disk.ts';
 
 const layer = 'replica';
 const PIPELINES = { ...LEADERS_CHANGE, steps: ['stream', 'pipeline'], fragmentation: 0.5 };
@@ -162,4 +163,5 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
       ),
     ],
   },
+  ...STALLED_DISK_BUGS,
 ];
