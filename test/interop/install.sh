@@ -24,6 +24,7 @@ for package in \
   openssl \
   python3-kazoo \
   python3-kerberos \
+  python3-pip \
   python3-pure-sasl \
   strace \
   tmux \

@@ -15,7 +15,7 @@ import {
   writeConfig,
 } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
-import { Connection, Flag } from '../lib/wire.mjs';
+import { Connection, Fields, Flag, openAcl } from '../lib/wire.mjs';
 import { create, populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.mjs';
 
 // Short-lived JVMs start faster without the optimizing compiler.
@@ -84,6 +84,18 @@ async function assertServes(port, tree, session) {
 }
 
 /** Imported sequence counters and containers work, and new znodes of every kind are added. */
+/** ZooKeeper does not know these opcodes, so an export must hold only their results. */
+async function useKeeperWrites(connection) {
+  const [createIfNotExists, removeRecursive] = [502, 503];
+  const succeeds = async (opcode, fields) =>
+    (await connection.call(opcode, fields.done())).err === 0;
+  for (const path of ['/absent', '/absent/a', '/absent/a/b']) {
+    const fields = new Fields().text(path).text('x').raw(openAcl).int(Flag.persistent);
+    await eventually('the feature level has the write', () => succeeds(createIfNotExists, fields));
+  }
+  assert(await succeeds(removeRecursive, new Fields().text('/absent/a').int(2)));
+}
+
 async function useQuoll(port, isExtended = true) {
   const connection = await Connection.open(port);
   const { body } = await create(connection, '/early/queue/item-', { flags: Flag.sequential });
@@ -95,6 +107,7 @@ async function useQuoll(port, isExtended = true) {
       async () => !(await connection.getData('/early/container')),
     );
   }
+  await useKeeperWrites(connection);
   await connection.closeSession();
   await fill(port, '/quoll');
   return treeOf(port);
