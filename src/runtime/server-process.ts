@@ -9,6 +9,7 @@ import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
 import { LineageCommands } from './lineage/lineage-commands.ts';
 import { OperatorDesk } from './operator/desk.ts';
+import { Shedding } from './operator/shedding.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
@@ -59,6 +60,7 @@ export class ServerProcess implements RunningServer {
     this.status.lineage = this.lineage;
     const desk = new OperatorDesk(config, io, {
       ...this.lineage.table,
+      ...new Shedding(io, this.status).table,
       ...transferCommand(() => this.runner?.instance?.peering.leaderTransfer ?? null),
     });
     this.listener.answerOperator = (text, caller) => desk.answer(text, caller);

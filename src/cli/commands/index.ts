@@ -25,6 +25,7 @@ import { registerRescue } from './rescue.ts';
 import { registerRestore } from './restore.ts';
 import { registerSafeToStop, registerWait } from './rolling-restart.ts';
 import { registerServe } from './serve.ts';
+import { registerShed } from './shed.ts';
 import { registerShell } from './shell.ts';
 import { registerStatus } from './status.ts';
 import { registerTransferLeadership } from './transfer-leadership.ts';
@@ -39,6 +40,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerStatus,
   registerWait,
   registerSafeToStop,
+  registerShed,
   registerPreStop,
   registerTransferLeadership,
   registerMembers,

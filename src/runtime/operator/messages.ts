@@ -5,6 +5,8 @@ import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 /** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
   | { readonly command: 'status' }
+  | { readonly command: 'shed'; readonly percent: number; readonly overSeconds: number }
+  | { readonly command: 'shed-progress' }
   | { readonly command: 'plan-recovery' }
   /** A `to` of null lets the leader choose. */
   | { readonly command: 'transfer-leadership'; readonly to: number | null }
@@ -36,11 +38,22 @@ export interface RecoveryReport extends RecoveryPlan {
   readonly timeMs: number;
 }
 
+export const SHED_SECONDS_MAX = 3_600;
+
+/** Of the latest `shed`, in connections. */
+export interface ShedProgress {
+  readonly planned: number;
+  readonly closed: number;
+  readonly isRunning: boolean;
+}
+
 export interface OperatorResults {
   readonly status: OperatorStatus;
   readonly 'plan-recovery': RecoveryReport;
   readonly recover: OperatorStatus;
   readonly resolve: OperatorStatus;
+  readonly shed: ShedProgress;
+  readonly 'shed-progress': ShedProgress;
   readonly 'transfer-leadership': Transferred;
 }
 
