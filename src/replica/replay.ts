@@ -2,8 +2,9 @@ import { Reader } from '../base/reader.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { State } from '../state/state.ts';
 import { openEntry } from './pipeline/applier.ts';
+import { isTransaction } from './stats.ts';
 
-/** Applies recovered entries and returns their number of commands. Outcomes are discarded. */
+/** Applies recovered entries and returns their number of transactions. Outcomes are discarded. */
 export function replay(
   state: State,
   entries: readonly Entry[],
@@ -21,7 +22,7 @@ export function replay(
       reader.skip(length);
       command.reset(reader.bytes, reader.view, from, from + length);
       state.apply(command);
-      commands++;
+      if (isTransaction(reader.view.getUint8(from))) commands++;
     }
     state.applied(entry.slot);
     onApplied?.(entry);

@@ -111,10 +111,7 @@ export class Replica {
     const onDue = (): void => this.turn.wake();
     this.groupCommit = new GroupCommit({ clock, proposals: this.proposals, onDue });
     this.proposer = this.createProposer();
-    this.commands = new OwnCommands(this.outbox, () => {
-      this.stats.commandsProposed++;
-      this.turn.wake();
-    });
+    this.commands = new OwnCommands(this.outbox, () => this.turn.wake());
     this.sessions = new LocalSessions(state, options.sessionIds, this.commands, firstNumber);
     this.freshness.onDoubt = (attachment) => this.sessions.doubt(attachment);
     this.forwarder = this.createForwarder();

@@ -1,4 +1,12 @@
 import { Summary } from '../base/summary.ts';
+import type { Writer } from '../base/writer.ts';
+import { CommandKind } from '../state/command.ts';
+
+/** Whether ZooKeeper would log such a command, and so count it in its metrics. */
+export function isTransaction(kind: number): boolean {
+  if (kind < CommandKind.genesis) return kind !== CommandKind.attachSession;
+  return kind === CommandKind.setMembership;
+}
 
 /** The threshold for a slow append, and the callback that reports one. */
 export interface SlowAppends {
@@ -8,9 +16,13 @@ export interface SlowAppends {
 
 /** What one replica counts; `admin/metrics/series.ts` has the names. */
 export class ReplicaStats {
-  commandsProposed = 0;
   commandsApplied = 0;
+  /** As in ZooKeeper, only the leader counts these four. */
+  transactionsCommitted = 0;
   sessionsExpired = 0;
+  /** Requests to resume a session, from the clients of other servers. */
+  revalidations = 0;
+  readonly proposalBytes: Summary = new Summary();
   /** Followers and observers that began to take this leader's log. */
   logSyncs = 0;
   snapshotsSent = 0;
@@ -44,6 +56,16 @@ export class ReplicaStats {
     }
   }
 
+  /** A batch is a sequence of `length:i32 command`, and a command begins with its kind. */
+  noteProposal({ view, at: end }: Writer): void {
+    this.batchBytes.record(end);
+    for (let at = 0; at < end; ) {
+      const length = view.getInt32(at);
+      if (isTransaction(view.getUint8(at + 4))) this.proposalBytes.record(length);
+      at += 4 + length;
+    }
+  }
+
   noteAppend(tookMs: number, bytes: number, slow: SlowAppends | undefined): void {
     this.appendMs.record(tookMs);
     if (slow === undefined || tookMs <= slow.thresholdMs) return;
@@ -52,7 +74,9 @@ export class ReplicaStats {
   }
 
   reset(): void {
-    this.commandsProposed = 0;
+    this.transactionsCommitted = 0;
+    this.revalidations = 0;
+    this.proposalBytes.reset();
     this.commandsApplied = 0;
     this.sessionsExpired = 0;
     this.logSyncs = 0;

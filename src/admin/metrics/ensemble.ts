@@ -36,7 +36,7 @@ export function emitEnsemble(
   emitFollowers(followers, sink);
   sink.gauge('pending_syncs', context.replica.pendingSyncs);
   sink.gauge('leader_uptime', ensemble.leaderUptimeMs());
-  const { count, last, max, min } = context.replica.stats.batchBytes;
+  const { count, last, max, min } = context.replica.stats.proposalBytes;
   sink.gauge('last_proposal_size', count === 0 ? -1 : last);
   sink.gauge('max_proposal_size', count === 0 ? -1 : max);
   sink.gauge('min_proposal_size', count === 0 ? -1 : min);

@@ -88,7 +88,8 @@ describe('mntr', () => {
     ]);
     const told = ['cnt_node_children_watch_count', 'sum_node_children_watch_count', 'watch_count'];
     expect(values(server, ...told)).toEqual(['1', '1', '0']);
-    expect(values(server, 'commit_count', 'proposal_count')).toEqual(['2', '2']);
+    expect(values(server, 'commit_count', 'proposal_count')).toEqual(['0', '0']);
+    expect(values(server, 'quoll_commands_applied')).toEqual(['2']);
   });
 
   it('measures how long the log takes', () => {
@@ -160,7 +161,12 @@ describe('mntr', () => {
     const client = server.client();
     server.exchange(client, request(1, Op.create, createBody('/a', 'x', 1)));
     ask(server, 'srst');
-    const counted = ['cnt_fsynctime', 'commit_count', 'response_bytes', 'cnt_updatelatency'];
+    const counted = [
+      'cnt_fsynctime',
+      'quoll_commands_applied',
+      'response_bytes',
+      'cnt_updatelatency',
+    ];
     expect(values(server, ...counted)).toEqual(['0', '0', '0', '0']);
     expect(values(server, 'ephemerals_count', 'global_sessions')).toEqual(['1', '1']);
     expect(values(server, 'last_client_response_size')).toEqual(['-1']);

@@ -70,8 +70,11 @@ function emitCounters(status: ServerStatus, context: ServerContext, sink: Metric
   const { counters } = context;
   const { stats } = context.replica;
   sink.counter('snapshot_error_count', status.storage.snapshotsFailed());
-  sink.counter('commit_count', stats.commandsApplied);
-  sink.counter('proposal_count', stats.commandsProposed);
+  // A standalone ZooKeeper makes no proposals.
+  const isMember = status.ensemble !== null;
+  sink.counter('commit_count', isMember ? stats.transactionsCommitted : 0);
+  sink.counter('proposal_count', isMember ? stats.proposalBytes.count : 0);
+  sink.counter('revalidate_count', stats.revalidations);
   sink.counter('snap_count', stats.snapshotsSent);
   sink.counter('diff_count', stats.logSyncs);
   sink.counter('connection_request_count', counters.connectRequests);
@@ -134,6 +137,7 @@ function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink
   sink.gauge('quoll_log_bytes_since_snapshot', storage.logBytes());
   sink.gauge('quoll_snapshot_count', storage.snapshotCount());
   sink.gauge('quoll_pending_bytes', replica.pendingBytes);
+  sink.counter('quoll_commands_applied', replica.stats.commandsApplied);
   sink.counter('quoll_connections_accepted', counters.connectionsAccepted);
   sink.counter('quoll_slow_consumers_dropped', counters.slowConsumersDropped);
   sink.counter('quoll_auth_failures', counters.authFailed);

@@ -4,7 +4,7 @@ import type { State } from '../../state/state.ts';
 import type { DigestPoints } from '../digests/digest-points.ts';
 import { AGES_MARK, type Leadership } from '../leadership.ts';
 import type { LocalSessions } from '../sessions/local-sessions.ts';
-import type { ReplicaStats } from '../stats.ts';
+import { isTransaction, type ReplicaStats } from '../stats.ts';
 import type { Watches } from '../watches.ts';
 import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
@@ -44,6 +44,7 @@ export class Delivery {
   deliver(outcome: Outcome, appliedMs: number): void {
     const { stats, digestPoints, watches, leadership, state } = this.options;
     if (outcome.kind < CommandKind.genesis) stats.commandsApplied++;
+    if (leadership.hasBegun) this.countAsLeader(outcome);
     digestPoints.note(outcome.zxid, state.tree);
     watches.match(outcome.changes, outcome.zxid);
     if (outcome.exceeded.what !== '') this.options.onSoftQuota?.(outcome.exceeded);
@@ -74,6 +75,13 @@ export class Delivery {
     }
   }
 
+  private countAsLeader({ kind, sequence, closedSession }: Outcome): void {
+    const { stats, sessions } = this.options;
+    if (isTransaction(kind)) stats.transactionsCommitted++;
+    if (kind === CommandKind.expireSession && closedSession) stats.sessionsExpired++;
+    if (kind === CommandKind.attachSession && !sessions.isOpening(sequence)) stats.revalidations++;
+  }
+
   private deliverAttachment(outcome: Outcome, appliedMs: number): void {
     const { sessions, leadership } = this.options;
     const { sessionHigh: high, sessionLow: low, timeoutMs, generation, error } = outcome;
@@ -86,7 +94,6 @@ export class Delivery {
 
   private deliverExpiry(outcome: Outcome): void {
     if (!outcome.closedSession) return;
-    this.options.stats.sessionsExpired++;
     this.options.sessions.cutOff(outcome.sessionHigh, outcome.sessionLow);
   }
 

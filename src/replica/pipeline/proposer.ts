@@ -93,7 +93,7 @@ export class Proposer {
     const { paxos, proposals, stats } = this.options;
     const batch = proposals.take();
     if (batch === null) return 0;
-    stats.batchBytes.record(batch.at);
+    stats.noteProposal(batch);
     const slot = paxos.propose(EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
     return batch.at;
@@ -132,6 +132,7 @@ export class Proposer {
       return false;
     const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);
     paxos.propose(proposal.kind, proposal.body);
+    stats.proposalBytes.record(proposal.body.length);
     proposals.resume();
     return true;
   }

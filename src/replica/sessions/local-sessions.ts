@@ -97,6 +97,11 @@ export class LocalSessions {
     this.attachments.delete(attachment.high, attachment.low);
   }
 
+  /** Whether a client of this server waits for the open or attach command with this number. */
+  isOpening(sequence: number): boolean {
+    return this.openings.has(sequence);
+  }
+
   /** Handles an applied open or attach command of any replica. `nowMs` is approximate. */
   deliverAttachment(outcome: Outcome, lease: Lease | null, nowMs: number): void {
     if (this.inFlight.delete(outcome.sequence)) this.sendWaiting(nowMs);

@@ -38,7 +38,7 @@ export async function sample({ port, pid, dataDirectory }) {
     descriptors: figure('open_file_descriptor_count'),
     diskBytes: directoryBytes(dataDirectory),
     snapshots: figure('quoll_snapshot_count'),
-    commits: figure('commit_count'),
+    commits: figure('quoll_commands_applied'),
     loopDelayUs: figure('quoll_loop_delay_p99_us'),
   };
 }

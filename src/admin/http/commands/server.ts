@@ -67,7 +67,7 @@ export function serverStats({ status }: HttpHost, context: ServerContext): Field
     },
     client_response: bufferStats(counters.responseBytes),
     ...(status.mode() === 'leader'
-      ? { proposal_stats: bufferStats(replica.stats.batchBytes) }
+      ? { proposal_stats: bufferStats(replica.stats.proposalBytes) }
       : {}),
     node_count: nodeCount(context),
   };
