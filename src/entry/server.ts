@@ -2,7 +2,7 @@ import { HttpPorts } from '../admin/http/ports.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { serverLinesIn } from '../config/server-lines.ts';
-import { type Logger, silentLogger } from '../io/logger.ts';
+import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import { AddressFile } from '../io/node/address-file.ts';
 import { AuditFile } from '../io/node/audit-file.ts';
@@ -31,7 +31,6 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
-import { SaslService } from '../security/sasl/service.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 
@@ -109,14 +108,6 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   await addresses.startSaving();
   return server;
-}
-
-/** Loads the certificates, keytabs and passwords, and throws if a start would. */
-export async function checkCredentials(config: ServerConfig): Promise<void> {
-  const gssapi = new NodeGssapi(config.krb5Config);
-  const io = { clock: new NodeClock(), logger: silentLogger, gssapi };
-  (await openTransportSecurity(config, io)).stop();
-  if (config.sasl !== null) await SaslService.open(config.sasl, new NodeSecrets(), gssapi);
 }
 
 async function openAuditLog(

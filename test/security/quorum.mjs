@@ -52,7 +52,7 @@ export async function checkQuorumKerberos(site, kdc) {
         third.configPath,
         `java.security.auth.login.config=${jaas('outsider.jaas', outsider)}\n`,
       );
-      assert.match(await preflight(), /quorum authentication fails.*names no host/);
+      assert.match(await preflight(), /quorum authentication fails.*service\/host/);
       await ensemble.start(3, { wait: false });
       await eventually('authentication fails', () =>
         /authentication failed/.test(third.log.slice(from)),

@@ -109,7 +109,7 @@ export class TlsContext {
     this.checkNames();
   }
 
-  /** OpenSSL tries one issuer of a name, unless key identifiers single out another. Java tries all. */
+  /** Without key identifiers, OpenSSL tries only one issuer of a name. Java tries all. */
   private checkNames(): void {
     const first = new Map<string, X509Certificate>();
     const shared = new Set<string>();

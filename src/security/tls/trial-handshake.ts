@@ -91,7 +91,7 @@ export function tryDial(
   });
 }
 
-/** Errors of the network and of the TLS protocol have these properties; OpenSSL's verdicts do not. */
+/** Network and TLS protocol errors have these properties; OpenSSL's verdicts do not. */
 function isRejection(error: Error & { code?: string }): boolean {
   if (error.code === undefined) return /certificate/.test(error.message);
   return !('syscall' in error || 'library' in error || error.code === 'ECONNRESET');
