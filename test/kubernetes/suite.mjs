@@ -14,7 +14,16 @@ import * as rollouts from './scenarios/rollouts.mjs';
 import * as values from './scenarios/values.mjs';
 
 const SCENARIOS = { ...rollouts, ...manifests, prometheus, ...otherImages, ...values, keys };
-const LONG = ['halfUpgraded', 'deletions', 'withoutApi', 'shrinking', 'ports'];
+const LONG = [
+  'scaling',
+  'scaleParallel',
+  'upgradeOrdered',
+  'halfUpgraded',
+  'deletions',
+  'withoutApi',
+  'shrinking',
+  'ports',
+];
 
 const options = parseArgs({
   options: {

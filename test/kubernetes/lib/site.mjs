@@ -72,6 +72,13 @@ export class Site {
     return this.helm('upgrade', chart, '--reuse-values', ...valueFlags(values), ...flags);
   }
 
+  /** Expects a refusal, runs the commands that it prints, and upgrades again. */
+  async upgradeAsAdvised(values) {
+    const { stderr } = await this.upgrade(values).then(assert.fail, (error) => error);
+    await run(['sh', '-ec', stderr.match(/^ +kubectl .*/gm).join('\n')], { KUBECONFIG });
+    await this.upgrade(values);
+  }
+
   voter(ordinal) {
     return this.kubelet.pods.find(({ name }) => name === `quoll-${ordinal}`);
   }

@@ -141,9 +141,10 @@ export async function shrinking(site) {
   await site.verify('five voters to one');
 }
 
-/** The pod with the new port has no vote until its peers know it. */
 export async function ports(site) {
   await install(site);
-  await site.upgrade({ ports: { quorum: 2999, gossip: 3999, http: 8099 } });
-  await site.verify('other ports');
+  await site.upgradeAsAdvised({ ports: { quorum: 2999 } });
+  await site.verify('another quorum port');
+  await site.upgrade({ ports: { gossip: 3999, http: 8099 } });
+  await site.verify('other gossip and HTTP ports');
 }

@@ -1,14 +1,16 @@
 // Chart values that depend on what is installed, or that the server must understand.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectory, quoll, run } from '../../deploy/programs.mjs';
-import { KUBECONFIG, until } from '../lib/control-plane.mjs';
+import { until } from '../lib/control-plane.mjs';
 
 export async function refusals(site) {
   await site.install({ replicaCount: 5, persistence: { size: '1.5Gi' } });
   for (const [values, message] of [
     [{ replicaCount: 2 }, /lose quorum; keep at least 3/],
+    [{ clusterDomain: 'other' }, /Stop all voters/],
     [{ fullnameOverride: 'other' }, /replace the ensemble with an empty one/],
     [{ persistence: { size: '1Gi' } }, /neither shrink nor change its class/],
     [{ persistence: { storageClass: 'fast' } }, /neither shrink nor change its class/],
@@ -18,7 +20,7 @@ export async function refusals(site) {
   await site.upgrade({ replicaCount: 3 });
 }
 
-/** Runs the commands that the refusal prints. Only a bound claim of a suitable class can grow. */
+/** Only a bound claim of a suitable class can grow. */
 export async function resize(site) {
   const expandable = { provisioner: 'example.com/test', allowVolumeExpansion: true };
   await site.apply({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', ...expandable }, 'big');
@@ -27,10 +29,7 @@ export async function resize(site) {
   const bind = (path) => site.get(`${path}/status`, 'PATCH', { status: { phase: 'Bound' } });
   for (const path of claims) await until(`${path} exists`, () => bind(path));
   const { metadata } = await until('the pod exists', () => site.get('pods/quoll-0'));
-  const grow = () => site.upgrade({ persistence: { size: '20Gi' } });
-  const { stderr } = await grow().then(assert.fail, (error) => error);
-  await run(['sh', '-ec', stderr.match(/^ +kubectl .*/gm).join('\n')], { KUBECONFIG });
-  await grow();
+  await site.upgradeAsAdvised({ persistence: { size: '20Gi' } });
   for (const path of claims) {
     assert.equal((await site.get(path)).spec.resources.requests.storage, '20Gi');
   }
@@ -67,4 +66,33 @@ export async function settings(site) {
   const actual = new Map(json.settings.map(({ key, value }) => [key, value]));
   assert.equal(actual.get('dataLogDir'), '/data/log');
   assert.equal(actual.get('forceSync'), 'no');
+}
+
+export async function archive(site) {
+  const secret = (stringData, name) =>
+    site.apply({ apiVersion: 'v1', kind: 'Secret', stringData }, name);
+  await secret({ 'archive.keys': randomBytes(32).toString('base64') }, 'key');
+  await secret({ AWS_ACCESS_KEY_ID: 'example' }, 'credentials');
+  site.startNodes();
+  await site.install({
+    replicaCount: 1,
+    archive: {
+      url: '/archive',
+      retention: '1d',
+      keySecret: 'key',
+      credentialsSecret: 'credentials',
+    },
+    extraVolumes: [{ name: 'store', emptyDir: {} }],
+    extraVolumeMounts: [{ name: 'store', mountPath: '/archive' }],
+  });
+  await site.verify('installation');
+  const pod = site.voter(0);
+  assert.equal(await pod.exec(['printenv', 'AWS_ACCESS_KEY_ID']), 'example\n');
+  const log = (...flags) => pod.exec(['quoll', 'log', '/archive', ...flags]);
+  const [first] = site.writers.acknowledged;
+  await until('the archive has a write', async () => {
+    const text = await log('--key-file', '/secrets/archive/archive.keys').catch(() => '');
+    return text.includes(`/${first}`);
+  });
+  await assert.rejects(log(), /key/);
 }

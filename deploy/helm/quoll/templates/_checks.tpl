@@ -6,6 +6,10 @@
 {{- if lt (int64 $.Values.replicaCount) $quorum -}}
 {{- fail (printf "scaling from %v to %v voters would lose quorum; keep at least %v in this step" .spec.replicas $.Values.replicaCount $quorum) -}}
 {{- end -}}
+{{- $address := print "server.1=" (include "quoll.quorumAddress" (list $ 0)) ":" -}}
+{{- if and (gt (int .spec.replicas) 1) (not (contains $address (toJson .spec.template))) -}}
+{{- fail (printf "restarted pods could not reach the others with another ports.quorum or clusterDomain. Stop all voters with this command, which keeps their volumes, and repeat the upgrade:\n  kubectl -n %s delete statefulset %s --cascade=foreground" $.Release.Namespace $name) -}}
+{{- end -}}
 {{- include "quoll.checkVolumes" (list $ .) -}}
 {{- if (include "quoll.newerValues" $ | fromJson).stopGuard.enabled -}}
 {{- include "quoll.checkUnguardedPods" (list $ .) -}}
