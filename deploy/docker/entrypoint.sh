@@ -19,7 +19,7 @@ OFFICIAL_VARIABLES=(
 )
 declare -A ARCHIVE_KEYS=(
   [URL]=url [ENDPOINT]=endpoint [REGION]=region [PATH_STYLE]=pathStyle [RETENTION]=retention
-  [INTERVAL_MS]=intervalMs [KEY_FILE]=keyFile
+  [INTERVAL_MS]=intervalMs [KEY_FILE]=keyFile [RESTORE_AT_BOOTSTRAP]=restoreAtBootstrap
 )
 # Set by the translations: the image whose defaults apply, and the text of a JAAS file.
 image= jaas=
