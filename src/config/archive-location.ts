@@ -16,6 +16,7 @@ export interface ArchiveConfig {
   readonly retentionMs: number;
   readonly intervalMs: number;
   readonly keyFile: string | null;
+  readonly restoresAtBootstrap: boolean;
 }
 
 export interface LocationSettings {

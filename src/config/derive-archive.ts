@@ -41,6 +41,7 @@ export function deriveArchive(d: Derivation): ArchiveConfig | null {
     retentionMs,
     intervalMs: settings.number('quoll.archive.intervalMs'),
     keyFile,
+    restoresAtBootstrap: settings.boolean('quoll.archive.restoreAtBootstrap'),
   };
 }
 

@@ -110,6 +110,11 @@ export interface ServerKeys {
    * Default: none; not encrypted.
    */
   readonly 'quoll.archive.keyFile'?: string;
+  /**
+   * When all voters are empty, restores the only history of the archive, once nobody extends it.
+   * Default: false.
+   */
+  readonly 'quoll.archive.restoreAtBootstrap'?: boolean;
   /** Maximum connections per client address; 0 means no limit. Default: 60. */
   readonly maxClientCnxns?: number;
   /** Maximum total connections; 0 means no limit. Default: 0. */

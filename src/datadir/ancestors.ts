@@ -29,13 +29,17 @@ export async function readAncestors({ disk, checksums }: Io, dataDir: string): P
   }
 }
 
+export function removeAncestors(disk: Io['disk'], dataDir: string): Promise<void> {
+  return removeIfThere(disk, `${pathsOf(dataDir).own}/${NAME}`);
+}
+
 export async function writeAncestors(
   { disk, checksums }: Io,
   dataDir: string,
   ancestors: readonly Ancestor[],
 ): Promise<void> {
   const { own } = pathsOf(dataDir);
-  if (ancestors.length === 0) return removeIfThere(disk, `${own}/${NAME}`);
+  if (ancestors.length === 0) return removeAncestors(disk, dataDir);
   const writer = new Writer();
   writer.i32(0);
   writer.u8(VERSION);

@@ -12,6 +12,7 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import type { Anchor, LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { readAncestors } from './ancestors.ts';
+import { raiseAbove } from './epochs.ts';
 import type { LogPosition } from './log/record.ts';
 import { copyMyid, type Directories, type OfflineIo, requireData } from './offline.ts';
 import type { OnProgress } from './progress.ts';
@@ -20,7 +21,7 @@ import { type SeedContent, seedDirectory } from './seed.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 import { type ReplayBase, type ReplayLog, StoredLog } from './stored-log.ts';
 import { unusable } from './unusable.ts';
-import { zxidText } from './zookeeper/format.ts';
+import { epochOf, zxidText } from './zookeeper/format.ts';
 
 /** `until` is inclusive; without it the whole log counts. */
 type DirectorySource = Directories & { readonly until?: LogPosition | undefined };
@@ -36,6 +37,8 @@ export interface RestoreOptions extends OfflineIo {
   readonly from: { readonly file: string } | DirectorySource | LogSource;
   /** Null only reads and verifies the source. */
   readonly into: string | null;
+  /** The highest epoch that clients may have seen, besides that of the source. */
+  readonly above?: number | undefined;
   readonly onProgress?: OnProgress;
 }
 
@@ -60,6 +63,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     const { zxid, timeMs } = state;
     const expiredSessions = expireSessions(state);
     state.disband();
+    raiseAbove(state, Math.max(options.above ?? 0, epochOf(zxid)), nameOf(from));
     if (into !== null && 'dataDir' in from) await copyMyid(disk, from.dataDir, into);
     if (into !== null) onProgress?.({ step: `writing ${into}`, done: 0, total: 0 });
     return {
@@ -69,10 +73,15 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
       expiredSessions,
       warnings,
       ancestors,
-      seed: { kind: 'restore', epoch: 0, acceptedEpoch: 0, zxid },
+      seed: { kind: 'restore', epoch: 0, acceptedEpoch: epochOf(state.zxid), zxid },
     };
   };
   return into === null ? load() : seedDirectory(options, { dataDir: into }, 'restore', load);
+}
+
+function nameOf(from: RestoreOptions['from']): string {
+  if ('file' in from) return from.file;
+  return 'dataDir' in from ? from.dataDir : from.name;
 }
 
 /** A client that kept its session would trust caches, watches and locks from the lost history. */

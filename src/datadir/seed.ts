@@ -14,7 +14,7 @@ import type { Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Identity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
-import { writeAncestors } from './ancestors.ts';
+import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
 import { unusable } from './unusable.ts';
 
@@ -87,8 +87,10 @@ export async function seedOwnDirectory(
   target: Directories,
   identity: Identity,
   content: State | StagedState,
+  ancestors: readonly Ancestor[] = [],
 ): Promise<void> {
   await mark(io.disk, target.dataDir, DISCARD);
+  if (ancestors.length > 0) await writeAncestors(io, target.dataDir, ancestors);
   await formatWith(io, target, identity, content);
   await writeSeed(io.disk, target.dataDir, SPENT);
 }
@@ -173,6 +175,8 @@ export async function finishSeedStep(
   await disk.syncDirectory(own);
   if (step !== 'mark-spent') await removeSeedFiles(disk, dataDir);
   if (step !== 'discard-partial') return writeSeed(disk, dataDir, SPENT);
+  await removeAncestors(disk, dataDir);
+  await disk.syncDirectory(own);
   await disk.remove(`${own}/${MARKER}`);
   await disk.syncDirectory(own);
 }

@@ -18,7 +18,7 @@ import { WriteRequest } from './write-request.ts';
 const COUNTER_MAX = 0xffff_ffff;
 const TWO_32 = 4_294_967_296;
 /** A number holds a zxid exactly as long as its epoch stays below this. */
-const EPOCHS_MAX = 2_097_152;
+export const EPOCHS_MAX = 2_097_152;
 
 /** The tree's lists of containers and TTL znodes, which the leader removes when they expire. */
 export interface ReapLists {

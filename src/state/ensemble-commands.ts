@@ -22,7 +22,7 @@ import {
 import type { Row } from './tree/layout.ts';
 
 /** Epochs that `disband` skips, out of about 2 million in total. */
-const EPOCHS_MISSED_MAX = 1_000;
+export const EPOCHS_MISSED_MAX = 1_000;
 /** Flags in the body of openEpoch. */
 export const OpenEpoch = { opensEpoch: 1 } as const;
 

@@ -127,6 +127,7 @@ export class Maintenance {
       if (known.some((origin) => origin.parent === parent)) continue;
       await this.writer.put(originKey(cluster, { parent, sinceMs: clock.wallMs() }));
     }
-    this.hasOrigins = true;
+    // A member that has just joined may not have learned them yet.
+    this.hasOrigins = ancestors.length > 0;
   }
 }

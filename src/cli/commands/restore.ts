@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
-import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { epochOf, zxidText } from '../../datadir/zookeeper/format.ts';
 import {
   type ArchiveArguments,
   addArchiveOptions,
@@ -15,7 +15,7 @@ import {
 import type { CommandContext } from '../command.ts';
 import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
-import { parseLogPosition } from '../log-position.ts';
+import { parseLogPosition, parseZxid } from '../log-position.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { withTemporaryDirectory } from '../temporary-directory.ts';
@@ -38,6 +38,7 @@ or target not empty.`;
 interface RestoreArguments extends ArchiveArguments {
   readonly into?: string;
   readonly until?: LogPosition;
+  readonly above?: number;
   readonly dataLogDir?: string;
   readonly dryRun?: boolean;
 }
@@ -52,6 +53,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
     )
     .option('--into <dir>', 'the new dataDir: must not contain data')
     .option('--until <zxid|time>', 'the last transaction to keep from a log', parseLogPosition)
+    .option('--above <zxid>', 'make all new zxids higher than this one', parseZxid)
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
     .option('--dry-run', 'read and verify everything, but write nothing');
   addArchiveOptions(command)
@@ -68,6 +70,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
       terminal.out(
         columns([
           ['Position', `zxid ${zxidText(zxid)}${time}`],
+          ['New zxids', `above ${zxidText(state.zxid)}`],
           ['Znodes', String(state.tree.count)],
           ['Sessions', `${expiredSessions} expired`],
         ]),
@@ -86,16 +89,18 @@ async function runRestore(
   options: RestoreArguments,
 ): Promise<Restored> {
   const { until, dataLogDir } = options;
+  const above = epochOf(options.above ?? 0);
   if (isArchiveSource(source, options)) {
     return withProgress((onProgress) =>
       withArchive(source, options, onProgress, (archive) => {
         const from = archive.source(archive.choose(options.history), until, onProgress);
-        return restore({ ...offlineIo(), from, into, onProgress });
+        const highest = Math.max(above, archive.highestEpoch);
+        return restore({ ...offlineIo(), from, into, onProgress, above: highest });
       }),
     );
   }
   const run = (from: RestoreOptions['from']): Promise<Restored> =>
-    withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress }));
+    withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress, above }));
   if (source !== '-' && isDirectory(source)) {
     return await run({ ...sourceDirectories(source, dataLogDir), until });
   }

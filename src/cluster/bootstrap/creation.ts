@@ -13,6 +13,19 @@ export interface CreationPolicy {
   readonly quorums?: QuorumSpec | undefined;
 }
 
+/**
+ * What a new ensemble would begin with: nothing, data that `quoll restore` has written, or nothing
+ * although it is known to have had data.
+ */
+export type Origin = 'empty' | 'restore' | 'lost';
+
+/** A further condition for creating an ensemble. It is polled while all others hold. */
+export interface CreationGate {
+  /** It may provide data in place of what was lost. */
+  readonly mayRestore: boolean;
+  allows(origin: Origin, isCreator: boolean): boolean;
+}
+
 export interface CreationView {
   readonly serverId: number;
   readonly voters: readonly number[];

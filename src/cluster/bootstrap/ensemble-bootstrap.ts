@@ -11,7 +11,13 @@ import { type Hello, Purpose, sameId } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { Commitment } from './commitment.ts';
-import { CONTACT_MS_MAX, type CreationPolicy, mayCreate } from './creation.ts';
+import {
+  CONTACT_MS_MAX,
+  type CreationGate,
+  type CreationPolicy,
+  type CreationView,
+  mayCreate,
+} from './creation.ts';
 import { type BootstrapNote, decodeNote, type Ensemble, serveBootstrap } from './note.ts';
 import { chooseSeed, type Seed } from './seeds.ts';
 import { type OwnText, sameBootstrapText } from './texts.ts';
@@ -67,6 +73,7 @@ export interface EnsembleBootstrapOptions extends CreationPolicy {
   readonly seed?: Seed | undefined;
   /** Durably gives up the right to cancel a take-over. Absent: there is none. */
   readonly commit?: (() => Promise<void>) | undefined;
+  readonly gate?: CreationGate | null;
   /** The voters with their weights and groups, for choosing among seeds. */
   readonly voterSpec: QuorumSpec;
 }
@@ -315,9 +322,21 @@ export class EnsembleBootstrap {
       waitedMs: nowMs - this.startedMs,
     };
     const seeds = this.seeds();
-    const creates =
-      seeds.size === 0 ? mayCreate(view, this.options) : this.createsFromSeed(seeds, empty);
-    if (creates) this.settle({ kind: 'create', identities, texts, seeds: [...seeds.values()] });
+    if (this.creates(view, seeds))
+      this.settle({ kind: 'create', identities, texts, seeds: [...seeds.values()] });
+  }
+
+  private creates(view: CreationView, seeds: ReadonlyMap<number, Seed>): boolean {
+    const { gate, seed } = this.options;
+    const hasData = [...seeds.values()].some(({ kind }) => kind !== 'spent');
+    if (seeds.size > 0 && (hasData || gate?.mayRestore !== true)) {
+      if (!this.createsFromSeed(seeds, view.empty)) return false;
+      return seed?.kind !== 'restore' || (gate?.allows('restore', true) ?? true);
+    }
+    const isCreator = mayCreate(view, this.options);
+    // The others ask too, so that each of their logs says what the ensemble waits for.
+    if (!isCreator && !view.voters.every((id) => view.empty.has(id))) return false;
+    return (gate?.allows(seeds.size === 0 ? 'empty' : 'lost', isCreator) ?? true) && isCreator;
   }
 
   private seeds(): Map<number, Seed> {

@@ -8,7 +8,7 @@ export const SEED_KINDS = ['spent', 'take-over', 'import', 'restore'] as const;
 /** Describes existing data from which a server offers to bootstrap the ensemble. */
 export interface Seed {
   readonly kind: (typeof SEED_KINDS)[number];
-  /** ZooKeeper's currentEpoch and acceptedEpoch; 0 for a restore. */
+  /** ZooKeeper's currentEpoch and acceptedEpoch. For a restore: 0, and the epoch to exceed. */
   readonly epoch: number;
   readonly acceptedEpoch: number;
   /** The last transaction of the source. */

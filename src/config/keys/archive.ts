@@ -48,5 +48,11 @@ export const archive: KeySection = {
       'Encrypts the archive. One 32-byte base64 key per line: the first encrypts, and all decrypt.',
       { defaultNote: 'none; not encrypted' },
     ),
+    honoured(
+      'quoll.archive.restoreAtBootstrap',
+      boolean,
+      'false',
+      'When all voters are empty, restores the only history of the archive, once nobody extends it.',
+    ),
   ],
 };

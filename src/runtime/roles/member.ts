@@ -14,7 +14,7 @@ import {
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
 import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.ts';
-import type { Seed } from '../../cluster/bootstrap/seeds.ts';
+import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
@@ -30,13 +30,18 @@ import {
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import type { Restored } from '../../datadir/restore.ts';
+import { seedOwnDirectory } from '../../datadir/seed.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
 import { hasWildcard, type ServerLine } from '../../protocol/server-line.ts';
+import { replay } from '../../replica/replay.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
+import type { State } from '../../state/state.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { chainHash } from '../../storage/record.ts';
+import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { Lineage } from '../lineage/lineage.ts';
@@ -70,6 +75,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   serverLines: ServerLines | null = null;
   /** Set if the ensemble starts, or has started, from existing data. */
   seed: Seed | undefined;
+  /** Null without an archive. */
+  gate: BootstrapGate | null = null;
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
   private readonly text: string;
@@ -204,6 +211,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       awaitsReplacement,
       seed: this.seed,
       commit,
+      gate: this.gate,
       voterSpec: configurationOf(config).quorums,
       voters,
       others,
@@ -230,7 +238,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
     serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
+    if (this.gate !== null) this.gate.isFormatted = clusterId !== null;
     const result = await this.negotiate();
+    const restored = this.gate?.clearance?.restored ?? null;
+    this.gate?.stop();
+    if (result.kind === 'create' && restored !== null) return this.createFrom(restored, result);
     const chain = chainHash(io.checksums);
     if (result.kind === 'create') {
       const id = clusterId ?? io.secrets.randomBytes(16);
@@ -241,6 +253,35 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const { clusterId: id, genesis, founder, configuration } = result.ensemble;
     const first = genesis === null ? null : genesisEntry(chain, founder, genesis);
     return { clusterId: id, genesis: first, configuration };
+  }
+
+  /** Starts the history with a snapshot, which the other voters fetch. */
+  private async createFrom(
+    { state, ancestors }: Restored,
+    negotiation: Negotiation & { kind: 'create' },
+  ): Promise<BootstrapResult> {
+    const { io, config, identity: replicaId } = this;
+    const clusterId = io.secrets.randomBytes(16);
+    this.applyGenesis(state, clusterId, negotiation);
+    await seedOwnDirectory(
+      io,
+      this.lineage.directories,
+      { clusterId, replicaId },
+      state,
+      ancestors,
+    );
+    await this.lineage.load();
+    this.seed = SPENT;
+    return { clusterId, genesis: null, configuration: configurationOf(config) };
+  }
+
+  applyGenesis(
+    state: State,
+    clusterId: Uint8Array,
+    result: Negotiation & { kind: 'create' },
+  ): void {
+    const body = this.genesisBody(clusterId, result);
+    replay(state, [genesisEntry(chainHash(this.io.checksums), this.serverId, body)]);
   }
 
   serveBootstrap(

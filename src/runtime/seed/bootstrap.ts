@@ -1,15 +1,14 @@
 import { Writer } from '../../base/writer.ts';
 import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
-import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { Ensemble } from '../../cluster/bootstrap/note.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { raiseAbove } from '../../datadir/epochs.ts';
 import { replayAll, withStorage } from '../../datadir/offline.ts';
 import { beginHistory, discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
-import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
-import { chainHash } from '../../storage/record.ts';
+import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import type { Io } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import type { MemberRole } from '../roles/member.ts';
@@ -54,6 +53,7 @@ export async function seedStandalone(
   io: Io,
   role: ServerRole,
   offer: Offer,
+  gate: BootstrapGate | null,
 ): Promise<void> {
   const { dataDir } = config;
   const { seed, state, stage } = offer;
@@ -67,8 +67,31 @@ export async function seedStandalone(
     state.zxid = firstZxid;
     await seedOwnDirectory(io, config, identity, state);
   } else if (seed.kind !== 'spent') {
+    const clearance = seed.kind === 'restore' ? await gate?.pass('restore') : undefined;
+    const highestEpoch = clearance?.highestEpoch ?? null;
+    if (highestEpoch !== null) {
+      await withStorage(io, config, null, async (storage) => {
+        const stored = await replayAll(storage, io);
+        raiseAbove(stored.state, highestEpoch, dataDir);
+        await beginHistory(io, storage, stored.state);
+      });
+    }
     await writeSeed(io.disk, dataDir, SPENT);
   }
+}
+
+/** Gives an empty standalone server the archive's data, if it has any. */
+export async function restoreStandalone(
+  config: ServerConfig,
+  io: Io,
+  gate: BootstrapGate,
+  ifEmpty: Error | undefined,
+): Promise<boolean> {
+  const { restored } = await gate.pass(ifEmpty === undefined ? 'empty' : 'lost', ifEmpty);
+  if (restored === null) return false;
+  const identity = { clusterId: io.secrets.randomBytes(16), replicaId: io.secrets.randomBytes(16) };
+  await seedOwnDirectory(io, config, identity, restored.state, restored.ancestors);
+  return true;
 }
 
 async function bootstrapMember(
@@ -108,9 +131,9 @@ async function bootstrapMember(
   }
   const addMembers = (first: State, clusterId: Uint8Array): State => {
     first.zxid = Math.max(first.zxid, firstZxid);
-    replay(first, [
-      genesisEntry(chainHash(io.checksums), role.serverId, role.genesisBody(clusterId, result)),
-    ]);
+    const highestEpoch = role.gate?.clearance?.highestEpoch ?? null;
+    if (highestEpoch !== null) raiseAbove(first, highestEpoch, config.dataDir);
+    role.applyGenesis(first, clusterId, result);
     return first;
   };
   if (state !== null) {

@@ -6,6 +6,7 @@ import { finishSeedStep } from '../../datadir/seed.ts';
 import { finishSettingAside } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { claimDirectory } from '../../storage/identity.ts';
+import { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { usesGossip } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import type { LineageCommands } from '../lineage/lineage-commands.ts';
@@ -15,13 +16,20 @@ import { MemberRole } from '../roles/member.ts';
 import { ObserverRole } from '../roles/observer.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
-import { type Offer, seedMember, seedStandalone } from '../seed/bootstrap.ts';
+import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
 import { CancelWindow } from '../seed/cancel.ts';
 import { LateWrites } from '../seed/late-writes.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
 import { historyOf } from './history.ts';
 import { type Found, inspectDirectory } from './inspect.ts';
-import { noZooKeeperDataError, planStart, type RolePlan, type Source, takesOver } from './plan.ts';
+import {
+  lostDataError,
+  noZooKeeperDataError,
+  planStart,
+  type RolePlan,
+  type Source,
+  takesOver,
+} from './plan.ts';
 import { planHistory } from './plan-history.ts';
 import { RESTARTING, type StartOverRequest } from './start-over.ts';
 
@@ -79,6 +87,7 @@ class RoleStart {
   private readonly io: Io;
   private readonly process: ProcessParts;
   private readonly window: CancelWindow;
+  private readonly gate: BootstrapGate | null;
   private found: Found;
   private offer: Offer | null = null;
   private role: ServerRole | null = null;
@@ -89,6 +98,7 @@ class RoleStart {
     this.io = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
     this.process = process;
     this.found = found;
+    this.gate = BootstrapGate.of(config, io);
     this.window = new CancelWindow(io.disk, config.dataDir);
   }
 
@@ -103,11 +113,16 @@ class RoleStart {
       // port fails on the directory lock.
       await listener.listen();
       await openHttp();
+      if (plan.kind === 'standalone' && (await this.restoreStandalone(source))) {
+        outcome = { next: this.config };
+        return outcome;
+      }
       const role = await this.openRole(plan);
       const lateWrites = await this.finishSeed(source);
       outcome = await this.startReplica(plan, role, lateWrites);
       return outcome;
     } finally {
+      this.gate?.stop();
       if (outcome === null || 'next' in outcome) await this.release();
     }
   }
@@ -142,13 +157,22 @@ class RoleStart {
     }
   }
 
+  /** True if the directory now has the data of the archive. */
+  private async restoreStandalone(source: Source): Promise<boolean> {
+    const { config, io, gate, found } = this;
+    const lost = lostDataError(config.dataDir, source, found);
+    if (gate === null || (source.kind !== 'empty' && lost === undefined)) return false;
+    this.process.status.enter('bootstrapping');
+    return restoreStandalone(config, io, gate, lost);
+  }
+
   /** Creates the role, which turns the offer into the first snapshot or discards it. */
   private async openRole(plan: RolePlan): Promise<ServerRole> {
     const { config, io, offer } = this;
     switch (plan.kind) {
       case 'standalone':
         this.role = new StandaloneRole(io);
-        if (offer !== null) await seedStandalone(config, io, this.role, offer);
+        if (offer !== null) await seedStandalone(config, io, this.role, offer, this.gate);
         return this.role;
       case 'observer':
         this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined);
@@ -156,6 +180,7 @@ class RoleStart {
       case 'member': {
         const member = await MemberRole.open(io, plan.ensemble, config);
         this.role = member;
+        member.gate = this.gate;
         this.process.lineage.current = member.lineage;
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();

@@ -57,14 +57,17 @@ export function planStart(config: ServerConfig, found: Found): StartPlan {
   if (source.kind === 'refuse') return source;
   const role = planRole(config, found);
   if (role.kind === 'refuse') return role;
-  if (role.kind === 'standalone' && source.kind === 'spent-seed' && !found.isFormatted) {
-    const what = 'the directory had Quoll data, which is now missing';
-    return refuse(unusable(dataDir, what, 'Restore a backup, or use an empty directory'));
-  }
-  if (role.kind === 'standalone' && source.kind === 'no-zookeeper-data') {
-    return refuse(noZooKeeperDataError(dataDir, found));
-  }
+  const lost = role.kind === 'standalone' ? lostDataError(dataDir, source, found) : undefined;
+  if (lost !== undefined && config.archive?.restoresAtBootstrap !== true) return refuse(lost);
   return { kind: 'start', role, source };
+}
+
+/** Why a standalone server must not start with an empty tree, if it must not. */
+export function lostDataError(dataDir: string, source: Source, found: Found): Error | undefined {
+  if (source.kind === 'no-zookeeper-data') return noZooKeeperDataError(dataDir, found);
+  if (source.kind !== 'spent-seed' || found.isFormatted) return undefined;
+  const what = 'the directory had Quoll data, which is now missing';
+  return unusable(dataDir, what, 'Restore a backup, or use an empty directory');
 }
 
 export function noZooKeeperDataError(dataDir: string, { misplaced }: Found): StorageError {

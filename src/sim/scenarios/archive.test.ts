@@ -188,9 +188,14 @@ describe('retention', () => {
   });
 
   test('never touches another ensemble, which an operator can remove', async () => {
-    const { site, ensemble } = await writing(1);
+    // An empty server does not start beside a history, so these two begin together.
+    const site = new Site();
+    const [ensemble, other] = [new Ensemble(site, 's', 1), new Ensemble(site, 'o', 1, [SHORT])];
+    for (const server of other.servers) server.start();
+    await ensemble.start();
+    ensemble.write();
+    await site.wait(8);
     const clone = await ensemble.clone('c', [SHORT]).start();
-    const other = await new Ensemble(site, 'o', 1, [SHORT]).start();
     for (const one of [clone, other]) one.write();
     await site.wait(5);
     await drain(site, ensemble);

@@ -1,0 +1,59 @@
+import { zxidText } from '../datadir/zookeeper/format.ts';
+import type { History } from './history.ts';
+
+/** The clocks of two machines are assumed to differ by less. */
+const SKEW_MS_MAX = 300_000;
+
+const RESTORE_BY_HAND = 'run "quoll restore URL --history ID --into DATADIR" on each server';
+const START_EMPTY =
+  'To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove"';
+
+type Candidate = Pick<History, 'id' | 'ranges' | 'writtenMs'>;
+
+/** What an empty ensemble finds in its archive. */
+export interface BootstrapFacts<H extends Candidate> {
+  /** The histories that no other has replaced. */
+  readonly candidates: readonly H[];
+  /** Null if it may restore one; otherwise what the operator must do first. */
+  readonly obstacle: string | null;
+  readonly nowMs: number;
+  /** For how long this server has seen no upload. */
+  readonly unchangedMs: number;
+  /** A running ensemble uploads at least this often. */
+  readonly silenceMs: number;
+}
+
+export type BootstrapPlan<H> =
+  | { readonly kind: 'start-empty' }
+  | { readonly kind: 'restore'; readonly history: H }
+  /** `wait` ends by itself unless the history's ensemble is running; `refuse` needs an operator. */
+  | { readonly kind: 'wait' | 'refuse'; readonly what: string; readonly advice: string };
+
+/** Decides how an ensemble without data may start beside an archive. Pure. */
+export function planBootstrap<H extends Candidate>(facts: BootstrapFacts<H>): BootstrapPlan<H> {
+  const { candidates, obstacle, nowMs, unchangedMs, silenceMs } = facts;
+  const [history] = candidates;
+  if (history === undefined) return { kind: 'start-empty' };
+  const listed = candidates.map(describe).join('; ');
+  if (candidates.length > 1) {
+    const what = `the archive has several histories (${listed})`;
+    const advice = `Compare them with "quoll archive list", then ${RESTORE_BY_HAND}. ${START_EMPTY}`;
+    return { kind: 'refuse', what, advice };
+  }
+  const what = `the archive has the data of an ensemble (${listed})`;
+  if (history.ranges.length === 0) return { kind: 'refuse', what, advice: START_EMPTY };
+  if (obstacle !== null) {
+    const advice = `To restore it, ${obstacle}, or ${RESTORE_BY_HAND}. ${START_EMPTY}`;
+    return { kind: 'refuse', what, advice };
+  }
+  if (unchangedMs >= silenceMs || nowMs - history.writtenMs >= silenceMs + SKEW_MS_MAX)
+    return { kind: 'restore', history };
+  const advice = `It is restored after ${silenceMs / 1_000} seconds without an upload. If that ensemble is running, set quoll.archive.url to another prefix`;
+  return { kind: 'wait', what: `${what}, which may be running`, advice };
+}
+
+function describe({ id, ranges, writtenMs }: Candidate): string {
+  const end = ranges.at(-1)?.end;
+  const extent = end === undefined ? 'no complete snapshot' : `up to zxid ${zxidText(end.zxid)}`;
+  return `history ${id}: ${extent}, last upload ${new Date(writtenMs).toISOString()}`;
+}

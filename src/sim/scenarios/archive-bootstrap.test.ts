@@ -1,0 +1,183 @@
+import { describe, expect, it } from 'vitest';
+import { restore } from '../../datadir/restore.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { Ensemble, Site } from '../archive/site.test-helper.ts';
+import type { SimServer } from '../server.ts';
+import { crashPoints } from './migration.test-helper.ts';
+
+const RESTORE = 'quoll.archive.restoreAtBootstrap=true';
+const epochOf = (zxid: number) => Math.floor(zxid / 2 ** 32);
+const count = (site: Site, text: string) => site.said.filter((line) => line.includes(text)).length;
+const launch = ({ servers }: Ensemble, ids = servers.map(({ id }) => id)) => {
+  for (const server of servers) if (ids.includes(server.id)) server.start();
+};
+const serving = ({ servers, statuses }: Ensemble) =>
+  servers.filter((server) => server.process !== null && statuses.get(server)?.serving()).length;
+const stateOf = ({ servers, statuses }: Ensemble, index = 0) => {
+  const state = statuses.get(servers[index] as SimServer)?.clients?.context.state;
+  if (state === undefined) throw new Error('not serving');
+  return state;
+};
+
+/** The versions of the znodes that the client writes. */
+function versionsIn(ensemble: Ensemble, index = 0) {
+  const state = stateOf(ensemble, index);
+  const rows = [0, 1, 2, 3, 4].map((i) => state.find(Buffer.from(`/n${i}`), 0, 3));
+  return rows.map((row) => (row === 0 ? null : state.tree.version(row)));
+}
+
+async function write(site: Site, ensemble: Ensemble) {
+  ensemble.write();
+  await site.wait(5);
+  ensemble.stopWriting();
+  await site.wait(5);
+  return { versions: versionsIn(ensemble), zxid: stateOf(ensemble).zxid };
+}
+
+/** An archive whose ensemble has lost every disk. */
+async function lost(size = 3) {
+  const site = new Site();
+  const old = await new Ensemble(site, 's', size).start();
+  const written = await write(site, old);
+  expect(written.versions).not.toContain(null);
+  old.kill();
+  return { site, old, ...written };
+}
+
+describe('empty servers beside an archive', { timeout: 120_000 }, () => {
+  it.each([1, 3])('restore it again and again, with rising zxids (%i)', async (size) => {
+    let { site, versions, zxid } = await lost(size);
+    for (const name of ['a', 'b', 'c']) {
+      const next = await new Ensemble(site, name, size, [RESTORE]).start();
+      for (let i = 0; i < size; i++) expect(versionsIn(next, i)).toEqual(versions);
+      expect(epochOf(stateOf(next).zxid)).toBeGreaterThanOrEqual(epochOf(zxid) + 1_000);
+      ({ versions, zxid } = await write(site, next));
+      next.kill();
+    }
+    expect(count(site, 'restored the data from the archive')).toBe(3);
+  });
+
+  it('restore it with a majority, and the last voter joins', async () => {
+    const { site, versions } = await lost();
+    const next = new Ensemble(site, 'n', 3, [RESTORE, 'quoll.bootstrap=majority']);
+    launch(next, [2, 3]);
+    await site.until(() => serving(next) === 2);
+    await next.start();
+    expect(versionsIn(next)).toEqual(versions);
+  });
+
+  it.each([1, 3])('restore it although a take-over is still configured (%i)', async (size) => {
+    const { site, versions } = await lost(size);
+    const next = await new Ensemble(site, 'n', size, [RESTORE, 'quoll.takeOver=true']).start();
+    expect(versionsIn(next)).toEqual(versions);
+  });
+
+  it('start no empty tree after a take-over if the archive is empty too', async () => {
+    const site = new Site();
+    const next = new Ensemble(site, 'n', 3, [RESTORE, 'quoll.takeOver=true']);
+    launch(next);
+    await site.wait(30);
+    expect([serving(next), count(site, 'the archive is empty, but')]).toEqual([0, 3]);
+  });
+
+  it('refuse without the option, and each lists the history', async () => {
+    const { site } = await lost();
+    const next = new Ensemble(site, 'n', 3);
+    launch(next);
+    await site.wait(40);
+    const [{ id } = { id: '' }] = (await site.read()).histories;
+    expect([serving(next), count(site, `(history ${id}: up to zxid`)]).toEqual([0, 3]);
+  });
+
+  it('refuse to choose between an ensemble and its clone', async () => {
+    const { site, old } = await lost();
+    const clone = await old.clone('c', []).start();
+    await write(site, clone);
+    await write(site, await old.start());
+    for (const one of [old, clone]) one.kill();
+    const next = new Ensemble(site, 'n', 3, [RESTORE]);
+    launch(next);
+    await site.wait(40);
+    expect([serving(next), count(site, 'the archive has several histories')]).toEqual([0, 3]);
+  });
+
+  it('wait while an idle ensemble extends it', async () => {
+    const { site, old, versions } = await lost();
+    await old.start();
+    const next = new Ensemble(site, 'n', 3, [RESTORE]);
+    launch(next);
+    await site.wait(60);
+    expect(serving(next)).toBe(0);
+    old.kill();
+    expect(versionsIn(await next.start())).toEqual(versions);
+  });
+
+  it.each([1, 3])('never take an unreachable archive for empty (%i)', async (size) => {
+    const { site, versions } = await lost(size);
+    const next = new Ensemble(site, 'n', size, [RESTORE]);
+    for (const { name } of next.servers) site.bucket.blocked.add(name);
+    launch(next);
+    await site.wait(120);
+    expect(serving(next)).toBe(0);
+    expect(count(site, 'bootstrap is waiting for the archive')).toBeGreaterThan(0);
+    site.bucket.blocked.clear();
+    expect(versionsIn(await next.start())).toEqual(versions);
+  });
+
+  it('restore nothing if an object is corrupt', async () => {
+    const { site } = await lost();
+    const { objects } = site.bucket;
+    for (const bytes of objects.values()) if (bytes.length > 0) bytes.fill(7, bytes.length >> 1);
+    const next = new Ensemble(site, 'n', 3, [RESTORE]);
+    launch(next);
+    await site.wait(40);
+    expect([serving(next), count(site, 'bootstrap blocked')]).toEqual([0, 1]);
+  });
+
+  it('need no store as replacements, or with data', async () => {
+    const { site, old, versions } = await lost();
+    for (const { name } of old.servers) site.bucket.blocked.add(name);
+    old.servers[0]?.wipe();
+    expect(versionsIn(await old.start())).toEqual(versions);
+  });
+
+  it.each([1, 3])('survive a power failure at any point of the restore (%i)', async (size) => {
+    const { site, versions } = await lost(size);
+    const archived = new Map(site.bucket.objects);
+    for (const operation of crashPoints(11)) {
+      const next = new Ensemble(site, `n${operation}-`, size, [RESTORE]);
+      const first = next.servers[0] as SimServer;
+      first.disk.crashAt = operation;
+      launch(next);
+      await site.until(() => first.disk.crashed || serving(next) === size);
+      if (!first.disk.crashed) return expect(operation).toBeGreaterThan(30);
+      first.powerOff();
+      await next.start();
+      expect(versionsIn(next), `operation ${operation}`).toEqual(versions);
+      next.kill();
+      site.bucket.objects.clear();
+      for (const [key, bytes] of archived) site.bucket.objects.set(key, bytes);
+    }
+  });
+});
+
+it.each([1, 3])(
+  'a directory that is restored twice repeats no zxid (%i)',
+  async (size) => {
+    const { site } = await lost(size);
+    const archive = await site.read();
+    const from = archive.source(archive.choose());
+    let zxid = 0;
+    for (const name of ['a', 'b']) {
+      const next = new Ensemble(site, name, size);
+      const { disk } = next.servers[0] as SimServer;
+      disk.schedule = queueMicrotask;
+      await restore({ ...archive.objects.io, disk, clock: new SimClock(), from, into: '/data' });
+      await next.start();
+      expect(epochOf(stateOf(next).zxid)).toBeGreaterThanOrEqual(epochOf(zxid) + 1_000);
+      ({ zxid } = await write(site, next));
+      next.kill();
+    }
+  },
+  120_000,
+);
