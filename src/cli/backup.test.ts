@@ -92,6 +92,18 @@ it.skipIf(process.platform === 'win32')('is restored from a named pipe', async (
   expect(await restored).toMatchObject({ code: 0, err: '' });
 });
 
+it('restores above a given zxid, unless the epochs run out', async () => {
+  const file = `${run.directory}/above.qsnap`;
+  await backUp(file);
+  const above = (zxid: string) => runWithStdio(['restore', file, '--dry-run', '--above', zxid]);
+  expect((await above('0x0')).out).toMatch(/^New zxids +above 0x3e9000000/m);
+  expect((await above('0x100000000007')).out).toMatch(/^New zxids +above 0x13e800000000$/m);
+  expect(await above('0x1ffff000000000')).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('no epochs are left'),
+  });
+});
+
 it('prints no time for a restored state that has none', async () => {
   const [source, imported] = [`${run.directory}/zookeeper`, `${run.directory}/imported`];
   const history = new History();
