@@ -164,7 +164,8 @@ it('needs the key for encrypted objects, and "plain" for the others', async () =
 
 it('asks which history to take if there are several', async () => {
   const archive = copy();
-  await write(settings(archive), `${root}/other`, ['/other']);
+  await write(settings(`${root}/other-archive`), `${root}/other`, ['/other']);
+  cpSync(`${root}/other-archive`, archive, { recursive: true });
   const [first, second] = JSON.parse((await quoll('archive', 'list', archive, '--json')).out);
   expect((await quoll('restore', archive, '--dry-run')).err).toContain(`${first.id}, ${second.id}`);
   expect((await quoll('log', archive, '--history', second.id)).out).toContain('/other');

@@ -96,7 +96,7 @@ it('restores above a given zxid, unless the epochs run out', async () => {
   const file = `${run.directory}/above.qsnap`;
   await backUp(file);
   const above = (zxid: string) => runWithStdio(['restore', file, '--dry-run', '--above', zxid]);
-  expect((await above('0x0')).out).toMatch(/^New zxids +above 0x3e9000000/m);
+  expect((await above('0x0')).out).toMatch(/^New zxids +above 0x3e800000000$/m);
   expect((await above('0x100000000007')).out).toMatch(/^New zxids +above 0x13e800000000$/m);
   expect(await above('0x1ffff000000000')).toMatchObject({
     code: 3,
