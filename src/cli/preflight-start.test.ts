@@ -188,7 +188,8 @@ it('tries the quorum password', async () => {
   const { file, preflight, servers } = await site();
   const check = async (password: string) => {
     const jaas = `QuorumServer { M required user_zk="right"; };
-      QuorumLearner { M required username=zk password=${password}; }; Server { M required user_a=b; };`;
+      QuorumLearner { M required username=zk password=${password}; };
+      Server { M required user_a=b; };`;
     const keys = ['quorum.auth.enableSasl=true', 'quorum.auth.learnerRequireSasl=true'];
     const path = file('jaas', jaas);
     return preflight([...keys, `java.security.auth.login.config=${path}`, ...(await servers())]);

@@ -28,8 +28,17 @@ interface Token {
 const CHARACTERS_MAX = 1_048_576;
 const FLAG = /^(required|requisite|sufficient|optional)$/i;
 /** As in Java, one slash starts a comment, and a string or comment may lack its end. */
-const TOKEN =
-  /([\s\p{Cc}]+|\/\*[\s\S]*?(?:\*\/|($))|\/[^\n]*)|([{};=])|"((?:[^"\\\n]|\\[\s\S])*)(")?|((?![\d.-])(?:[\w$*.-]|[^\p{ASCII}\s\p{Pi}\p{Pf}„])+)/uy;
+const TOKEN = new RegExp(
+  [
+    /([\s\p{Cc}]+|\/\*[\s\S]*?(?:\*\/|($))|\/[^\n]*)/u,
+    /([{};=])/u,
+    /"((?:[^"\\\n]|\\[\s\S])*)(")?/u,
+    /((?![\d.-])(?:[\w$*.-]|[^\p{ASCII}\s\p{Pi}\p{Pf}„])+)/u,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'uy',
+);
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\x07',
   b: '\b',

@@ -1,5 +1,14 @@
-const TOKEN =
-  /\\Q(.*?)(?:\\E|$)|\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])|\[\^?(?:\\.|[^\]\\])*\]|\\(?:x..|u....|c.|k<\w+>|.)|\(\?<\w+>|./gs;
+const TOKEN = new RegExp(
+  [
+    /\\Q(.*?)(?:\\E|$)/,
+    /\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/,
+    /\[\^?(?:\\.|[^\]\\])*\]/,
+    /\\(?:x..|u....|c.|k<\w+>|.)|\(\?<\w+>|./,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'gs',
+);
 /** These flags and anchors differ only for line breaks and non-ASCII case. */
 const KNOWN_FLAGS = /^[ismdu]*$/;
 const ANCHORS: Readonly<Record<string, string>> = { '\\A': '^', '\\Z': '$', '\\z': '$' };

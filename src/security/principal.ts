@@ -20,8 +20,11 @@ export interface PrincipalMapping {
   readonly removeRealm: boolean;
 }
 
-const RULE =
-  /^(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(((?:\(\?[a-z]+\))?[^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)\s*/;
+const FILTER = /\(((?:\(\?[a-z]+\))?[^)]*)\)/.source;
+const SUBSTITUTION = /s\/([^/]*)\/([^/]*)\/(g)?/.source;
+const RULE = new RegExp(
+  String.raw`^(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:${FILTER})?(?:${SUBSTITUTION})?)\s*`,
+);
 /** A name with an escaped separator does not match, so it is never shortened. */
 const NAME = /^([^/@\\]+)(?:\/([^/@\\]+))?@([^/@\\]+)$/;
 

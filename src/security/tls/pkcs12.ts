@@ -25,7 +25,8 @@ pki.certificateFromAsn1 = pki.privateKeyFromAsn1 = () => { throw new Error('keep
 pki.oids['2.16.840.1.113894.746875.1.1'] = 'javaTrusted';
 const { fromDer } = asn1;
 const skipped = [pki.oids.secretBag, pki.oids.crlBag];
-const isSkipped = ({ value: [id] }) => id?.type === asn1.Type.OID && skipped.includes(asn1.derToOid(id.value));
+const isSkipped = ({ value: [id] }) =>
+  id?.type === asn1.Type.OID && skipped.includes(asn1.derToOid(id.value));
 asn1.fromDer = (...args) => {
   const parsed = fromDer(...args);
   if (parsed.constructed) parsed.value = parsed.value.filter((one) => !isSkipped(one));
