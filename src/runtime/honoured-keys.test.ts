@@ -495,6 +495,14 @@ const CASES: readonly Case[] = [
     otherwise: { expected: [Err.ok, Err.ok] },
   },
   {
+    keys: ['quoll.historyBytes'],
+    lines: ['quoll.historyBytes=0'],
+    probe: async (run) =>
+      (await run.client()).call(Op.getData, pathBody('/zookeeper/quoll/changes', false)),
+    expected: Err.noNode,
+    otherwise: { expected: Err.ok },
+  },
+  {
     keys: ['quoll.maxTreeBytes'],
     lines: ['quoll.maxTreeBytes=1m'],
     probe: async (run) => {

@@ -36,6 +36,7 @@ const DOCUMENTS = [
   'docs/migrating/from-node-zookeeper-client.md',
   'docs/client/recipes.md',
   'docs/client/recipes-data.md',
+  'docs/client/changes.md',
   'docs/client/client.md',
 ];
 const examples = DOCUMENTS.flatMap(examplesOf);

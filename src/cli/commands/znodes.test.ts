@@ -120,6 +120,24 @@ it('watches across a restart', async () => {
   expect(await watching).toMatchObject({ code: 0, out: 'resync /n\ncreated /n\n' });
 });
 
+it('replays changes with their values, one line each', async () => {
+  const { czxid } = (await zk.createWithStat('/replayed', 'a')).stat;
+  await zk.setData('/replayed', 'two\nlines');
+  await zk.delete('/replayed');
+  const from = `watch /replayed --from ${czxid}`;
+  expect(await out(`${from} --data --count 2`)).toMatch(
+    /^0x\w+ dataChanged \/replayed two\\u000alines\n0x\w+ deleted \/replayed\n$/,
+  );
+  const { position } = await json(`${from} --count 1`);
+  expect((await json(`watch /replayed --from ${position} --count 1`)).type).toBe('deleted');
+  expect(await out('watch /t/b --initial --data --count 1')).toMatch(/ existing \/t\/b hello\n$/);
+  expect(await quoll('watch / --from 0x7700000000')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('start again with --initial'),
+  });
+  expect((await quoll('watch / --from soon')).code).toBe(2);
+});
+
 it('ignores a closed pipe, but reports a full disk', async () => {
   const flush = (code: string) => {
     const stream = new Writable({

@@ -74,13 +74,6 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
     '',
   ),
   bug(
-    'a listing loses its place in a failed multi',
-    'a listing is the tree at one zxid',
-    'history/walk.ts',
-    'for (const [walk, row] of this.moved) walk.next = row;',
-    '',
-  ),
-  bug(
     'the history stores no ACLs',
     'ACLs apply to every change',
     'history/history.ts',
