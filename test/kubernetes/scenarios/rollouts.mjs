@@ -144,6 +144,8 @@ export async function shrinking(site) {
 export async function ports(site) {
   await install(site);
   await site.upgradeAsAdvised({ ports: { quorum: 2999 } });
+  // The advice is to stop all voters.
+  site.quorumLosses = [];
   await site.verify('another quorum port');
   await site.upgrade({ ports: { gossip: 3999, http: 8099 } });
   await site.verify('other gossip and HTTP ports');
