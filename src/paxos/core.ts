@@ -499,7 +499,7 @@ export class Core {
 
   /**
    * Outputs chosen entries once they are durable here, or at once while running ahead. A stop-sign
-   * always waits for the resulting hard state, so that no snapshot is ahead of the rest of the disk.
+   * always waits for the resulting hard state, so that no snapshot is ahead of that state.
    */
   private deliver(): void {
     const barrier = this.switches[0]?.slot ?? Number.POSITIVE_INFINITY;

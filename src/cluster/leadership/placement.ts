@@ -73,7 +73,7 @@ export class Placement {
     const { replica, serverId, candidacyOf, logger } = this.options;
     const own = candidacyOf(serverId);
     const baseMs = own.priority === 0 ? SHORT_PROBATION_MS : PROBATION_MS;
-    // The best successor comes first. One that is almost due is worth the wait: it saves a transfer.
+    // The best successor comes first. Waiting for one that is almost due saves a transfer.
     const to = replica.paxos.successors.find(
       ({ id }) => candidacyOf(id).priority > own.priority && this.leftMs(id, baseMs) <= baseMs / 5,
     )?.id;
