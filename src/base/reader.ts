@@ -1,6 +1,9 @@
 import { viewOf } from './bytes.ts';
 import { utf8Decode } from './utf8.ts';
 
+const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = viewOf(NO_BYTES);
+
 const TWO_32 = 4_294_967_296;
 
 /** Bytes that do not hold what they should. The sender's fault, never an assertion. */
@@ -20,9 +23,9 @@ export class Reader {
   /** Length of the last `span`; -1 for null. */
   length = 0;
 
-  constructor(bytes: Uint8Array = new Uint8Array(0)) {
+  constructor(bytes: Uint8Array = NO_BYTES) {
     this.bytes = bytes;
-    this.view = viewOf(bytes);
+    this.view = bytes === NO_BYTES ? NO_VIEW : viewOf(bytes);
     this.end = bytes.length;
   }
 

@@ -32,7 +32,8 @@ export class InFlight {
  * and the bytes of those that are executed later.
  */
 export class Pending {
-  private ring = new Int32Array(FIELDS * 16);
+  /** At first within the 64 bytes that V8 keeps on its heap, where allocation is cheap. */
+  private ring = new Int32Array(FIELDS * 2);
   private head = 0;
   count = 0;
   /** Requests among them that are executed later. */

@@ -12,6 +12,9 @@ export interface Identity {
  */
 export const ANY_SASL_USER = 'sasl-any';
 
+/** Shared, because every new connection encodes its ids. */
+const writer = new Writer();
+
 /** The authenticated ids of one connection, for ACL checks. Immutable. */
 export class Identities {
   readonly list: readonly Identity[];
@@ -26,13 +29,13 @@ export class Identities {
     this.list = list;
     this.isSuper = list.some(({ scheme }) => scheme === 'super');
     this.isLocal = list.some(({ scheme }) => scheme === 'local');
-    const writer = new Writer();
+    writer.clear();
     writer.i32(list.length);
     for (const { scheme, id } of list) {
       writer.ustring(scheme);
       writer.ustring(id);
     }
-    this.encoded = writer.written().slice();
+    this.encoded = writer.bytes.slice(0, writer.at);
   }
 
   static readonly none: Identities = new Identities([]);

@@ -23,7 +23,11 @@ export class NodeSecrets implements Secrets {
   }
 
   sha256(bytes: Uint8Array): Uint8Array {
-    return hash('sha256', bytes, 'buffer');
+    // A string and a small array stay on V8's heap, but a Buffer needs a native allocation.
+    const text = hash('sha256', bytes, 'binary');
+    const digest = new Uint8Array(text.length);
+    for (let i = 0; i < text.length; i++) digest[i] = text.charCodeAt(i);
+    return digest;
   }
 
   digest(algorithm: string, bytes: Uint8Array): Uint8Array | null {
