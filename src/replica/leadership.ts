@@ -7,8 +7,7 @@ import type { Outcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { activeMsOf, Expiry, type Timer } from './sessions/expiry.ts';
-import { EXPIRY_SLACK } from './sessions/grants.ts';
+import { activeMsOf, EXPIRY_SLACK, Expiry, type Timer } from './sessions/expiry.ts';
 
 /** A session activity report that awaits confirmation. */
 interface Report {

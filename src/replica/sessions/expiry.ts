@@ -1,6 +1,5 @@
 import { PairMap } from '../../base/pair-map.ts';
 import type { Touch } from '../peer-port.ts';
-import { EXPIRY_SLACK } from './grants.ts';
 
 /** The time of a session's last activity. It is not replicated state. */
 export interface Lease {
@@ -26,6 +25,8 @@ export interface Timer extends Lease {
 
 /** The sweep's timer and its buckets each delay an expiry by up to this fraction of a tick. */
 export const SWEEPS_PER_TICK = 8;
+/** The longest that a replica may rely on one report, as a fraction of the session timeout. */
+export const EXPIRY_SLACK: number = 1 / 4;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time from which a session's age counts. */

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Outcome } from '../../state/outcome.ts';
 import { TestClient } from '../group.test-helper.ts';
 import { Attachment } from './attachment.ts';
+import { EXPIRY_SLACK } from './expiry.ts';
 import { Freshness, type TouchReport } from './freshness.ts';
-import { EXPIRY_SLACK } from './grants.ts';
 
 const TIMEOUT_MS = 1_200;
 /** A client gives up this long after its last reply. */

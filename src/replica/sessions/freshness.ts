@@ -1,6 +1,7 @@
 import type { Touch } from '../peer-port.ts';
 import type { Attachment, Client } from './attachment.ts';
-import { EXPIRY_SLACK, type Grants, PING_SHARE } from './grants.ts';
+import { EXPIRY_SLACK } from './expiry.ts';
+import { type Grants, PING_SHARE } from './grants.ts';
 
 interface SentTouch extends Touch {
   readonly attachment: Attachment;

@@ -1,8 +1,7 @@
 import type { Grant } from '../peer-port.ts';
 import type { Attachment } from './attachment.ts';
+import { EXPIRY_SLACK } from './expiry.ts';
 
-/** The longest that a replica may rely on one report, as a fraction of the session timeout. */
-export const EXPIRY_SLACK: number = 1 / 4;
 /** Clients ping after this fraction of the timeout, and disconnect after the rest of it. */
 export const PING_SHARE: number = 1 / 3;
 /** A session's grant is renewed for this fraction of its timeout after a request. */

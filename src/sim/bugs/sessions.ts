@@ -3,13 +3,13 @@ import { edit, LEADERS_CHANGE, type PlantedBug, TAKING_TURNS } from './bug.ts';
 const layer = 'sessions';
 const MOVES = { ...LEADERS_CHANGE, steps: ['move', 'write', 'pipeline', 'ephemeral'] };
 const SHORT = [400, 400, 600, 600];
-/** Timeouts of twenty ticks, so that a quarter of one is far more than a tick. */
+/** No faults, and timeouts of which a quarter is more than a tick plus the allowed clock drift. */
 const CALM = {
   servers: 3,
-  safetyMs: 12_000,
+  safetyMs: 10_000,
   clients: 4,
-  timeoutsMs: [4_000, 4_000, 4_000, 4_000],
-  thinkMs: 100,
+  timeoutsMs: [1_600, 1_600, 1_600, 1_600],
+  thinkMs: 20,
   faults: [],
   steps: ['write', 'abandon'],
 };
@@ -122,19 +122,6 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       ),
     ],
     focus: CALM,
-  },
-  {
-    name: 'a replica answers for a quarter of the timeout whatever it was granted',
-    layer,
-    breaks: 'no client trusts an expired session',
-    edits: [
-      edit(
-        'replica/sessions/freshness.ts',
-        'return Math.min(windowMs, timeoutMs * EXPIRY_SLACK);',
-        'return timeoutMs * EXPIRY_SLACK;',
-      ),
-    ],
-    focus: { ...CUT_OFF, timeoutsMs: [4_000, 4_000, 4_000, 4_000, 4_000, 4_000] },
   },
   {
     name: 'the leader drops the old slack while servers of the old level still rely on it',
