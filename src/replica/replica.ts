@@ -230,6 +230,7 @@ export class Replica {
       onOutcome: (outcome) => delivery.deliver(outcome, this.applier.appliedMs),
       onEntry: (entry) => {
         this.digests.applied(entry.slot);
+        if (this.state.level >= Level.sessionGrants) this.freshness.grants = this.grants;
         this.leader.startSessionTimers();
         this.options.onApplied(entry);
         // Release reads after each entry: under load the applier may never become idle.
@@ -405,7 +406,6 @@ export class Replica {
 
   /** Reports this replica's active sessions to the leader. Call it every heartbeat. */
   reportTouches(): void {
-    if (this.state.level >= Level.sessionGrants) this.freshness.grants = this.grants;
     this.forwarder.reportTouches();
     if (this.isLeading) this.turn.wake();
   }
