@@ -219,6 +219,17 @@ it('marks progress on a quiet path when asked and by itself, and not while nothi
   expect([hub.count, hub.heapBytes]).toEqual([0, 0]);
 });
 
+it('answers a request for progress once it has credit again', () => {
+  const { zk, now, subscribe, clock, hub } = setUp();
+  const tap = subscribe('/quiet', now(), 1);
+  const { zxid } = zk.create('/a');
+  hub.adjust(tap, 1, 0, true);
+  clock.settle();
+  hub.adjust(tap, 1, 100, false);
+  clock.settle();
+  expect(tap.batches.at(-1)?.zxid).toBe(zxid);
+});
+
 describe('ACLs', () => {
   it('an old value needs READ both then and now', () => {
     const { zk, now, subscribe, hub } = setUp();

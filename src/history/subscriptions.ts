@@ -86,8 +86,10 @@ export class Subscriptions {
   adjust(subscriber: Subscriber, id: number, credit: number, reportsProgress: boolean): void {
     const subscription = this.bySubscriber.get(subscriber)?.get(id);
     if (subscription === undefined) return;
+    // Without credit, it may have dropped a request for progress.
+    const wasWaiting = subscription.credit <= 0 || subscription.cursor !== LIVE;
     subscription.credit += credit;
-    if (reportsProgress || subscription.cursor !== LIVE) this.enqueue(subscription);
+    if (reportsProgress || wasWaiting) this.enqueue(subscription);
   }
 
   cancel(subscriber: Subscriber, id: number): void {

@@ -154,8 +154,13 @@ export class Feed {
     this.owedBytes = 0;
   }
 
-  /** A new subscription reports its progress by itself. */
-  requestProgress(): void {
+  /** Asks for a mark at or after a zxid. A new subscription sends one by itself. */
+  requestProgress(zxid: number): void {
+    const { engine } = this.feeds;
+    // The server may not have applied it yet. If the sync fails, a periodic mark follows.
+    if (zxid > engine.session.lastZxid) {
+      engine.submit(new Call(Op.sync, '/', nothing), undefined).catch(() => {});
+    }
     this.adjust(0, AdjustFlag.progress);
   }
 

@@ -102,7 +102,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
   /** Resolves when the loop has processed every change up to a zxid. Await it outside the loop. */
   async reached(zxid: number, options?: CallOptions): Promise<void> {
     const wanted = checkValue('reached', 'zxid', zxid, Option.integer(0));
-    if ((this.queue.at(-1)?.zxid ?? this.zxid) < wanted) this.feed.requestProgress();
+    if ((this.queue.at(-1)?.zxid ?? this.zxid) < wanted) this.feed.requestProgress(wanted);
     await this.until('reached', options, () => this.processedZxid >= wanted);
   }
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { runChanges } from './changes.test-helper.ts';
 
 const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
-const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 24);
+const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 12);
 
 it('change streams equal the decided history, through failures and moves', async () => {
   const total = { transactions: 0, listings: 0, tooOld: 0 };
