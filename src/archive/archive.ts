@@ -35,6 +35,8 @@ export class Archive {
     const histories: History[] = [];
     for (const cluster of (await listNames(store, ROOT)).filter(isClusterId)) {
       const catalog = await Catalog.read(objects, cluster);
+      // Without any key, one history might be reported as several, with objects missing.
+      if (catalog.keyError !== null && !objects.hasKeys) throw catalog.keyError;
       catalog.joinAcrossLosses();
       histories.push(...historiesOf(catalog, await listOrigins(store, cluster)));
     }

@@ -30,9 +30,13 @@ export class Catalog {
   readonly parts: Set<string> = new Set();
   /** Files that an interrupted write has left in a directory. */
   readonly temporaries: IndexObject[] = [];
+  /** Ancestry that only the content of an object has shown. */
+  readonly overlaps: { readonly from: Point; readonly to: Point }[] = [];
+  /** Why an object that might join two chains could not be decrypted. */
+  keyError: StorageError | null = null;
   /** The points that are known to precede each point directly. */
   private readonly parents = new Map<string, Point[]>();
-  private readonly heads = new Map<string, Point>();
+  private readonly ends = new Map<string, Point>();
 
   private constructor(cluster: string) {
     this.cluster = cluster;
@@ -51,18 +55,38 @@ export class Catalog {
     return catalog;
   }
 
+  get heads(): Point[] {
+    return [...this.ends.values()];
+  }
+
+  /** Adds an object that was written after the listing, between two known points. */
+  include(object: IndexObject): void {
+    const after = this.objects.findLastIndex(({ to }) => to.slot <= object.to.slot);
+    this.objects.splice(after + 1, 0, object);
+    this.link(object.from, object.to);
+  }
+
   chains(): Chain[] {
-    return [...this.heads.values()].map((head) => ({ head, objects: this.leadingTo(head) }));
+    return this.heads.map((head) => ({ head, objects: this.leadingTo(head) }));
   }
 
   /** The objects that are proven to be on the way to `point`. */
   leadingTo(point: Point): IndexObject[] {
+    const reached = this.ancestorsOf(point);
+    return this.objects.filter(({ to }) => reached.has(pointText(to)));
+  }
+
+  leadsTo(from: Point, to: Point): boolean {
+    return this.ancestorsOf(to).has(pointText(from));
+  }
+
+  private ancestorsOf(point: Point): Set<string> {
     const reached = new Set([pointText(point)]);
     // A set's iterator also visits what is added meanwhile.
     for (const text of reached) {
       for (const parent of this.parents.get(text) ?? []) reached.add(pointText(parent));
     }
-    return this.objects.filter(({ to }) => reached.has(pointText(to)));
+    return reached;
   }
 
   /**
@@ -70,7 +94,7 @@ export class Catalog {
    * reports the loss instead of two histories. No hash proves this, so nothing is deleted by it.
    */
   joinAcrossLosses(): void {
-    for (const head of [...this.heads.values()]) {
+    for (const head of this.heads) {
       const writers = this.objects.filter(({ to }) => samePoint(to, head)).map((o) => o.writer);
       const next = this.objects.find((o) => o.to.slot > head.slot && writers.includes(o.writer));
       if (next === undefined || next.from.slot <= head.slot) continue;
@@ -88,12 +112,12 @@ export class Catalog {
       return;
     }
     this.objects.push(object);
-    this.heads.set(pointText(object.to), object.to);
+    this.ends.set(pointText(object.to), object.to);
   }
 
   private link(from: Point, to: Point): void {
     if (from.slot === to.slot) return;
-    this.heads.delete(pointText(from));
+    this.ends.delete(pointText(from));
     const text = pointText(to);
     this.parents.set(text, [...(this.parents.get(text) ?? []), from]);
   }
@@ -103,23 +127,26 @@ export class Catalog {
    * stopped looks like a fork, until the hash of its last slot is found inside another object.
    */
   private async joinOverlaps(objects: Objects): Promise<void> {
-    for (const head of [...this.heads.values()]) {
+    for (const head of this.heads) {
       for (const object of this.objects) {
         const { kind, from, to } = object;
         if (kind !== 'log' || from.slot >= head.slot || to.slot <= head.slot) continue;
-        if (await contains(objects, object, head)) this.link(head, to);
+        if (!(await this.contains(objects, object, head))) continue;
+        this.link(head, to);
+        this.overlaps.push({ from: head, to });
       }
     }
   }
-}
 
-async function contains(objects: Objects, object: IndexObject, point: Point): Promise<boolean> {
-  try {
-    const entry = (await readLog(objects, object)).entries[point.slot - object.from.slot - 1];
-    return entry !== undefined && samePoint(pointOf(entry), point);
-  } catch (error) {
-    // Without proof the chains stay apart, and neither is deleted for the other.
-    if (error instanceof StorageError) return false;
-    throw error;
+  private async contains(objects: Objects, object: IndexObject, point: Point): Promise<boolean> {
+    try {
+      const entry = (await readLog(objects, object)).entries[point.slot - object.from.slot - 1];
+      return entry !== undefined && samePoint(pointOf(entry), point);
+    } catch (error) {
+      // Without proof the chains stay apart, and neither is deleted for the other.
+      if (!(error instanceof StorageError)) throw error;
+      if (error.kind === 'foreign') this.keyError = error;
+      return false;
+    }
   }
 }

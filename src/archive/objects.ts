@@ -48,6 +48,10 @@ export class Objects {
     return hexOf(this.idOf(this.ring.keys[0] as Uint8Array));
   }
 
+  get hasKeys(): boolean {
+    return this.ring.keys.some(({ length }) => length > 0);
+  }
+
   put(key: string, content: Uint8Array): Promise<void> {
     const secret = this.ring.keys[0] as Uint8Array;
     const end = HEADER_BYTES + content.length;

@@ -35,7 +35,7 @@ async function s3Store() {
     secrets: [SECRET_KEY, key],
     stop: () => seaweed.stop(),
     resume: () => seaweed.resume(),
-    checkMore: (clusterId) => checkS3(seaweed, url, clusterId),
+    checkMore: (clusterId) => checkS3(seaweed, url, keyFile, clusterId),
   };
 }
 
@@ -53,9 +53,10 @@ function directoryStore() {
 }
 
 /** Paging, and the errors of a real store. */
-async function checkS3(seaweed, url, clusterId) {
+async function checkS3(seaweed, url, keyFile, clusterId) {
+  const options = ['--json', '--endpoint', seaweed.endpoint, '--key-file', keyFile];
   const list = (target, env = {}) =>
-    runQuoll(['archive', 'list', target, '--json', '--endpoint', seaweed.endpoint], {
+    runQuoll(['archive', 'list', target, ...options], {
       env: { ...process.env, ...env },
     });
   const before = await list(url);
@@ -65,7 +66,7 @@ async function checkS3(seaweed, url, clusterId) {
       { length: 50 },
       (_, i) => `site a/quoll/v1/${clusterId}/index/0-${page}-${i}`,
     );
-    await Promise.all(names.map((name) => seaweed.put(name, '')));
+    await Promise.all(names.map((name) => seaweed.put(name, 'x')));
   }
   const rangesOf = ({ stdout }) => JSON.parse(stdout).map(({ ranges }) => ranges);
   assert.deepEqual(rangesOf(await list(url)), rangesOf(before));

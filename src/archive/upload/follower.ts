@@ -1,4 +1,4 @@
-import { type IndexObject, listIndex } from '../names.ts';
+import { type IndexObject, listIndex, type Point, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
@@ -25,7 +25,7 @@ export class Follower {
     this.writer = writer;
   }
 
-  /** Advances the tip. */
+  /** Advances the tip, and links this server's last upload to it if another has gone past that. */
   async look(): Promise<News> {
     const { objects, source } = this.options;
     const { trail, writer } = this;
@@ -44,9 +44,23 @@ export class Follower {
       rival = object;
       break;
     }
+    await this.linkOwnEnd(listed);
     const tipSlot = trail.tip?.slot ?? null;
     this.fromSlot = tipSlot;
     this.seen = new Set(listed.filter(({ to }) => to.slot === tipSlot).map(({ key }) => key));
     return { rival, hasObjects: listed.length > 0 };
   }
+
+  private async linkOwnEnd(listed: readonly IndexObject[]): Promise<void> {
+    const { writer, trail } = this;
+    const end = listed.findLast((one) => one.writer === writer.id && one.kind !== 'link')?.to;
+    const { tip } = trail;
+    if (end === undefined || tip === null || tip.slot <= end.slot) return;
+    if (listed.some((one) => continues(one, end))) return;
+    await writer.putIndex({ kind: 'link', from: end, to: tip });
+  }
+}
+
+function continues({ from, to }: IndexObject, point: Point): boolean {
+  return samePoint(from, point) && to.slot > point.slot;
 }

@@ -6,6 +6,7 @@ import { encodeLog, type LogContent, NO_DIGEST, readLog } from '../log-object.ts
 import { type IndexObject, listOrigins, originKey, type Point } from '../names.ts';
 import { type Range, rangesOf } from '../ranges.ts';
 import { planCleanup } from './cleanup-plan.ts';
+import { linkStrayHeads } from './links.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
@@ -42,6 +43,7 @@ export class Maintenance {
     await this.recordOrigins();
     const catalog = await Catalog.read(objects, writer.cluster);
     this.objectCount = catalog.objects.length;
+    await linkStrayHeads(catalog, this.trail, writer);
     const chain = await this.ownChain(catalog, tip);
     onNeed(this.needOf(catalog, chain, tip));
     if (chain === null) return;

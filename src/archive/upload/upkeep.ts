@@ -107,7 +107,8 @@ export class Upkeep {
     try {
       await upload.run(minSlot);
       if (this.snapshot === upload) this.unprotectedSinceMs = null;
-      this.checkSoon();
+      // Not at once: a store that loses what it gets would cause one snapshot after another.
+      this.dueMs = Math.min(this.dueMs, this.options.clock.monotonicMs() + RETRY_MS);
     } catch (error) {
       this.retryLater(error);
     } finally {

@@ -22,10 +22,10 @@ type Verb = 'put' | 'get' | 'remove' | 'list';
 
 /** A simulated S3 bucket. A request takes effect even if its process has died meanwhile. */
 export class Bucket {
-  readonly objects = new Map<string, Uint8Array>();
+  readonly objects: Map<string, Uint8Array> = new Map();
   fault: StoreFault | null = null;
   /** Machines that cannot reach it. */
-  readonly blocked = new Set<string>();
+  readonly blocked: Set<string> = new Set();
   readonly requests: { machine: string; verb: Verb; key: string }[] = [];
   private readonly world: World;
   private readonly prng: Prng;

@@ -133,6 +133,8 @@ class Run {
         `archive: ${ensemble.uploaders.length} servers upload`,
       );
     }
+    const isOne = archive.histories.length <= this.running.length + this.stopped.length;
+    assert(isOne, `archive: ${archive.histories.length} histories`);
     const ensembles = [...this.running, ...this.stopped].map(({ ensemble }) => ensemble);
     for (const history of archive.histories) {
       const isDecided = ensembles.some((ensemble) => ensemble.has(history.head));

@@ -76,7 +76,7 @@ export class Ensemble {
   readonly servers: SimServer[];
   /** By slot. */
   readonly applied: Applied[] = [];
-  readonly statuses = new Map<SimServer, ServerStatus>();
+  readonly statuses: Map<SimServer, ServerStatus> = new Map();
   leader: SimServer | null = null;
   private readonly site: Site;
   private readonly name: string;

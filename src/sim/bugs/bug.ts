@@ -9,7 +9,7 @@ export interface Edit {
   readonly replace: string;
 }
 
-export type Scenario = 'take-over' | 'succession' | 'port-mapping' | 'changes';
+export type Scenario = 'take-over' | 'succession' | 'port-mapping' | 'changes' | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */
 export interface PlantedBug {
@@ -24,6 +24,7 @@ export interface PlantedBug {
     | 'state'
     | 'membership'
     | 'accidents'
+    | 'archive'
     | 'changes'
     | 'take-over';
   /** The invariant that it violates, with a paper or an incident if there is one. */

@@ -1,4 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
+import { runArchive } from '../archive/scenario.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
@@ -13,6 +14,7 @@ export type Judgement = Pick<Result, 'verdict' | 'reasons'>;
 const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> = {
   'take-over': runTakeOver,
   changes: runChanges,
+  archive: runArchive,
   succession: runSuccession,
   'port-mapping': runPortMapping,
 };

@@ -1,4 +1,5 @@
 import { ACCIDENT_BUGS } from './accidents.ts';
+import { ARCHIVE_BUGS } from './archive.ts';
 import type { PlantedBug } from './bug.ts';
 import { CHANGE_BUGS } from './changes.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
@@ -20,4 +21,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ACCIDENT_BUGS,
   ...CHANGE_BUGS,
   ...TAKE_OVER_BUGS,
+  ...ARCHIVE_BUGS,
 ];

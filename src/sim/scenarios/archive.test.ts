@@ -152,6 +152,34 @@ describe('a failing store', () => {
     expect((await site.read()).histories.map(({ ranges }) => ranges.length)).toEqual([2]);
   });
 
+  test('leaves one history if two servers continue from different snapshots', async () => {
+    const { site, ensemble } = await writing(3, [SMALL_LOG]);
+    site.bucket.fault = 'down';
+    await site.wait(45);
+    const [first, second] = ensemble.servers.filter((one) => one !== ensemble.leader) as [
+      SimServer,
+      SimServer,
+    ];
+    site.bucket.fault = null;
+    for (const server of ensemble.servers)
+      if (server !== first) site.bucket.blocked.add(server.name);
+    const gaps = () => [...site.bucket.objects.keys()].filter((key) => key.endsWith('.gap'));
+    // The first server's objects are hidden until the second has written its own.
+    const before = new Set(site.bucket.objects.keys());
+    await site.until(() => gaps().length === 1);
+    site.bucket.blocked.add(first.name);
+    await site.wait(8);
+    const hidden = [...site.bucket.objects].filter(([key]) => !before.has(key));
+    for (const [key] of hidden) site.bucket.objects.delete(key);
+    site.bucket.blocked.delete(second.name);
+    await site.until(() => gaps().length === 1);
+    for (const [key, bytes] of hidden) site.bucket.objects.set(key, bytes);
+    expect((await site.read()).histories).toHaveLength(2);
+    site.bucket.blocked.clear();
+    await drain(site, ensemble);
+    expect((await site.read()).histories).toHaveLength(1);
+  });
+
   test('that has lost every object gets a new snapshot', async () => {
     const { site, ensemble } = await writing(3);
     site.bucket.objects.clear();

@@ -1,0 +1,51 @@
+import { edit, type PlantedBug } from './bug.ts';
+
+const common = { layer: 'archive', scenario: 'archive' } as const;
+
+/** Mistakes in the continuous backup. */
+export const ARCHIVE_BUGS: readonly PlantedBug[] = [
+  {
+    ...common,
+    name: 'histories are compared by slot, not by hash',
+    breaks: 'a clone and its source each have their own archive',
+    edits: [edit('archive/upload/trail.ts', 'return hexOf(hash) === point.hash;', 'return true;')],
+  },
+  {
+    ...common,
+    name: 'retention removes what a clone shares',
+    breaks: "no ensemble ages out another's data",
+    edits: [edit('archive/upload/cleanup-plan.ts', '!shared.has(one) && isObsolete', 'isObsolete')],
+  },
+  {
+    ...common,
+    name: 'retention counts from the newest snapshot',
+    breaks: 'every point within the retention can be restored',
+    edits: [edit('archive/upload/cleanup-plan.ts', '<= nowMs - retentionMs', '<= nowMs')],
+    isFast: true,
+  },
+  {
+    ...common,
+    name: 'a merge deletes its sources first',
+    breaks: 'what could be restored stays restorable',
+    edits: [
+      edit(
+        'archive/upload/maintenance.ts',
+        'const fields = { from,',
+        'for (const { key } of run) await objects.store.remove(key); const fields = { from,',
+      ),
+    ],
+  },
+  {
+    ...common,
+    name: 'a failed upload counts as archived',
+    breaks: 'the archive has no hole that it does not report',
+    edits: [edit('archive/upload/log-upload.ts', '}, content);', '}, content).catch(() => {});')],
+    isFast: true,
+  },
+  {
+    ...common,
+    name: 'a gap is not followed by a snapshot',
+    breaks: 'the archive catches up after any outage',
+    edits: [edit('archive/upload/upkeep.ts', 'await upload.run(minSlot);', '')],
+  },
+];
