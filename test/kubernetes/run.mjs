@@ -1,6 +1,6 @@
 // Runs the chart and plain manifests against a real Kubernetes control plane.
 // Needs Linux with user namespaces, iproute2, a build, and sh test/deploy/install.sh.
-//   node test/kubernetes/run.mjs [--long] [--only pending,rollback] [--jobs 6]
+//   node test/kubernetes/run.mjs [--long] [--only pending,rollback] [--jobs 4]
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { buildRelease, releasedCommits } from '../lib/builds.mjs';

@@ -29,7 +29,7 @@ const options = parseArgs({
   options: {
     only: { type: 'string' },
     long: { type: 'boolean', default: false },
-    jobs: { type: 'string', default: '6' },
+    jobs: { type: 'string', default: '4' },
   },
 }).values;
 const all = Object.keys(SCENARIOS);

@@ -36,7 +36,7 @@ export class Kubelet {
       const list = async (kind) =>
         (await api(`/api/v1/namespaces/${this.namespace}/${kind}`)).items;
       const [objects, services] = await Promise.all([list('pods'), list('services')]);
-      for (const object of objects) await this.#sync(object);
+      for (const object of objects) await this.#sync(object, services);
       for (const [uid, pod] of this.#running) {
         const isGone = !objects.some(({ metadata }) => metadata.uid === uid);
         if (isGone) pod.object.metadata.deletionTimestamp = new Date().toISOString();
@@ -46,7 +46,7 @@ export class Kubelet {
     }
   }
 
-  async #sync(object) {
+  async #sync(object, services) {
     const { uid, deletionTimestamp } = object.metadata;
     if (this.#running.has(uid)) this.#running.get(uid).object = object;
     else if (!object.spec.nodeName) await this.#schedule(object);
@@ -54,6 +54,8 @@ export class Kubelet {
       const pod = new Pod(object);
       this.history.push(pod);
       this.#running.set(uid, pod);
+      // The first release exits if its own name does not resolve.
+      this.#publishNames(services);
       void pod.run((one) => this.beforeSignal(one)).then(() => this.#running.delete(uid));
     }
   }
