@@ -3,6 +3,7 @@
  * it. In a copy it would restart below the copied names: a queue would hand out new items first,
  * and later fail with NodeExists. Creating and deleting a child in one multi raises it by one.
  */
+import type { Stat } from '../protocol/records.ts';
 import { OPEN_ACL } from './acl.ts';
 import { unless } from './errors.ts';
 import { childPath, parentOf } from './paths.ts';
@@ -25,6 +26,11 @@ export interface Counter {
   readonly isRaised: boolean;
 }
 
+/** `cversion` counts creations and deletions. */
+export function counterOf({ cversion, numChildren }: Stat): number {
+  return (cversion + numChildren) / 2;
+}
+
 /** The counters that the targets would leave too low, with the steps that each needs. */
 export function planCounters(targets: readonly Target[]): (Counter & { steps: number })[] {
   const parents = new Map<string, { next: number; created: number }>();
@@ -37,8 +43,7 @@ export function planCounters(targets: readonly Target[]): (Counter & { steps: nu
   let budget = COUNTER_STEPS_MAX;
   return targets.flatMap(({ path, current }) => {
     const { next = 0, created = 0 } = parents.get(path) ?? {};
-    // `cversion` counts creations and deletions.
-    const counter = current ? (current.stat.cversion + current.stat.numChildren) / 2 : 0;
+    const counter = current ? counterOf(current.stat) : 0;
     const steps = Math.ceil(next - counter - created);
     if (steps <= 0) return [];
     const isRaised = steps <= budget;

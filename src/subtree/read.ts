@@ -7,7 +7,7 @@ import { checkPath, childPath, isReserved } from './paths.ts';
 import { type StepOptions, Steps } from './steps.ts';
 import type { Data, Tree } from './tree.ts';
 
-/** Estimates for a znode, its counterpart at the destination and their plan. Data is off the heap. */
+/** Estimates for a znode, its counterpart and their plan. Data is off the heap. */
 export const ZNODE_HEAP_BYTES = 1_300;
 const LISTED_HEAP_BYTES = 500;
 const ACL_ENTRY_HEAP_BYTES = 200;

@@ -75,13 +75,15 @@ export function fitsOneRequest(tree: Tree, changes: readonly Change[]): boolean 
   );
 }
 
-/** Writes the data in one multi if it can, and level by level otherwise. */
+/** Writes in one multi if it can, and level by level otherwise. `deletions` has children first. */
 export async function applyPlan(
   tree: Tree,
   plan: Plan,
   options: StepOptions,
+  deletions: readonly Change[] = [],
 ): Promise<WriteReport> {
-  const changes = plan.targets.flatMap(dataChanges);
+  const writes = plan.targets.flatMap(dataChanges);
+  const changes = [...writes, ...deletions];
   const temporary = new Set<string>();
   try {
     options.signal?.throwIfAborted();
@@ -90,7 +92,12 @@ export async function applyPlan(
       (fitsOneRequest(tree, changes) && (await unless(tree.commit(changes), 'noAuth')) !== null);
     if (isWritten)
       options.onProgress?.({ phase: 'write', done: changes.length, total: changes.length });
-    else await writeLevels(tree, changes, temporary, options);
+    else {
+      await writeLevels(tree, writes, temporary, options);
+      const steps = new Steps(options, 'delete', deletions.length);
+      for (const level of byLevel(deletions).reverse())
+        await steps.each(level, (change) => tree.commit([change]));
+    }
     const report = await raiseCounters(tree, plan, options);
     const targets = plan.targets.filter((one) => temporary.has(one.path) || needsSetAcl(one));
     const steps = new Steps(options, 'acl', targets.length);

@@ -29,6 +29,7 @@ import { registerShed } from './shed.ts';
 import { registerShell } from './shell.ts';
 import { registerStatus } from './status.ts';
 import { registerTransferLeadership } from './transfer-leadership.ts';
+import { registerUndo } from './undo.ts';
 import { registerVersion } from './version.ts';
 import { registerZnodes } from './znodes.ts';
 
@@ -64,6 +65,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerShell,
   registerZnodes,
   registerEditing,
+  registerUndo,
   registerLock,
   registerBench,
   registerCompletion,

@@ -1,24 +1,10 @@
-import { createReadStream, createWriteStream, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import type { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
-import type { LogPosition } from '../../datadir/log/record.ts';
-import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
-import { epochOf, zxidText } from '../../datadir/zookeeper/format.ts';
-import {
-  type ArchiveArguments,
-  addArchiveOptions,
-  isArchiveSource,
-  withArchive,
-} from '../archive-source.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { addArchiveOptions } from '../archive-source.ts';
 import type { CommandContext } from '../command.ts';
-import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
 import { parseLogPosition, parseZxid } from '../log-position.ts';
-import { offlineIo } from '../offline.ts';
-import { withProgress } from '../progress.ts';
-import { withTemporaryDirectory } from '../temporary-directory.ts';
+import { restoreFrom, type SourceArguments } from '../restore-source.ts';
 import { columns, printWarning } from '../terminal.ts';
 
 const HELP = `
@@ -35,11 +21,8 @@ Examples:
 Exit codes: 0 success, 1 archive unreachable, 2 invalid arguments, 3 source corrupt or incomplete,
 or target not empty.`;
 
-interface RestoreArguments extends ArchiveArguments {
+interface RestoreArguments extends SourceArguments {
   readonly into?: string;
-  readonly until?: LogPosition;
-  readonly above?: number;
-  readonly dataLogDir?: string;
   readonly dryRun?: boolean;
 }
 
@@ -62,7 +45,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
       const into = options.dryRun ? null : options.into;
       if (into === undefined || into === '')
         throw new InvocationError('specify --into <dir> or --dry-run');
-      const restored = await runRestore(source, into, options);
+      const restored = await restoreFrom(source, into, options);
       const { zxid, timeMs, state, expiredSessions, warnings } = restored;
       for (const warning of warnings) printWarning(terminal, warning);
       // The first state of a history has no time.
@@ -81,48 +64,4 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
           : `Restored. Start Quoll with dataDir=${into}\n`,
       );
     });
-}
-
-async function runRestore(
-  source: string,
-  into: string | null,
-  options: RestoreArguments,
-): Promise<Restored> {
-  const { until, dataLogDir } = options;
-  const above = epochOf(options.above ?? 0);
-  if (isArchiveSource(source, options)) {
-    return withProgress((onProgress) =>
-      withArchive(source, options, onProgress, (archive) => {
-        const from = archive.source(archive.choose(options.history), until, onProgress);
-        const highest = Math.max(above, archive.highestEpoch);
-        return restore({ ...offlineIo(), from, into, onProgress, above: highest });
-      }),
-    );
-  }
-  const run = (from: RestoreOptions['from']): Promise<Restored> =>
-    withProgress((onProgress) => restore({ ...offlineIo(), from, into, onProgress, above }));
-  if (source !== '-' && isDirectory(source)) {
-    return await run({ ...sourceDirectories(source, dataLogDir), until });
-  }
-  if (until !== undefined || dataLogDir !== undefined) {
-    throw new InvocationError(
-      '--until and --data-log-dir need a dataDir as the source; a backup has no log',
-    );
-  }
-  if (source !== '-' && statSync(source).isFile()) return run({ file: source });
-  // A snapshot is checked against its footer first, so a pipe has to be stored.
-  return withTemporaryDirectory(`${tmpdir()}/quoll-restore-`, async (directory) => {
-    const file = `${directory}/input`;
-    await pipeline(openPipe(source), createWriteStream(file));
-    return run({ file });
-  });
-}
-
-function openPipe(source: string): Readable {
-  if (source === '-') {
-    if (!process.stdin.isTTY) return process.stdin;
-    throw new InvocationError('standard input is a terminal; redirect it, or name a file');
-  }
-  if (statSync(source).isFIFO()) return createReadStream(source);
-  throw new InvocationError(`${source} is not a file, a pipe or a directory`);
 }

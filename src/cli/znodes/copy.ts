@@ -130,7 +130,7 @@ function printReport(
   output.line(dryRun ? `dry run: ${summary}` : summary);
 }
 
-function printNotes({ terminal }: Run, { skippedEphemerals, counters }: WriteReport): void {
+export function printNotes({ terminal }: Run, { skippedEphemerals, counters }: WriteReport): void {
   const warn = (text: string): void => printWarning(terminal, printable(text));
   if (skippedEphemerals.length > 0) {
     const amount = count(skippedEphemerals.length, 'ephemeral znode');

@@ -21,19 +21,28 @@ export async function diff(
   run: Run,
   args: SelectionArguments & { brief?: boolean },
 ): Promise<void> {
-  const { output, json } = run;
   const [left = '', right = ''] = run.operands;
   const differences = diffSubtrees(
     selected(await readSide(run, left, 'source', args), args),
     selected(await readSide(run, right, 'destination', args), args),
   );
   if (differences.length > 0) run.setExitCode(DIFFERENT);
+  await printDifferences(run, differences, args.brief ?? false);
+}
+
+/** False if the reader of the output has gone. */
+export async function printDifferences(
+  { output, json }: Run,
+  differences: readonly Difference[],
+  isBrief: boolean,
+): Promise<boolean> {
   for (const difference of differences) {
     const { path, fields, left, right } = difference;
     if (json) output.json({ path, fields, left: znodeJson(left), right: znodeJson(right) });
-    else output.line(describe(difference, args.brief ?? false).join('\n'));
-    if (!(await output.flush())) return;
+    else output.line(describe(difference, isBrief).join('\n'));
+    if (!(await output.flush())) return false;
   }
+  return true;
 }
 
 async function readSide(

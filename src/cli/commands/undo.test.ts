@@ -1,0 +1,141 @@
+import { mkdirSync } from 'node:fs';
+import { PassThrough } from 'node:stream';
+import { afterAll, expect, it, vi } from 'vitest';
+import { connect } from '../../entry/client.ts';
+import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { build, contents } from '../../subtree/subtree.test-helper.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+import { Kept } from '../terminal.test-helper.ts';
+
+const SUPER = 'DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
+const archive = `${newDirectory()}/archive`;
+mkdirSync(archive);
+const run = await TestRun.start([
+  SUPER,
+  `quoll.archive.url=${archive}`,
+  'quoll.archive.intervalMs=10',
+]);
+const server = `127.0.0.1:${run.server.port}`;
+const dataDir = `${run.directory}/data`;
+const zk = await connect(server);
+const DATA = { '': 'root', '/a': '1', '/a/x': '2', '/b': '3' };
+const READ_ONLY = [{ scheme: 'world', id: 'anyone', perms: 17 }];
+
+afterAll(async () => {
+  await zk.close();
+  await run.end();
+});
+
+async function now() {
+  return `0x${(await zk.setData('/', String(Math.random()))).mzxid.toString(16)}`;
+}
+
+function undo(path: string, to: string, args: string[] = ['--yes'], streams = {}) {
+  const source = ['--from', dataDir, '--to', to, '--server', server];
+  return runWithStdio(['undo', path, ...source, ...args], streams);
+}
+
+it.each([
+  ['/one', []],
+  ['/many', ['--max-request-bytes', '200']],
+])('restores %s, and keeps the rest of the tree', async (root, limit) => {
+  await build(zk, root, DATA);
+  await zk.setACL(`${root}/a`, READ_ONLY);
+  const to = await now();
+  await zk.setACL(`${root}/a`, [{ scheme: 'world', id: 'anyone', perms: 31 }]);
+  await zk.deleteRecursive(`${root}/a`);
+  await zk.setData(`${root}/b`, 'wrong');
+  await build(zk, `${root}/new`, { '': '', '/child': '' });
+  await zk.create(`${root}-outside`, 'later');
+  const dry = await undo(root, to, ['--dry-run']);
+  expect(dry.out).toBe(
+    `+ ${root}/a\n+ ${root}/a/x\n~ ${root}/b (data)\n    -wrong\n    +3\n- ${root}/new\n- ${root}/new/child\n`,
+  );
+  expect(await undo(root, to, [], { input: 'no\n' })).toMatchObject({ code: 1 });
+  expect(await zk.exists(`${root}/a`)).toBeNull();
+  expect(await undo(root, to, limit, { input: 'yes\n' })).toMatchObject({ code: 0 });
+  expect(await contents(zk, root)).toEqual(DATA);
+  expect((await zk.getACL(`${root}/a`)).acl).toEqual(READ_ONLY);
+  expect((await zk.exists(`${root}/b`))?.version).toBe(2);
+  expect(await zk.exists(`${root}-outside`)).not.toBeNull();
+  expect(await undo(root, to, [])).toMatchObject({ code: 0, out: '0 znodes changed\n' });
+});
+
+it('leaves ephemerals alone, and new znodes on request', async () => {
+  await build(zk, '/e', DATA);
+  await zk.create('/e/old', '', { ephemeral: true });
+  const to = await now();
+  for (const path of ['/e/old', '/e/a']) await zk.deleteRecursive(path);
+  for (const path of ['/e/parent', '/e/new']) await zk.create(path);
+  for (const path of ['/e/a', '/e/parent/lock']) await zk.create(path, 'e', { ephemeral: true });
+  const kept = { '': 'root', '/a': 'e', '/b': '3', '/parent': '', '/parent/lock': 'e' };
+  await undo('/e', to, ['--yes', '--keep-new']);
+  expect(await contents(zk, '/e')).toEqual({ ...kept, '/new': '' });
+  expect((await undo('/e', to)).err).toContain('their parents: /e/a, /e/parent/lock');
+  expect(await contents(zk, '/e')).toEqual(kept);
+});
+
+it('restores missing ancestors, and continues sequence numbers', async () => {
+  await build(zk, '/s', { '': 'ancestor', '/queue': '', '/sibling': '' });
+  const add = () => zk.create('/s/queue/item-', '', { sequential: true });
+  for (let i = 0; i < 3; i++) await add();
+  await zk.delete('/s/queue/item-0000000002');
+  const to = await now();
+  await zk.deleteRecursive('/s');
+  await undo('/s/queue', to);
+  expect(await contents(zk, '/s')).toMatchObject({ '': 'ancestor' });
+  expect(await zk.getChildren('/s')).toEqual(['queue']);
+  expect(await add()).toBe('/s/queue/item-0000000003');
+});
+
+it('keeps what another client changes while it asks', async () => {
+  await build(zk, '/race', DATA);
+  const to = await now();
+  await zk.create('/race/new');
+  await zk.setData('/race/b', 'wrong');
+  const [input, kept] = [new PassThrough(), new Kept()];
+  const undone = undo('/race', to, [], { input, kept });
+  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), { timeout: 30_000 });
+  await zk.delete('/race/new');
+  await zk.create('/race/new', 'important');
+  input.write('yes\n');
+  expect(await undone).toMatchObject({ code: 1, err: expect.stringContaining('nothing was') });
+  expect(await contents(zk, '/race')).toMatchObject({ '/new': 'important', '/b': 'wrong' });
+});
+
+it('reads a backup, the archive and a time, also below a chroot', async () => {
+  await build(zk, '/sources', DATA);
+  const file = `${run.directory}/b.qsnap`;
+  const to = await now();
+  const time = new Date(Number((await zk.exists('/'))?.mtime)).toISOString();
+  await runWithStdio(['backup', file, '--data-dir', dataDir]);
+  await vi.waitFor(
+    async () => expect((await runWithStdio(['log', archive])).out).toContain(`${to} `),
+    { timeout: 30_000 },
+  );
+  for (const source of [[file], [archive, '--to', to], [dataDir, '--to', time]]) {
+    await zk.deleteRecursive('/sources/a');
+    const args = ['undo', '/', '--server', `${server}/sources`, '--yes', '--from', ...source];
+    expect(await runWithStdio(args)).toMatchObject({ code: 0 });
+    expect(await contents(zk, '/sources')).toEqual(DATA);
+  }
+  const early = ['undo', '/sources', '--server', server, '--from', file, '--to', '0x1'];
+  expect((await runWithStdio(early)).err).toContain('after --to');
+});
+
+it("refuses another ensemble's data, and a znode that did not exist", async () => {
+  const other = await TestRun.start([]);
+  const address = `127.0.0.1:${other.server.port}`;
+  const client = await connect(address);
+  await build(client, '/same-name', { '': 'theirs', '/own': '' });
+  await build(zk, '/same-name', DATA);
+  const to = await now();
+  const refused = await undo('/same-name', to, ['--yes', '--server', address]);
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('another ensemble') });
+  await undo('/same-name', to, ['--yes', '--server', address, '--force']);
+  expect(await contents(client, '/same-name')).toEqual(DATA);
+  await client.close();
+  await other.end();
+  expect((await undo('/never', to)).err).toContain('did not exist');
+  expect((await undo('/zookeeper/quota', to)).err).toContain('reserved');
+});

@@ -1,0 +1,33 @@
+import type { Command } from 'commander';
+import { addArchiveOptions } from '../archive-source.ts';
+import type { CommandContext } from '../command.ts';
+import { maxRequestOption } from '../connection/servers.ts';
+import { parseLogPosition } from '../log-position.ts';
+import { sessionsAction } from '../znodes/run.ts';
+import { undo } from '../znodes/undo.ts';
+
+const HELP = `
+Shows the difference and asks, then restores the data and ACLs of the subtree, and deletes the
+znodes that were created since. Ephemeral znodes and the rest of the tree stay as they are.
+Versions are not restored. After an interruption, run the command again with the same zxid.
+
+Examples:
+  quoll undo /app --from /var/lib/quoll --to 0x200000a41
+  quoll undo /app/config --from s3://backups/quoll --to 15m --dry-run
+  quoll undo /app --from monday.qsnap --keep-new`;
+
+export function registerUndo(program: Command, context: CommandContext): void {
+  const command = program
+    .command('undo <path>')
+    .description('return a subtree of the running ensemble to an earlier state')
+    .requiredOption('--from <source>', "a server's dataDir, an archive's URL, or a backup file")
+    .option('--to <zxid|time>', 'the last transaction to keep', parseLogPosition)
+    .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
+    .option('--keep-new', 'keep the znodes that were created since')
+    .option('--force', 'accept a source that seems to be of another ensemble')
+    .option('-q, --brief', 'show only the paths of the difference')
+    .option('-n, --dry-run', 'show the difference, and change nothing')
+    .option('-y, --yes', 'do not ask')
+    .addOption(maxRequestOption());
+  sessionsAction(addArchiveOptions(command).addHelpText('after', HELP), context, undo);
+}
