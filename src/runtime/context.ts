@@ -20,8 +20,7 @@ import { Counters, Traffic } from '../server/stats.ts';
 import type { State } from '../state/state.ts';
 import type { Availability } from './roles/availability.ts';
 
-/** What the connections of one server share, from its configuration. */
-export function createContext(options: {
+interface ContextOptions {
   config: ServerConfig;
   replica: Replica;
   history?: History | null;
@@ -29,9 +28,9 @@ export function createContext(options: {
   logger: Logger;
   audit?: AuditLog | undefined;
   sasl?: SaslService | undefined;
-  /** Null: nobody can show to be on this machine. */
+  /** Null if there is no local user. */
   localToken: string | null;
-  /** What the process may have open; -1: nobody tells. */
+  /** The limit of open files; -1 if it is unknown. */
   descriptorsMax: number;
   memory?: ProcessMemory | undefined;
   /** False while a write would find no space where it is decided, or here. */
@@ -42,7 +41,10 @@ export function createContext(options: {
   fourLetterWord: ServerContext['fourLetterWord'];
   answerOperator?: ServerContext['answerOperator'];
   availability: Pick<Availability, 'isReadOnly' | 'refusesClients' | 'leaderlessMs'>;
-}): ServerContext {
+}
+
+/** What the connections of one server share, from its configuration. */
+export function createContext(options: ContextOptions): ServerContext {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
   const { history } = options;
   const { enforceAuthSchemes } = config;
