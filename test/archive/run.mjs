@@ -174,8 +174,32 @@ async function loseEverything(ensemble, store) {
   return { writer, safe, czxid };
 }
 
+/** Loses every volume again. The clocks then jump ahead, which saves the wait for silence. */
+async function restoresByItself(ensemble, count) {
+  const zxidNow = async () => {
+    const client = await connect(ensemble.connectString);
+    assert.equal((await client.getChildren('/w')).length, count);
+    const { czxid, mzxid } = await client.setData('/after', '');
+    await client.close();
+    return { czxid, mzxid };
+  };
+  const before = await zxidNow();
+  await Promise.all(ensemble.ids.map((id) => ensemble.kill(id)));
+  for (const id of ensemble.ids) ensemble.wipe(id);
+  const preload = `${root}/later.cjs`;
+  writeFileSync(preload, 'const { now } = Date; Date.now = () => now() + 600_000;');
+  const { NODE_OPTIONS = '' } = process.env;
+  process.env.NODE_OPTIONS = `--require ${preload}`;
+  await ensemble.startAll();
+  process.env.NODE_OPTIONS = NODE_OPTIONS;
+  const after = await zxidNow();
+  assert.equal(after.czxid, before.czxid);
+  assert(BigInt(after.mzxid) >> 32n >= (BigInt(before.mzxid) >> 32n) + 1_000n);
+}
+
 async function check(name, store) {
-  const settings = { ...store.settings, snapSizeLimitInKb: 4_096 };
+  const restores = { 'quoll.archive.restoreAtBootstrap': true };
+  const settings = { ...store.settings, ...restores, snapSizeLimitInKb: 4_096 };
   const ensemble = await Ensemble.create(`archive-${name}`, { size: 3, settings });
   const { writer, safe, czxid } = await loseEverything(ensemble, store);
   const list = async () => JSON.parse(await quoll(['archive', 'list', ...store.source, '--json']));
@@ -208,6 +232,7 @@ async function check(name, store) {
   );
   assert.deepEqual((await list())[0].ranges, lost.ranges);
   assert.match(await quoll(['restore', ...store.source, '--dry-run']), /Dry run/);
+  await restoresByItself(ensemble, numbers.length);
   await ensemble.stopAll();
   await store.stop();
   ensemble.removeFiles();
