@@ -108,7 +108,8 @@ async function restore() {
   await fill(filling.port, znodes);
   await quoll(['backup', `${root}/backup`, '--data-dir', dataDir, '--max-rate', '0']);
   await filling.server.stop();
-  const { port, server } = await standalone('restore', settingsOf('restore'));
+  const settings = { ...settingsOf('restore'), 'quoll.purge': false };
+  const { port, server } = await standalone('restore', settings);
   await pauseMs(500);
   await caughtUp([port]);
   const client = await connect(`127.0.0.1:${port}`);
