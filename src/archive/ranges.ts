@@ -77,7 +77,11 @@ function basesOf({ cluster, parts }: Catalog, chain: Chain, first?: IndexObject)
 
 function breakAfter({ cluster }: Catalog, { head, objects }: Chain, slot: number): Break | null {
   if (slot >= head.slot) return null;
-  const gap = objects.find((o) => o.kind === 'gap' && o.from.slot <= slot && o.to.slot > slot);
+  const spanning = objects.filter(({ from, to }) => from.slot <= slot && to.slot > slot);
+  // A link starts where a server stopped uploading, because another had begun at a later snapshot.
+  const gap =
+    spanning.find(({ kind }) => kind === 'gap') ??
+    spanning.find(({ kind, from }) => kind === 'link' && from.slot === slot);
   if (gap !== undefined)
     return { kind: 'gap', key: gap.key, fromSlot: slot + 1, toSlot: gap.to.slot };
   const next = objects

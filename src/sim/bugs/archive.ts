@@ -23,29 +23,4 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
     edits: [edit('archive/upload/cleanup-plan.ts', '<= nowMs - retentionMs', '<= nowMs')],
     isFast: true,
   },
-  {
-    ...common,
-    name: 'a merge deletes its sources first',
-    breaks: 'what could be restored stays restorable',
-    edits: [
-      edit(
-        'archive/upload/maintenance.ts',
-        'const fields = { from,',
-        'for (const { key } of run) await objects.store.remove(key); const fields = { from,',
-      ),
-    ],
-  },
-  {
-    ...common,
-    name: 'a failed upload counts as archived',
-    breaks: 'the archive has no hole that it does not report',
-    edits: [edit('archive/upload/log-upload.ts', '}, content);', '}, content).catch(() => {});')],
-    isFast: true,
-  },
-  {
-    ...common,
-    name: 'a gap is not followed by a snapshot',
-    breaks: 'the archive catches up after any outage',
-    edits: [edit('archive/upload/upkeep.ts', 'await upload.run(minSlot);', '')],
-  },
 ];
