@@ -39,6 +39,8 @@ export class PodObserver {
   apiError: string | null = null;
   private readonly pod: PodName;
   private readonly httpPort: number;
+  /** The other ready voters that were terminating in the last round. */
+  private terminating: readonly PodState[] = [];
 
   constructor(pod: PodName, httpPort: number) {
     this.pod = pod;
@@ -46,13 +48,19 @@ export class PodObserver {
   }
 
   async observe(): Promise<Observation> {
+    // First, so that a slow answer does not outdate the verdict.
+    const notCountedBy = await this.notCountedBy();
     const verdict = await this.verdict();
     const isServing = !!verdict?.ready.length || (await this.ask('/readyz'))?.status === 200;
     const ids = [...(verdict?.ready ?? []), ...(verdict?.notReady ?? []).map(({ id }) => id)];
     try {
       const workload = await this.workload(Math.max(this.pod.ordinal + 1, ...ids));
       this.apiError = null;
-      return { verdict, isServing, workload };
+      this.terminating = workload.pods.filter(
+        ({ ordinal, deletedAt }) =>
+          deletedAt !== null && verdict?.ready.includes(ordinal + 1) === true,
+      );
+      return { verdict, isServing, workload, notCountedBy };
     } catch (error) {
       this.apiError = errorOf(error).message;
       const isDeleted = await lookup(this.service).then(
@@ -68,9 +76,27 @@ export class PodObserver {
   }
 
   private async verdict(): Promise<StopVerdict | null> {
-    const reply = await this.ask('/safe-to-stop');
+    const verdict = await this.askVerdict();
+    return verdict && this.withOlderVoters(verdict);
+  }
+
+  private async notCountedBy(): Promise<number[]> {
+    const ownId = this.pod.ordinal + 1;
+    const ids = this.terminating.map(async ({ ordinal }) => {
+      const verdict = await this.askVerdict(this.hostOf(ordinal));
+      return verdict?.notReady.some(({ id }) => id === ownId) ? [ordinal + 1] : [];
+    });
+    return (await Promise.all(ids)).flat();
+  }
+
+  private async askVerdict(host?: string): Promise<StopVerdict | null> {
+    const reply = await this.ask('/safe-to-stop', host);
     const verdict = reply?.body.startsWith('{') ? JSON.parse(reply.body) : null;
-    return Array.isArray(verdict?.notReady) ? this.withOlderVoters(verdict) : null;
+    return Array.isArray(verdict?.notReady) ? verdict : null;
+  }
+
+  private hostOf(ordinal: number): string {
+    return `${this.pod.set}-${ordinal}.${this.service}`;
   }
 
   /** Versions without the route do not report to their peers either, so their probe must do. */
@@ -78,7 +104,7 @@ export class PodObserver {
     const missing = verdict.notReady.map(({ id }) => id);
     if (verdict.safe || missing.length === 0) return verdict;
     for (const id of missing) {
-      const host = `${this.pod.set}-${id - 1}.${this.service}`;
+      const host = this.hostOf(id - 1);
       const status = (await this.ask('/safe-to-stop', host))?.status;
       if (status !== 404 || (await this.ask('/readyz', host))?.status !== 200) return verdict;
     }

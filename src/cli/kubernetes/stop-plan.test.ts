@@ -72,6 +72,15 @@ describe('the stop of pod 1', () => {
     expect(stopRound(plan, { verdict: ALONE, workload: ONLY_OWN, isServing: false })).toBeNull();
   });
 
+  it.each([
+    ['precedes an earlier deletion that waits for it', SAFE, [1], 2],
+    ['follows an earlier deletion that counts on it', SAFE, [3], null],
+    ['still needs a quorum when no pod counts on it', AT_RISK, [1, 3], null],
+  ])('%s', (_, verdict, notCountedBy, round) => {
+    const observation = { verdict, workload: workloadOf(3, 4, 5, 6), isServing: true };
+    expect(stopRound(new StopPlan(1), { ...observation, notCountedBy })).toBe(round);
+  });
+
   it('needs safe verdicts in a row', () => {
     const plan = new StopPlan(1);
     const steps = [SAFE, AT_RISK, SAFE, SAFE].map(

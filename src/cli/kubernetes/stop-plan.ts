@@ -22,6 +22,8 @@ export interface Observation {
   readonly isServing: boolean;
   /** Without the Kubernetes API, only DNS shows whether the headless Service still exists. */
   readonly workload: Workload | 'unknown' | 'service-deleted';
+  /** The ids of deleted pods whose own verdict lists this server as not ready. */
+  readonly notCountedBy?: readonly number[];
 }
 
 export interface Step {
@@ -66,7 +68,7 @@ export class StopPlan {
     return { stop: this.rounds >= rounds, reason };
   }
 
-  private judge({ verdict, workload }: Observation): Judgement {
+  private judge({ verdict, workload, notCountedBy = [] }: Observation): Judgement {
     const own = typeof workload === 'string' ? undefined : this.podIn(workload);
     if (own?.deletedAt === null) return stopAfter(1, 'the kubelet is stopping the container');
     if (verdict === null) {
@@ -83,7 +85,9 @@ export class StopPlan {
       const rounds = ROUNDS_SAFE + 3 * this.ordinal;
       return allows(verdict) ? stopAfter(rounds, verdict.message) : hold(verdict.message);
     }
-    const blocker = this.blocker(workload, own, verdict);
+    // A pod that does not count on this one may be waiting for it to restart.
+    const ready = verdict.ready.filter((id) => !notCountedBy.includes(id));
+    const blocker = this.blocker(workload, own, { ...verdict, ready });
     if (blocker !== null) return hold(blocker);
     return allows(verdict) ? stopAfter(ROUNDS_SAFE, verdict.message) : hold(verdict.message);
   }
