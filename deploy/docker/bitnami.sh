@@ -114,9 +114,15 @@ translate_bitnami_authentication() {
     add_jaas_users Server ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS
     set_key $source authProvider.1 org.apache.zookeeper.server.auth.SASLAuthenticationProvider
     # Bitnami's image keeps anonymous clients out by setting an ACL on the root of a new tree.
-    is_on ALLOW_ANONYMOUS_LOGIN || set_key $source sessionRequireClientSASLAuth true
+    if is_on ALLOW_ANONYMOUS_LOGIN; then
+      echo "warning: with ALLOW_ANONYMOUS_LOGIN, only ACLs restrict clients, and a new tree has none" >&2
+    else
+      set_key $source sessionRequireClientSASLAuth true
+    fi
   elif [[ -n $ALLOW_ANONYMOUS_LOGIN ]] && ! is_on ALLOW_ANONYMOUS_LOGIN; then
     fail "ALLOW_ANONYMOUS_LOGIN=$ALLOW_ANONYMOUS_LOGIN needs ZOO_ENABLE_AUTH=yes"
+  elif [[ -n $ZOO_SERVER_USERS && -z $ALLOW_ANONYMOUS_LOGIN ]] && ! is_official; then
+    fail "ZOO_SERVER_USERS needs ZOO_ENABLE_AUTH=yes; for an open server, set ALLOW_ANONYMOUS_LOGIN=yes"
   fi
   if is_on ZOO_ENABLE_QUORUM_AUTH; then
     source=ZOO_ENABLE_QUORUM_AUTH
@@ -136,7 +142,8 @@ translate_bitnami() {
   use_volume /bitnami /bitnami/zookeeper/data /bitnami/zookeeper/data
   use_id ZOO_SERVER_ID
   if has_bitnami_servers; then translate_bitnami_servers; fi
-  if ! is_official; then
+  # Confluent's variable means TLS only, also beside a stray ALLOW_ANONYMOUS_LOGIN.
+  if ! is_official && [[ -z $ZOOKEEPER_SECURE_CLIENT_PORT ]]; then
     image=bitnami
     : "${ZOO_PORT_NUMBER:=2181}" "${ZOO_4LW_COMMANDS_WHITELIST:=srvr,mntr}"
   fi

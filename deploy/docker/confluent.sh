@@ -46,11 +46,15 @@ translate_confluent() {
   done
   for name in "${!CONFLUENT_KEYS[@]}"; do names+=("ZOOKEEPER_$name"); done
   # This one only tells Confluent's health check whether to use the JAAS file.
-  [[ ${ZOOKEEPER_SASL_ENABLED,,} != false && $KAFKA_OPTS != *login.config=* ]] || known[ZOOKEEPER_SASL_ENABLED]=1
+  [[ ${ZOOKEEPER_SASL_ENABLED,,} != false && $KAFKA_OPTS$EXTRA_ARGS != *login.config=* ]] || known[ZOOKEEPER_SASL_ENABLED]=1
   # Applications use the same name for a connect string, often in a shared env file.
-  if [[ $ZOOKEEPER_SERVERS != *:*:* || $ZOOKEEPER_SERVERS == *,* ]] && is_official; then ZOOKEEPER_SERVERS=; fi
+  if [[ ! $ZOOKEEPER_SERVERS =~ :[0-9]+:[0-9] ]] && { is_official || [[ -z $ZOOKEEPER_SERVER_ID ]]; }; then
+    ZOOKEEPER_SERVERS=
+  fi
   claim_variables "${names[@]}" || return 0
 
+  # Confluent's start script passes these to the JVM too, after KAFKA_OPTS.
+  [[ $EXTRA_ARGS != *-D* ]] || export KAFKA_OPTS="$KAFKA_OPTS $EXTRA_ARGS"
   use_volume /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log
   use_id ZOOKEEPER_SERVER_ID
   if [[ -n $ZOOKEEPER_SERVERS ]]; then

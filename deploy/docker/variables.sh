@@ -99,10 +99,18 @@ forget_service_links() {
   done
 }
 
+# Kubernetes puts a Secret into a setting through a variable of any name, as key=$(NAME).
+is_substituted() {
+  local value=${!1//[[:space:]]/} settings=$QUOLL_CFG$ZOO_CFG_EXTRA$JVMFLAGS$SERVER_JVMFLAGS
+  # These would also match an unrelated setting.
+  [[ ! ${value,,} =~ ^(yes|no|true|false|need|want|none|[0-9]{0,3})$ ]] || return 1
+  [[ ${settings//[[:space:]]/} == *"=$value"* ]]
+}
+
 check_unknown_variables() {
   local name
   for name in "${!ZOO_@}" "${!ZOOKEEPER_@}" "${!QUOLL_ARCHIVE_@}"; do
-    [[ -z ${known[$name]} && -n ${!name} ]] || continue
+    [[ -z ${known[$name]} && -n ${!name} ]] && ! is_substituted "$name" || continue
     [[ ! $name =~ $ESSENTIAL_VARIABLES ]] ||
       fail "$name is not supported; remove it, and put the zoo.cfg key in QUOLL_CFG"
     echo "warning: $name has no effect" >&2

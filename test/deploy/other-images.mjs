@@ -58,6 +58,20 @@ const TRANSLATIONS = [
     { ZOO_SERVERS: 'server.1=a:1:2;2181', ZOOKEEPER_SERVERS: 'a:2181,b:2181' },
     { 'server.1': 'a:1:2;2181', tickTime: '2000' },
   ],
+  [{ ZOOKEEPER_SERVERS: 'a:2181,b:2181' }, { 'server.1': 'localhost:2888:3888;2181' }],
+  [
+    { ZOO_MY_ID: '1', ZOOKEEPER_SERVERS: 'a:2181' },
+    { 'server.1': 'localhost:2888:3888;2181', tickTime: '2000' },
+  ],
+  [
+    { ZOOKEEPER_SECURE_CLIENT_PORT: '2182', ALLOW_ANONYMOUS_LOGIN: 'yes' },
+    { secureClientPort: '2182', clientPort: null, 'server.1': null },
+  ],
+  // The chart's way to take a password from a Secret.
+  [
+    { ZOO_KEYSTORE_PASSWORD: 'two words\n', QUOLL_CFG: 'ssl.keyStore.password=two words\n' },
+    { 'ssl.keyStore.password': 'two words' },
+  ],
   // What Kubernetes sets for Services named zookeeper-client and zookeeper-tls.
   [
     { ZOOKEEPER_CLIENT_PORT: 'tcp://10.0.0.1:2181', ZOOKEEPER_TLS_SERVICE_HOST: '10.0.0.2' },
@@ -76,6 +90,9 @@ const REFUSED = [
   { ZOO_SERVER_PASSWORDS: 'hunter2', ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a,b' },
   { ZOO_SERVER_PASSWORDS_FILE: '/absent' },
   { ALLOW_ANONYMOUS_LOGIN: 'no' },
+  { ZOO_SERVER_USERS: 'a', ZOO_SERVER_PASSWORDS: 'hunter2' },
+  { ZOO_TLS_ENABLE: 'true', QUOLL_CFG: 'quoll.takeOver=true' },
+  { ZOO_KEYSTORE_PASSWORD: 'hunter2', QUOLL_CFG: 'ssl.keyStore.password=other' },
   { ZOO_ENABLE_QUORUM_AUTH: 'yes' },
   { ZOO_TLS_QUORUM_ENABLE: 'true' },
   { ZOO_TLS_CLIENT_CERT: 'x' },
@@ -100,6 +117,14 @@ export async function translations() {
     actual.set('myid', readFileSync(`${root}/data/myid`, 'utf8').trim());
     for (const key in expected) assert.equal(actual.get(key) ?? null, expected[key], key);
   }
+}
+
+export async function extraArguments() {
+  const EXTRA_ARGS = '-name zookeeper -Dzookeeper.sessionRequireClientSASLAuth=true';
+  const variables = { ZOOKEEPER_CLIENT_PORT: '2181', KAFKA_OPTS: '-Da=b', EXTRA_ARGS };
+  const env = containerEnv(makeDirectory(randomUUID()), variables);
+  const options = await run([entrypoint, 'printenv', 'KAFKA_OPTS'], env);
+  assert.equal(options.trim(), `-Da=b ${EXTRA_ARGS}`);
 }
 
 export async function refusals() {
