@@ -47,7 +47,21 @@ export async function templates() {
   await run(['promtool', 'check', 'rules', writeJson('rules.json', ruleFile)]);
   assert.equal(JSON.parse(ofKind(objects, 'ConfigMap').data['quoll.json']).title, 'Quoll');
 
+  const repeated = { name: 'ZOO_STANDALONE_ENABLED', value: 'false' };
+  for (const extraEnv of [[], [repeated]]) {
+    const { containers } = ofKind(await render({ extraEnv }), 'StatefulSet').spec.template.spec;
+    const found = containers[0].env.filter(({ name }) => name === repeated.name);
+    assert.deepEqual(found, [repeated]);
+  }
+
+  const logIn = (value) => ({ extraEnv: [{ name: 'ZOO_DATA_LOG_DIR', value }] });
+  await render(logIn('/data/log'));
+  await render({ ...logIn('/log'), extraVolumeMounts: [{ name: 'log', mountPath: '/log/' }] });
+
   for (const [values, message] of [
+    [logIn('/datalog'), /on no volume/],
+    [logIn(''), /on no volume/],
+    [{ extraEnv: [{ ...repeated, value: 'true' }] }, /managed by the chart/],
     [{ image: {} }, /set image.repository/],
     [{ replicaCount: 0 }, /replicaCount/],
     [{ replicas: 5 }, /replicas/],

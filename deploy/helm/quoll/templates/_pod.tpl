@@ -12,8 +12,20 @@
 {{- $isGuarded := and $isVoter $guard.enabled -}}
 {{- $extraNames := list -}}
 {{- range $values.extraEnv -}}
-{{- if has .name (list "QUOLL_CFG" "QUOLL_JOIN" "QUOLL_POD_NAME" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED") -}}
+{{- $isRepeated := and (eq .name "ZOO_STANDALONE_ENABLED") (eq (toString .value) "false") -}}
+{{- if and (not $isRepeated) (has .name (list "QUOLL_CFG" "QUOLL_JOIN" "QUOLL_POD_NAME" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED")) -}}
 {{- fail (printf "extraEnv: %s is managed by the chart; use config or replicaCount" .name) -}}
+{{- end -}}
+{{- if and (eq .name "ZOO_DATA_LOG_DIR") (not .valueFrom) -}}
+{{- /* The server would move its log there, and the image's /datalog does not outlive the pod. */ -}}
+{{- $directory := default "/datalog" .value | clean -}}
+{{- $isMounted := contains "$(" $directory -}}
+{{- range append ($values.extraVolumeMounts | default list) (dict "mountPath" "/data") -}}
+{{- if hasPrefix (print (clean .mountPath) "/") (print $directory "/") }}{{ $isMounted = true }}{{ end -}}
+{{- end -}}
+{{- if not $isMounted -}}
+{{- fail (printf "extraEnv: ZOO_DATA_LOG_DIR puts the log in %s, which is on no volume; remove the variable, or use a directory in /data or extraVolumeMounts" $directory) -}}
+{{- end -}}
 {{- end -}}
 {{- $extraNames = append $extraNames .name -}}
 {{- end -}}
@@ -82,8 +94,10 @@ spec:
         - name: QUOLL_POD_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        {{- if not (has "ZOO_STANDALONE_ENABLED" $extraNames) }}
         - name: ZOO_STANDALONE_ENABLED
           value: "false"
+        {{- end }}
         {{- /* In the pod template, so that another replicaCount causes a rolling restart. */}}
         - name: ZOO_SERVERS
           value: |
