@@ -26,6 +26,7 @@ for package in \
   python3-kerberos \
   python3-pip \
   python3-pure-sasl \
+  redis-server \
   strace \
   tmux \
   zookeeper \
