@@ -6,7 +6,7 @@ import { connect, open, Perm } from '../entry/client.ts';
 import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
 import { Cache } from './cache.ts';
 import type { Change } from './change-queue.ts';
-import { CYCLES, traces } from './recipes.test-helper.ts';
+import { CYCLES, MECHANISMS, traces } from './recipes.test-helper.ts';
 
 let run: TestRun;
 let zk: Client;
@@ -40,17 +40,17 @@ async function caughtUp(cache: Cache<'string'>): Promise<void> {
   });
 }
 
-beforeAll(async () => {
-  run = await TestRun.start([]);
-  const servers = `127.0.0.1:${run.server.port}`;
-  [zk, other] = await Promise.all([connect(servers), connect(servers)]);
-});
-afterAll(async () => {
-  await Promise.all([zk.close(), other.close()]);
-  await run.end();
-});
+describe.each(MECHANISMS)('a cache with %s', (_, lines) => {
+  beforeAll(async () => {
+    run = await TestRun.start(lines);
+    const servers = `127.0.0.1:${run.server.port}`;
+    [zk, other] = await Promise.all([connect(servers), connect(servers)]);
+  });
+  afterAll(async () => {
+    await Promise.all([zk.close(), other.close()]);
+    await run.end();
+  });
 
-describe('a cache', () => {
   it('loads the whole tree, then reports each change with the previous value', async () => {
     const path = fresh();
     await zk.createRecursive(`${path}/a/b`, 'one');

@@ -54,6 +54,17 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
     return this.leaderListeners.add(listener);
   }
 
+  override get isCurrent(): boolean {
+    return super.isCurrent && this.line.isCurrent;
+  }
+
+  /** Covers `leader` too. */
+  override async sync(options?: CallOptions): Promise<void> {
+    const limits = withOneDeadline(this.zk, options);
+    await super.sync(limits);
+    await this.line.sync(limits);
+  }
+
   protected override async loaded(stop: AbortSignal): Promise<void> {
     await super.loaded(stop);
     await this.line.start({ signal: stop });

@@ -97,6 +97,19 @@ export class FollowedMap<V> extends LiveMap<V> {
     return this;
   }
 
+  /**
+   * Whether the map is started, is in touch with a server that is not read-only, and shows all that
+   * this server has reported. Like a read, it may lag behind the leader; `sync` does not.
+   */
+  get isCurrent(): boolean {
+    return this.subscription.isCurrent;
+  }
+
+  /** Resolves when the map includes every write, by any client, acknowledged before the call. */
+  sync(options?: CallOptions): Promise<void> {
+    return this.subscription.sync(options);
+  }
+
   protected override checkReadable(): void {
     const { state, path } = this;
     // A program that has seen its start fail may go on with defaults.
@@ -127,7 +140,7 @@ export class FollowedMap<V> extends LiveMap<V> {
     });
   }
 
-  /** Removes the watch. The last content stays readable, with a warning. */
+  /** Stops following. The last content stays readable, with a warning. */
   close(options?: CallOptions): Promise<void> {
     return this.subscription.close(options);
   }

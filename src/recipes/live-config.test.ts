@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
+import { ChangeStream } from '../client/changes/stream.ts';
 import type { Client } from '../client/client.ts';
 import { NoNodeError } from '../client/errors.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
-import { CYCLES, Scene, soon, traces } from './recipes.test-helper.ts';
+import { CYCLES, MECHANISMS, Scene, soon, traces } from './recipes.test-helper.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
 const schema = z.object({
@@ -20,12 +21,6 @@ let other: Client;
 let path = '/config-0';
 let number = 0;
 
-beforeAll(async () => {
-  scene = await Scene.start();
-  [zk, other] = await Promise.all([scene.client(), scene.client()]);
-});
-afterAll(() => scene.end());
-
 /** Starts a configuration at a new path, and collects its error messages. */
 async function open(data: string | null): Promise<readonly [Config, readonly string[]]> {
   number += 1;
@@ -38,7 +33,13 @@ async function open(data: string | null): Promise<readonly [Config, readonly str
   return [await new LiveConfig(zk, path, schema, { onError }).start(), errors];
 }
 
-describe('a live configuration', () => {
+describe.each(MECHANISMS)('a live configuration with %s', (_, lines) => {
+  beforeAll(async () => {
+    scene = await Scene.start(lines);
+    [zk, other] = await Promise.all([scene.client(), scene.client()]);
+  });
+  afterAll(() => scene.end());
+
   it('has the type that the schema gives it, and follows the znode', async () => {
     const [config] = await open(good);
     expectTypeOf(config.value).toEqualTypeOf<{
@@ -56,7 +57,7 @@ describe('a live configuration', () => {
     await config.close();
   });
 
-  it('keeps the last valid document after an invalid one or a deletion, and reports why', async () => {
+  it('keeps the last valid document after an invalid one or a deletion, and says why', async () => {
     const [config, errors] = await open(good);
     const changes = config.changes();
     await other.setData(path, '{"limits": {"retries": -1}}');
@@ -122,8 +123,12 @@ describe('a live configuration', () => {
     // Simulates an outage that begins right after the write's reply.
     const reads = vi.spyOn(zk, 'getData').mockImplementation(() => new Promise(() => {}));
     reads.mockImplementationOnce(getData as never);
+    const marks = vi
+      .spyOn(ChangeStream.prototype, 'reached')
+      .mockReturnValue(new Promise(() => {}));
     const writing = config.set({ limits: { retries: 4 } }, { signal: controller.signal });
     await expect(writing).rejects.toBe('enough');
+    marks.mockRestore();
     reads.mockRestore();
     writes.mockRestore();
     await config.close();

@@ -8,16 +8,18 @@ import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { Change } from './change-queue.ts';
 import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from './codecs.ts';
+import { ConfigHistory, type StoredVersion } from './config-history.ts';
 import { copyOf } from './copies.ts';
 import { type RecipeState, warnUnlessStarted } from './lifecycle.ts';
 import { LiveMap } from './live-map.ts';
-import { type AclOptions, recipeOptions } from './options.ts';
+import { type AclOptions, numberArgument, recipeOptions } from './options.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
 import { Subscription } from './subscription.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
 
 /** The errors of a write after another client has written, created or deleted the znode. */
 const RACES = [BadVersionError, NodeExistsError, NoNodeError] as const;
+const OPTION_KEYS = ['fallback', 'as', 'onError', 'history', 'acl'] as const;
 
 export interface LiveConfigOptions<Output> extends AclOptions {
   /** The value until a valid document exists. Without it, `start` throws if there is none. */
@@ -26,7 +28,21 @@ export interface LiveConfigOptions<Output> extends AclOptions {
   readonly as?: Codec<unknown> | 'json' | 'string' | 'bytes';
   /** Called when a document is rejected, with an {@link InvalidConfigError} or a client error. */
   readonly onError?: (error: Error) => void;
+  /**
+   * How many versions this client's writes keep, the current one included, as children of the
+   * znode. Default: 0, which records none.
+   */
+  readonly history?: number;
 }
+
+/** One version of a configuration, as it was stored. */
+export interface ConfigVersion<Input> extends StoredVersion {
+  /** Decoded, but neither validated nor transformed. Undefined if `data` cannot be decoded. */
+  readonly document: Input | undefined;
+}
+
+/** Makes the data to write from the znode's present state. */
+type Make = (present: NodeData<Uint8Array> | null, limits: CallOptions) => Promise<Data>;
 
 /** The document does not match the schema. */
 export class InvalidConfigError extends Error {
@@ -56,10 +72,14 @@ export class LiveConfig<Input, Output = Input> {
   private readonly acl: AclOptions;
   private readonly subscription: Subscription;
   private readonly inForce: Slot<Output>;
+  private readonly versions: ConfigHistory;
+  private versionInForce = -1;
   private failure: Error | null = null;
   /** The validation of the newest document. Validators may be async and finish out of order. */
   private judging: Promise<void> = Promise.resolve();
   private documents = 0;
+  /** The number of the last document that was accepted or rejected. */
+  private judged = 0;
 
   constructor(
     zk: Client,
@@ -67,8 +87,8 @@ export class LiveConfig<Input, Output = Input> {
     schema: StandardSchema<Input, Output>,
     options: LiveConfigOptions<Output> = {},
   ) {
-    const checked = recipeOptions('LiveConfig', options, ['fallback', 'as', 'onError', 'acl']);
-    const { fallback, as = 'json', onError = () => {}, ...acl } = checked;
+    const checked = recipeOptions('LiveConfig', options, OPTION_KEYS);
+    const { fallback, as = 'json', onError = () => {}, history = 0, ...acl } = checked;
     if (typeof schema?.['~standard']?.validate !== 'function') {
       throw new TypeError('LiveConfig: `schema` must be a Standard Schema, such as a zod schema');
     }
@@ -77,6 +97,7 @@ export class LiveConfig<Input, Output = Input> {
     this.schema = schema;
     this.codec = codecOf('LiveConfig', as);
     this.acl = acl;
+    this.versions = new ConfigHistory(zk, path, history, acl);
     this.onError = onError;
     this.inForce = new Slot(path);
     if (fallback !== undefined) this.inForce.fill(fallback);
@@ -99,7 +120,7 @@ export class LiveConfig<Input, Output = Input> {
       },
       reset: () => {
         previousFailure = this.failure;
-        this.documents += 1;
+        this.judged = ++this.documents;
         this.judging = Promise.resolve();
       },
       ended: (error) => {
@@ -123,6 +144,16 @@ export class LiveConfig<Input, Output = Input> {
     return this.subscription.state;
   }
 
+  /** The znode's data version when it held the document in effect; -1 if none is in effect. */
+  get version(): number {
+    return this.versionInForce;
+  }
+
+  /** As for a live map. The newest document is then in effect, or `error` says why not. */
+  get isCurrent(): boolean {
+    return this.subscription.isCurrent && this.judged === this.documents;
+  }
+
   /** Why the newest document is not in effect; null if it is, or if there never was one. */
   get error(): Error | null {
     return this.failure;
@@ -136,6 +167,11 @@ export class LiveConfig<Input, Output = Input> {
   async start(options: CallOptions = {}): Promise<this> {
     await this.subscription.start(options);
     return this;
+  }
+
+  /** Resolves when `value` or `error` reflects every write acknowledged before the call. */
+  sync(options?: CallOptions): Promise<void> {
+    return this.subscription.sync(options, () => this.validated());
   }
 
   /** Reports each new configuration. Returns a function that unsubscribes. */
@@ -162,11 +198,39 @@ export class LiveConfig<Input, Output = Input> {
     change: (document: Input | undefined) => Input | PromiseLike<Input>,
     options?: CallOptions,
   ): Promise<void> {
-    const make = async (data: Uint8Array | null): Promise<Data> => {
-      const edit = data === null ? null : this.edit(data);
+    const make = async (present: NodeData<Uint8Array> | null): Promise<Data> => {
+      const edit = present === null ? null : this.edit(present.data);
       return this.encode(await change(edit?.value as Input | undefined), edit ?? this.codec);
     };
     return this.write(make, options);
+  }
+
+  /** Reads the current version and the recorded ones from the server, newest first. */
+  async history(options?: CallOptions): Promise<ConfigVersion<Input>[]> {
+    const versions = await this.versions.readAll(withOneDeadline(this.zk, options));
+    return versions.map((stored) => {
+      try {
+        return { ...stored, document: this.codec.decode(copyOf(stored.data)) as Input };
+      } catch {
+        return { ...stored, document: undefined };
+      }
+    });
+  }
+
+  /**
+   * Writes the stored bytes of an earlier version as a new version. The default is the newest
+   * recorded version before the current one. Throws NoNodeError if it is not recorded, and
+   * InvalidConfigError if the schema rejects it.
+   */
+  async rollback(version?: number, options?: CallOptions): Promise<void> {
+    const wanted = version === undefined ? null : numberArgument('rollback', 'version', version);
+    // A retry keeps its target, or two simultaneous rollbacks would cancel each other.
+    let data: Uint8Array | undefined;
+    await this.write(async (present, limits) => {
+      data ??= await this.versions.read(wanted, present, limits);
+      await this.check(this.edit(copyOf(data)).value);
+      return data;
+    }, options);
   }
 
   /** Stops following. The last `value` stays readable, with a warning. */
@@ -178,10 +242,7 @@ export class LiveConfig<Input, Output = Input> {
     return this.close();
   }
 
-  private async write(
-    make: (data: Uint8Array | null) => Promise<Data>,
-    options: CallOptions | undefined,
-  ): Promise<void> {
+  private async write(make: Make, options: CallOptions | undefined): Promise<void> {
     const { zk, path } = this;
     const limits = withOneDeadline(zk, options);
     const { mzxid } = await queueUpdate(zk, path, limits, async () => {
@@ -206,17 +267,15 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   /** Returns null if another client wrote first. */
-  private async tryWrite(
-    make: (data: Uint8Array | null) => Promise<Data>,
-    options: CallOptions,
-  ): Promise<Pick<Stat, 'mzxid'> | null> {
+  private async tryWrite(make: Make, options: CallOptions): Promise<Pick<Stat, 'mzxid'> | null> {
     const { path, zk } = this;
     const present = await zk.getData(path, options).catch((error: unknown) => {
       if (error instanceof NoNodeError) return null;
       throw error;
     });
-    const data = await awaitStep(zk, path, make(present?.data ?? null), options);
+    const data = await awaitStep(zk, path, make(copyOf(present), options), options);
     try {
+      if (this.versions.isKept) return await this.versions.write(present, data, options);
       if (present !== null) {
         return await zk.setData(path, data, { ...options, version: present.stat.version });
       }
@@ -242,14 +301,16 @@ export class LiveConfig<Input, Output = Input> {
     return result.value;
   }
 
-  private take({ data }: NodeData<Uint8Array>): void {
+  private take({ data, stat }: NodeData<Uint8Array>): void {
     this.documents += 1;
     const number = this.documents;
     const judge = async (): Promise<void> => {
       try {
         const value = await this.check(this.edit(data).value);
         if (number !== this.documents) return;
+        this.judged = number;
         this.failure = null;
+        this.versionInForce = stat.version;
         this.inForce.fill(value);
       } catch (error) {
         if (number === this.documents) this.refuse(error as Error);
@@ -267,7 +328,7 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   private refuse(error: Error): void {
-    this.documents += 1;
+    this.judged = ++this.documents;
     this.failure = error;
     this.onError(error);
   }

@@ -1,7 +1,6 @@
 import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import type { Client } from '../client/client.ts';
 import type { WatchEvent } from '../client/core/watch-table.ts';
-import type { CallOptions } from '../client/engine.ts';
 import {
   ClosedError,
   ConnectionLossError,
@@ -11,12 +10,10 @@ import {
 } from '../client/errors.ts';
 import type { NodeData } from '../client/reply.ts';
 import type { Watch } from '../client/watch.ts';
-import { unlessAborted, within } from '../client/within.ts';
 import { sleep } from '../io/clock.ts';
-import type { Stat } from '../protocol/records.ts';
-import { notShownError } from './lifecycle.ts';
-import { childPath, nameOf, parentPath } from './paths.ts';
+import { childPath, parentPath } from './paths.ts';
 import { UNLIMITED } from './waiting.ts';
+import { type Revision, UNREADABLE, ZnodeIndex } from './znode-index.ts';
 
 /** What to follow: the znode, its children too, or its whole subtree. */
 export type Reach = 'node' | 'children' | 'tree';
@@ -31,18 +28,6 @@ export interface MirrorOwner {
   unreadable(path: string, error: unknown): void;
   /** The last call. `error` is null if the mirror or its client was closed. */
   ended(error: unknown): void;
-}
-
-/** Identifies a write. The zxid alone does not: a rebuilt or restored server reuses zxids. */
-type Revision = Pick<Stat, 'mzxid' | 'mtime'>;
-
-const UNREADABLE: Revision = { mzxid: -1, mtime: 0 };
-
-interface Entry {
-  mzxid: number;
-  mtime: number;
-  /** The children's names; null if there are none. */
-  children: Set<string> | null;
 }
 
 /** A pending read of a znode. */
@@ -71,7 +56,7 @@ export class Mirror {
   private readonly zk: Client;
   private readonly reach: Reach;
   private readonly owner: MirrorOwner;
-  private readonly entries = new Map<string, Entry>();
+  private readonly index: ZnodeIndex;
   /** The reads that have not started, in order. */
   private readonly wanted = new Map<string, Look>();
   private readonly underWay = new Map<string, Look>();
@@ -83,13 +68,26 @@ export class Mirror {
   private stopListening: () => void = () => {};
   /** The session is lost, and the watch has not been set again. */
   private isSuspended = false;
+  /** Events may have been missed, and the resync has not begun. */
+  private hasGap = true;
   private isClosed = false;
 
-  constructor(zk: Client, path: string, reach: Reach, owner: MirrorOwner) {
+  constructor(
+    zk: Client,
+    path: string,
+    reach: Reach,
+    owner: MirrorOwner,
+    index: ZnodeIndex = new ZnodeIndex(path),
+  ) {
     this.zk = zk;
     this.path = path;
     this.reach = reach;
     this.owner = owner;
+    this.index = index;
+  }
+
+  get isCurrent(): boolean {
+    return !this.hasGap && this.wanted.size === 0 && this.underWay.size === 0;
   }
 
   /** Resolves when every existing znode has been reported, or the mirror has ended. */
@@ -108,6 +106,7 @@ export class Mirror {
     void this.watch.next().then(() => this.end(this.zk.closeReason));
     this.stopListening = this.zk.onState(({ state }) => {
       this.isSuspended ||= state === 'lost';
+      this.hasGap ||= state !== 'connected';
     });
     this.lookAtAll();
     await new Promise<void>((resolve) => this.onComplete.push(resolve));
@@ -115,22 +114,13 @@ export class Mirror {
 
   /**
    * Resolves when this client's write at `mzxid`, or a later state, has been reported. Null stands
-   * for a deletion. After a connection loss it waits for the next connection, within the limits.
+   * for a deletion. After a connection loss it waits for the next connection.
    */
-  caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
-    const late = (): Error => notShownError(path);
-    return within(this.zk, options, late, (signal) =>
-      unlessAborted(this.catchUp(path, mzxid), signal),
-    );
-  }
-
-  private async catchUp(path: string, mzxid: number | null): Promise<void> {
-    // Without a watch, an entry read now would go stale.
-    if (this.watch === null) return;
+  async caughtUp(path: string, mzxid: number | null): Promise<void> {
     const isShown = (): boolean => {
       // During a resync an entry may still carry a higher zxid from before a restore.
       if (this.deepLooks > 0) return false;
-      const entry = this.entries.get(path);
+      const entry = this.index.get(path);
       return mzxid === null ? entry === undefined : entry !== undefined && entry.mzxid >= mzxid;
     };
     // The event arrived before the write's reply, so its read is already in flight.
@@ -138,6 +128,18 @@ export class Mirror {
     if (current !== undefined) await ended(current);
     // That read is not enough if another client has written since, or the connection was lost.
     if (!isShown() && !this.isClosed) await ended(this.want(path, false));
+  }
+
+  /**
+   * Resolves when every change whose event has arrived has been reported. A server sends events
+   * before any later reply, so this covers all that the client has seen.
+   */
+  async drained(): Promise<void> {
+    while (!this.isClosed && (this.hasGap || this.deepLooks > 0)) {
+      await new Promise<void>((resolve) => this.onComplete.push(resolve));
+    }
+    if (this.isClosed) return;
+    await Promise.all([...this.underWay.values(), ...this.wanted.values()].map(ended));
   }
 
   async close(): Promise<void> {
@@ -176,6 +178,7 @@ export class Mirror {
    */
   private lookAtAll(): void {
     this.isSuspended = false;
+    this.hasGap = false;
     // If it fails, as on a read-only server, the server's current state has to do.
     this.zk.sync(this.path, UNLIMITED).catch(() => {});
     this.want(this.path, true);
@@ -226,7 +229,7 @@ export class Mirror {
       if (this.isClosed) return;
       if (data !== null) this.found(look, { data, stat });
       // The watch reports children created from now on, so a leaf needs no `getChildren`.
-      const hasAny = stat.numChildren > 0 || (this.entries.get(path)?.children?.size ?? 0) > 0;
+      const hasAny = stat.numChildren > 0 || (this.index.get(path)?.children?.size ?? 0) > 0;
       if (isDeep && hasAny && this.showsChildrenOf(path)) await this.lookBelow(path);
     } catch (error) {
       if (error instanceof ThrottledError) await sleep(this.zk.clock, PAUSE_MS);
@@ -239,47 +242,31 @@ export class Mirror {
 
   /** A deep read skips data that has not changed, and returns null for it. */
   private async read(path: string, isDeep: boolean): Promise<NodeData<Uint8Array | null>> {
-    const known = this.entries.get(path);
-    if (isDeep && known !== undefined) {
+    if (isDeep && this.index.get(path) !== undefined) {
       const stat = await this.zk.exists(path, UNLIMITED);
-      if (stat !== null && isSameRevision(known, stat)) return { data: null, stat };
+      if (stat !== null && this.index.hasRevision(path, stat)) return { data: null, stat };
     }
     return this.zk.getData(path, UNLIMITED);
   }
 
   private found(look: Look, node: NodeData<Uint8Array>): void {
-    if (isSameRevision(this.entries.get(look.path), node.stat)) return;
+    if (this.index.hasRevision(look.path, node.stat)) return;
     if (this.enter(look, node.stat)) this.owner.seen(look.path, node);
   }
 
   /** Returns false if the znode's parent is not known. */
-  private enter(look: Look, { mzxid, mtime }: Revision): boolean {
-    const { path } = look;
-    const entry = this.entries.get(path);
-    if (entry !== undefined) {
-      entry.mzxid = mzxid;
-      entry.mtime = mtime;
-      return true;
-    }
-    if (path !== this.path) {
-      const parent = this.entries.get(parentPath(path));
-      if (parent === undefined) {
-        // The parent was deleted and recreated, and must be reported before its children.
-        this.want(parentPath(path), false);
-        this.repeat(look);
-        return false;
-      }
-      parent.children ??= new Set();
-      parent.children.add(nameOf(path));
-    }
-    this.entries.set(path, { mzxid, mtime, children: null });
-    return true;
+  private enter(look: Look, revision: Revision): boolean {
+    if (this.index.enter(look.path, revision)) return true;
+    // The parent was deleted and recreated, and must be reported before its children.
+    this.want(parentPath(look.path), false);
+    this.repeat(look);
+    return false;
   }
 
   private async lookBelow(path: string): Promise<void> {
     const names = await this.zk.getChildren(path, UNLIMITED);
     if (this.isClosed) return;
-    const known = this.entries.get(path)?.children ?? [];
+    const known = this.index.get(path)?.children ?? [];
     const there = new Set(names);
     for (const name of known) if (!there.has(name)) this.want(childPath(path, name), false);
     for (const name of names) this.want(childPath(path, name), true);
@@ -287,25 +274,15 @@ export class Mirror {
 
   private failed(look: Look, error: unknown): void {
     const { path, isDeep } = look;
-    if (error instanceof NoNodeError) this.leave(path);
+    if (error instanceof NoNodeError) this.index.remove(path, (gone) => this.owner.gone(gone));
     else if (isPassing(error)) this.repeat(look);
     else if (error instanceof ClosedError) this.end(this.zk.closeReason);
     else if (this.enter(look, UNREADABLE)) {
       // The children cannot be listed, but those already known must not go stale.
-      const known = isDeep ? this.entries.get(path)?.children : null;
+      const known = isDeep ? this.index.get(path)?.children : null;
       for (const name of known ?? []) this.want(childPath(path, name), true);
       this.owner.unreadable(path, error);
     }
-  }
-
-  /** Removes descendants too, whether or not their events have arrived. */
-  private leave(path: string): void {
-    const entry = this.entries.get(path);
-    if (entry === undefined) return;
-    for (const name of entry.children ?? []) this.leave(childPath(path, name));
-    this.entries.delete(path);
-    if (path !== this.path) this.entries.get(parentPath(path))?.children?.delete(nameOf(path));
-    this.owner.gone(path);
   }
 
   private finished(look: Look): void {
@@ -329,10 +306,6 @@ export class Mirror {
     this.completed();
     this.owner.ended(error);
   }
-}
-
-function isSameRevision(known: Revision | undefined, stat: Revision): boolean {
-  return known?.mzxid === stat.mzxid && known.mtime === stat.mtime;
 }
 
 function ended(look: Look): Promise<void> {

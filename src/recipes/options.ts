@@ -36,6 +36,7 @@ const RULES: Rules = {
   fetch: Option.function,
   filter: Option.function,
   format: Option.oneOf('long', 'int', 'text'),
+  history: Option.integer(0, 1_000),
   id: Option.string,
   isEnabled: Option.boolean,
   layout: Option.oneOf('curator', 'dubbo'),

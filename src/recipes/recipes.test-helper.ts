@@ -13,6 +13,12 @@ export const QUICK: readonly string[] = [
   '4lw.commands.whitelist=*',
 ];
 
+/** Server settings for each way in which a recipe follows znodes. */
+export const MECHANISMS: readonly (readonly [name: string, lines: readonly string[]])[] = [
+  ['a change stream', []],
+  ['a watch', ['quoll.historyBytes=0']],
+];
+
 /** The server, clients and proxies of one test. `end` closes them all. */
 export class Scene {
   readonly run: TestRun;

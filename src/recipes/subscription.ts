@@ -1,8 +1,17 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { awaitCleanup } from './deadline.ts';
-import { closedError, Lifecycle, type RecipeState, warnUnlessStarted } from './lifecycle.ts';
-import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
+import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
+import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
+import { Follower } from './follower.ts';
+import {
+  closedError,
+  Lifecycle,
+  notShownError,
+  type RecipeState,
+  warnUnlessStarted,
+} from './lifecycle.ts';
+import type { MirrorOwner, Reach } from './mirror.ts';
+import { acrossSessions } from './waiting.ts';
 
 export interface Subscriber extends MirrorOwner {
   /** The initial load has finished. Rejecting fails the start. */
@@ -11,7 +20,7 @@ export interface Subscriber extends MirrorOwner {
   reset(): void;
 }
 
-/** Gives a {@link Mirror} the common lifecycle, with a new mirror for each attempt to start. */
+/** Gives a {@link Follower} the common lifecycle, with a new one for each attempt to start. */
 export class Subscription {
   isStarted = false;
   private readonly zk: Client;
@@ -19,7 +28,7 @@ export class Subscription {
   private readonly reach: Reach;
   private readonly subscriber: Subscriber;
   private readonly lifecycle: Lifecycle;
-  private mirror: Mirror | null = null;
+  private follower: Follower | null = null;
   private unwatched: Promise<void> = Promise.resolve();
 
   constructor(zk: Client, path: string, reach: Reach, subscriber: Subscriber) {
@@ -34,6 +43,28 @@ export class Subscription {
     return this.lifecycle.state;
   }
 
+  get isCurrent(): boolean {
+    return this.state === 'started' && this.follower?.isCurrent === true;
+  }
+
+  /**
+   * Resolves when every write acknowledged before the call has been reported, and then `settle`
+   * has resolved. It waits for a start in progress.
+   */
+  async sync(options: CallOptions = {}, settle?: () => Promise<void>): Promise<void> {
+    const { zk, path } = this;
+    const limits = withOneDeadline(zk, options);
+    const late = (): Error => tooLate(zk, 'sync', path);
+    await withinLimits(zk, options, late, async (signal) => {
+      if (this.state === 'unstarted')
+        throw new Error(`${path} is not started; await start() first`);
+      if (this.state !== 'started') await this.start({ signal });
+      await acrossSessions(() => zk.sync('/', limits));
+      await unlessAborted(Promise.resolve(this.follower?.drained()).then(settle), signal);
+      if (this.state !== 'started') throw closedError('sync', path);
+    });
+  }
+
   /** For a write. It only warns, because a program may close a map and then delete its keys. */
   warnIfClosed(): void {
     if (this.state === 'closed') warnUnlessStarted(this.state, this.path);
@@ -43,9 +74,14 @@ export class Subscription {
     return this.lifecycle.start(options);
   }
 
-  /** See {@link Mirror.caughtUp}. Resolves at once if it has not been started. */
-  async caughtUp(path: string, mzxid: number | null, options?: CallOptions): Promise<void> {
-    await this.mirror?.caughtUp(path, mzxid, options);
+  /** See {@link Follower.caughtUp}. Resolves at once if it has not been started. */
+  async caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
+    const { follower } = this;
+    if (follower === null) return;
+    const late = (): Error => notShownError(path);
+    await within(this.zk, options, late, (signal) =>
+      unlessAborted(follower.caughtUp(path, mzxid), signal),
+    );
   }
 
   /** Like `caughtUp`, for a write whose zxid is not known. */
@@ -80,15 +116,15 @@ export class Subscription {
       if (this.isStarted) this.end(error);
       else failure = error ?? closedError('start', path);
     };
-    const mirror = new Mirror(zk, path, reach, { ...subscriber, ended });
-    this.mirror = mirror;
+    const follower = new Follower(zk, path, reach, { ...subscriber, ended });
+    this.follower = follower;
     stop.addEventListener('abort', () => {
       this.isStarted = false;
-      this.mirror = null;
-      this.unwatched = mirror.close();
+      this.follower = null;
+      this.unwatched = follower.close();
       if (!this.lifecycle.isClosed) subscriber.reset();
     });
-    await mirror.start();
+    await follower.start();
     if (failure === null) await subscriber.loaded(stop);
     if (failure !== null) throw failure;
     this.isStarted = true;

@@ -6,7 +6,7 @@ import { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { connect } from '../../entry/client.ts';
 import { Cache } from '../../recipes/cache.ts';
-import { entering, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
+import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
 import {
   burst,
   summaryOf,
@@ -21,13 +21,13 @@ const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const SEEDS = Array.from({ length: RUNS }, (_, i) => SEED + i);
 const REACHES = ['node', 'children', 'tree'] as const;
 
-describe('a cache on a real server, whatever happens to connections and sessions', () => {
+describe.each(MECHANISMS)('a cache with %s, through lost connections and sessions', (_, lines) => {
   let scene: Scene;
   let proxy: CuttingProxy;
   let writers: readonly Client[];
 
   beforeAll(async () => {
-    scene = await Scene.start(QUICK);
+    scene = await Scene.start([...QUICK, ...lines]);
     proxy = await CuttingProxy.start(() => scene.run.server.port);
     writers = await Promise.all([scene.client(), scene.client(), scene.client()]);
   });
@@ -68,6 +68,8 @@ describe('a cache on a real server, whatever happens to connections and sessions
     for (let i = 0; i < 12; i++) await Promise.all([change(), harm(prng, zk, change)]);
     for (const { reach, witness } of followers) {
       const wanted = summaryOf(await truth(writers[0] as Client, root, reach));
+      await witness.cache.sync();
+      expect(summaryOf(witness.cache)).toEqual(wanted);
       // The test's timeout bounds this loop.
       while (`${summaryOf(witness.taken)}` !== `${wanted}`) await nextTurn();
       expect(summaryOf(witness.cache)).toEqual(wanted);

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { ChangeStream } from '../../client/changes/stream.ts';
 import type { Client } from '../../client/client.ts';
 import { OperationTimeoutError } from '../../client/errors.ts';
 import { connect } from '../../entry/client.ts';
@@ -32,6 +33,12 @@ function shows<V>(map: SharedMap<V>, key: string, value: V | undefined): Promise
   });
 }
 
+/** From now on, no change stream confirms that it has delivered a write. */
+function stallStreams(): void {
+  vi.spyOn(ChangeStream.prototype, 'reached').mockReturnValue(new Promise(() => {}));
+}
+
+afterEach(() => vi.restoreAllMocks());
 beforeAll(async () => {
   run = await TestRun.start([]);
   const servers = `127.0.0.1:${run.server.port}`;
@@ -121,6 +128,7 @@ describe('a shared map', () => {
     });
     // Simulates a connection that closes after the reply, with no server reachable.
     const reads = vi.spyOn(zk, 'getData').mockImplementation(() => new Promise(() => {}));
+    stallStreams();
     const writing = map.set('k', 2, { signal: controller.signal });
     await expect(writing).rejects.toBe('enough');
     reads.mockRestore();
@@ -165,6 +173,7 @@ describe('a slow write that is also slow to appear ends within its timeout', () 
     const zk = ensemble.client('writer');
     const write = await ensemble.until(open(zk));
     const [getData, setData] = [zk.getData.bind(zk), zk.setData.bind(zk)];
+    stallStreams();
     let hasWritten = false;
     vi.spyOn(zk, 'getData').mockImplementation((...call) =>
       hasWritten ? new Promise(() => {}) : getData(...call),

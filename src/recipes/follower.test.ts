@@ -1,0 +1,201 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { CuttingProxy } from '../client/client.test-helper.ts';
+import type { Client } from '../client/client.ts';
+import { ClosedError, NoAuthError, OperationTimeoutError } from '../client/errors.ts';
+import { connect, Perm } from '../entry/client.ts';
+import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
+import { Cache } from './cache.ts';
+import { Cluster } from './cluster.ts';
+import type { LiveMap } from './live-map.ts';
+import { entering, MECHANISMS, QUICK, Scene, soon } from './recipes.test-helper.ts';
+import { SharedMap } from './shared-map.ts';
+
+const OPEN = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
+const SECRET = [{ scheme: 'digest', id: digestOf('bob', 'x'), perms: Perm.all }];
+
+const endings: (() => Promise<unknown>)[] = [];
+afterEach(async () => {
+  vi.restoreAllMocks();
+  for (const end of endings.splice(0).reverse()) await end();
+});
+
+async function setUp(lines: readonly string[] = []) {
+  const scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000', ...lines]);
+  endings.push(() => scene.end());
+  return { scene, writer: await scene.client(), ...(await scene.cuttable()) };
+}
+
+function changesOf(map: LiveMap<unknown>): string[] {
+  const heard: string[] = [];
+  map.onChange(({ type, key }) => heard.push(`${type} ${key}`));
+  return heard;
+}
+
+async function fill(zk: Client, count: number): Promise<void> {
+  const multi = zk.multi().create('/map');
+  for (let i = 0; i < count; i++) multi.create(`/map/${i}`, '0');
+  await multi.commit();
+}
+
+describe.each(MECHANISMS)('a map that follows with %s', (_, lines) => {
+  it('includes every acknowledged write after sync', async () => {
+    const { zk, writer } = await setUp(lines);
+    const map = await new SharedMap<number>(zk, '/map').start();
+    const theirs = new SharedMap<number>(writer, '/map');
+    for (let i = 0; i < 50; i++) {
+      await theirs.set(`${i % 3}`, i);
+      await map.sync();
+      expect([map.get(`${i % 3}`), map.isCurrent]).toEqual([i, true]);
+    }
+  });
+
+  it('is not current while disconnected, and sync waits for the missed writes', async () => {
+    const { zk, proxy, writer } = await setUp(lines);
+    await fill(writer, 2);
+    const map = await new SharedMap<number>(zk, '/map').start();
+    expect(map.isCurrent).toBe(true);
+    proxy.refuse();
+    await soon(() => map.isCurrent).toBe(false);
+    await writer.multi().setData('/map/0', '1').delete('/map/1').commit();
+    await expect(map.sync({ timeoutMs: 20 })).rejects.toBeInstanceOf(OperationTimeoutError);
+    const synced = map.sync();
+    proxy.accept();
+    await synced;
+    expect([[...map], map.isCurrent]).toEqual([[['0', 1]], true]);
+  });
+
+  it('is not current after a pause that is longer than its session', async () => {
+    const { scene } = await setUp(lines);
+    const zk = await scene.client({ sessionTimeoutMs: 1_000 });
+    const map = await new SharedMap(zk, '/map').start();
+    await soon(() => map.isCurrent).toBe(true);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, zk.sessionTimeoutMs + 10);
+    expect(map.isCurrent).toBe(false);
+  });
+
+  it('rejects sync before start and after close, and waits for a start in progress', async () => {
+    const { zk, writer } = await setUp(lines);
+    await fill(writer, 2);
+    const map = new SharedMap(zk, '/map');
+    await expect(map.sync()).rejects.toThrow('await start() first');
+    void map.start();
+    await map.sync();
+    expect(map.size).toBe(2);
+    await map.close();
+    await expect(map.sync()).rejects.toBeInstanceOf(ClosedError);
+    expect(map.isCurrent).toBe(false);
+  });
+
+  it("syncs a cluster's leader with its members", async () => {
+    const { zk, writer } = await setUp(lines);
+    const cluster = await new Cluster(zk, '/cluster').start();
+    await new Cluster(writer, '/cluster').join('one', '');
+    await cluster.sync();
+    expect([[...cluster.keys()], cluster.leader, cluster.isCurrent]).toEqual([
+      ['one'],
+      'one',
+      true,
+    ]);
+  });
+
+  it('reports only the last state of a znode in a transaction', async () => {
+    const { zk, writer } = await setUp(lines);
+    const cache = await new Cache(zk, '/a', { as: 'string' }).start();
+    const heard = changesOf(cache);
+    const multi = writer.multi().create('/a', '1').create('/a/b').setData('/a', '2');
+    await multi.create('/a/c').delete('/a/c').commit();
+    await cache.sync();
+    expect([heard, cache.get('/a')?.data]).toEqual([['added /a', 'added /a/b'], '2']);
+  });
+
+  it('fails to start if it can read no entry, or not the path', async () => {
+    const { zk, writer } = await setUp(lines);
+    await writer.multi().create('/map').create('/map/a', '1', { acl: SECRET }).commit();
+    for (const path of ['/map', '/map/a']) {
+      await expect(new SharedMap(zk, path).start()).rejects.toBeInstanceOf(NoAuthError);
+    }
+  });
+});
+
+describe('a map on a server with change streams', () => {
+  it('loads 10,000 entries, and resumes after ten changes, in a few packets', async () => {
+    const { scene, zk, proxy, writer } = await setUp();
+    await fill(writer, 10_000);
+    const packets = async (): Promise<number> =>
+      (await scene.run.figure('packets_received')) + (await scene.run.figure('packets_sent'));
+    const before = await packets();
+    const map = await new SharedMap<number>(zk, '/map').start();
+    const heard = changesOf(map);
+    const listings = vi.spyOn(zk, 'changes');
+    proxy.refuse();
+    for (let i = 0; i < 10; i++) await writer.setData(`/map/${i}`, '1');
+    proxy.accept();
+    await map.sync();
+    expect([map.size, heard.length, listings.mock.calls]).toEqual([10_000, 10, []]);
+    expect((await packets()) - before).toBeLessThan(200);
+  });
+
+  it('lists again when its position is too old, and reports only the differences', async () => {
+    const { zk, proxy, writer } = await setUp(['quoll.historyBytes=4096']);
+    await fill(writer, 3);
+    const map = await new SharedMap<number>(zk, '/map').start();
+    const heard = changesOf(map);
+    const listings = vi.spyOn(zk, 'changes');
+    proxy.refuse();
+    await writer.delete('/map/0');
+    await Promise.all(Array.from({ length: 100 }, (_, i) => writer.setData('/map/1', `${i}`)));
+    proxy.accept();
+    await map.sync();
+    expect([heard, map.get('1')]).toEqual([['removed 0', 'changed 1'], 99]);
+    expect(listings).toHaveBeenCalledOnce();
+  });
+
+  it('follows ACLs that hide and show znodes', async () => {
+    const { zk, writer } = await setUp();
+    await writer.addAuth('digest', 'bob:x');
+    await writer.multi().create('/a').create('/a/b', '', { acl: SECRET }).create('/a/b/c').commit();
+    const errors: string[] = [];
+    const cache = await new Cache(zk, '/a', { onError: (_, path) => errors.push(path) }).start();
+    const shown = (): Promise<string[]> => cache.sync().then(() => [...cache.keys()].sort());
+    expect([await shown(), errors]).toEqual([['/a'], ['/a/b']]);
+    await writer.setACL('/a/b', OPEN);
+    expect(await shown()).toEqual(['/a', '/a/b', '/a/b/c']);
+    await writer.setACL('/a/b/c', SECRET);
+    expect([await shown(), errors.at(-1)]).toEqual([['/a', '/a/b'], '/a/b/c']);
+    await writer.create('/a/b/c/d');
+    expect(await shown()).toEqual(['/a', '/a/b', '/a/b/c/d']);
+    await writer.deleteRecursive('/a/b');
+    expect(await shown()).toEqual(['/a']);
+  });
+
+  it('changes to a watch and back when it moves between servers', async () => {
+    let run = await TestRun.start(QUICK);
+    const proxy = await CuttingProxy.start(() => run.server.port);
+    const zk = await connect(proxy.address, { backOff: { minMs: 1, maxMs: 10 } });
+    endings.push(
+      () => run.end(),
+      () => proxy.close(),
+      () => zk.close(),
+    );
+    await fill(zk, 4);
+    const map = await new SharedMap<number>(zk, '/map').start();
+    const heard = changesOf(map);
+    for (const [key, historyBytes] of [0, 65_536, 0].entries()) {
+      proxy.refuse();
+      await run.end(true);
+      run = await TestRun.start([...QUICK, `quoll.historyBytes=${historyBytes}`], {
+        directory: run.directory,
+      });
+      await using writer = await connect(`127.0.0.1:${run.server.port}`);
+      await writer.delete(`/map/${key}`);
+      const connected = entering(zk, 'connected');
+      proxy.accept();
+      await connected;
+      await map.sync();
+      expect(heard.splice(0)).toEqual([`removed ${key}`]);
+      await soon(() => run.figure('watch_count')).toBe(historyBytes === 0 ? 1 : 0);
+      await map.set('3', key + 1);
+      expect(heard.splice(0)).toEqual(['changed 3']);
+    }
+  });
+});
