@@ -5,7 +5,8 @@ import { projectRoot } from '../../lib/servers.mjs';
 import { check, eventually, runAll } from '../lib/checks.mjs';
 import { Peer } from '../lib/peer.mjs';
 
-const { Cache, connect, Group, Service, SharedMap } = await import(`${projectRoot}/dist/client.js`);
+const quoll = await import(`${projectRoot}/dist/client.js`);
+const { Cache, connect, Group, LiveConfig, Service, SharedMap } = quoll;
 const [server, classPath] = process.argv.slice(2);
 const kazooPeer = join(projectRoot, 'test/interop/kazoo/peer.py');
 const JAVA = [
@@ -115,6 +116,26 @@ check('a cache and a shared map follow what others write', async (root) => {
   await becomes('and its values', () => cache.get(`${root}/map/key 7`)?.data, '1');
   await other.deleteRecursive(root);
   await becomes('both are empty', () => [map.size, cache.size], [0, 0]);
+  await Promise.all([zk.close(), other.close()]);
+});
+
+check('sync shows the writes of others, and a configuration rolls back', async (root) => {
+  const [zk, other] = await Promise.all([connect(server), connect(server)]);
+  const theirs = new SharedMap(other, `${root}/map`);
+  await Promise.all(Array.from({ length: 100 }, (_, i) => theirs.set(`${i}`, 0)));
+  const map = await new SharedMap(zk, theirs.path).start();
+  for (let i = 1; i <= 50; i++) {
+    await theirs.set('0', i);
+    await map.sync();
+    equal([map.size, map.get('0'), map.isCurrent], [100, i, true], 'the map after sync');
+  }
+  const schema = { '~standard': { validate: (seconds) => ({ value: seconds * 1000 }) } };
+  const open = (client) => new LiveConfig(client, `${root}/config`, schema, { history: 2 });
+  for (const seconds of [4, 5, 60]) await open(other).set(seconds);
+  const config = await open(zk).start();
+  await config.rollback();
+  const versions = (await config.history()).map(({ document }) => document);
+  equal([config.value, config.version, versions], [5000, 3, [5, 60]], 'the configuration');
   await Promise.all([zk.close(), other.close()]);
 });
 
