@@ -19,7 +19,7 @@ import {
   writeZnode,
   ZXID_AT,
 } from './record.ts';
-import { Walks } from './walk.ts';
+import { Bookmarks } from './walk.ts';
 
 /** Records are indexed, and evicted, in this many parts. */
 const PARTS = 256;
@@ -39,7 +39,7 @@ interface Mark extends Position {
 export class History implements Effects, Position {
   readonly state: State;
   readonly capacity: number;
-  readonly walks: Walks;
+  readonly bookmarks: Bookmarks;
   /** The address after the last transaction, and that transaction's position. */
   end = 0;
   zxid: number;
@@ -64,7 +64,7 @@ export class History implements Effects, Position {
     this.state = state;
     this.capacity = capacityBytes & ~3;
     this.ring = new Writer(this.capacity);
-    this.walks = new Walks();
+    this.bookmarks = new Bookmarks(state.tree);
     this.zxid = state.zxid;
     this.marks = [{ at: 0, zxid: this.zxid, check: NO_CHECK }];
     this.nextMarkAt = this.capacity / PARTS;
@@ -143,12 +143,12 @@ export class History implements Effects, Position {
   }
 
   deleting(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void {
-    this.walks.deleting(row);
+    this.bookmarks.deleting(row);
     this.add(ChangeCode.deleted, row, path, from, to, acl, null);
   }
 
   rollback(): void {
-    this.walks.rollback();
+    this.bookmarks.rollback();
     while (this.lapAt > this.end) this.lapAt -= this.capacity;
     this.ring.at = this.end - this.lapAt;
     this.freeTo = 0;
@@ -160,7 +160,7 @@ export class History implements Effects, Position {
     const hasEffects = this.hasOverflowed || this.lapAt + this.ring.at !== this.end;
     if (zxid === this.zxid && !hasEffects) return;
     if (!hasEffects && this.makeRoom(TIME_AT)) this.writeHeader(TIME_AT, NO_EFFECT, 0, 0);
-    this.walks.commit();
+    this.bookmarks.commit();
     // Only an ensemble's first command changes a znode without a new zxid.
     if (zxid === this.zxid) this.restart(zxid, NO_CHECK);
     else if (this.hasOverflowed) this.restart(zxid, this.entryCheck);

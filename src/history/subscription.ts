@@ -1,5 +1,6 @@
 import { ChangeCode, NO_CHECK, Scope } from '../protocol/changes.ts';
 import { lastSlash } from '../protocol/paths.ts';
+import type { Acl } from '../state/acl.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { History } from './history.ts';
 import type { PageOutput, PageWriter } from './page-writer.ts';
@@ -38,7 +39,7 @@ export interface SubscriptionOptions {
  * One client's place in the history. It buffers nothing: a subscriber that cannot take more only
  * keeps the address of the next record.
  */
-export class Subscription {
+export class Subscription implements AclReader {
   readonly id: number;
   readonly subscriber: Subscriber;
   readonly selection: Selection;
@@ -103,6 +104,12 @@ export class Subscription {
     replies.endPage(this.id, code);
   }
 
+  /** A check can take as long as its ACL, and one that fails sends nothing. */
+  mayRead(acl: Acl): boolean {
+    if (!acl.open) this.budgetBytes -= acl.encoded.length;
+    return this.subscriber.mayRead(acl);
+  }
+
   private get hasRoom(): boolean {
     return this.shared.pages.bytes < Math.min(this.roomBytes, this.budgetBytes);
   }
@@ -124,8 +131,9 @@ export class Subscription {
 
   private send(record: RecordView): void {
     const { visibility, pages } = this.shared;
-    const sight = visibility.of(record, this.subscriber);
-    this.budgetBytes -= VISIT_COST_BYTES + record.aclBytes;
+    const sight = visibility.of(record, this);
+    // The path may have been looked up in the tree, even if the change is hidden.
+    this.budgetBytes -= VISIT_COST_BYTES + record.pathTo - record.pathFrom;
     if (sight === 'whole') pages.change(record);
     else if (sight === 'revoked') pages.revocation(record);
     if (this.walk !== null) this.listParent(record);
@@ -137,7 +145,7 @@ export class Subscription {
     if (pathTo - pathFrom === this.selection.bytes.length) return;
     const { tree } = this.shared.history.state;
     const row = tree.find(bytes, pathFrom, lastSlash(bytes, pathFrom, pathTo));
-    if (row !== 0 && this.mayRead(row)) this.shared.pages.existing(tree, row);
+    if (row !== 0 && this.isReadable(row)) this.shared.pages.existing(tree, row);
   }
 
   /** Like getChildren, it does not show the names below a znode that may not be read. */
@@ -145,20 +153,20 @@ export class Subscription {
     const { history, pages } = this.shared;
     const { tree } = history.state;
     const { scope } = this.selection;
+    walk.resume();
     while (walk.next !== 0 && this.hasRoom) {
       const { next: row, isAtTop } = walk;
-      const isVisible = this.mayRead(row) && (isAtTop || this.mayRead(tree.parent(row)));
+      const isVisible = this.isReadable(row) && (isAtTop || this.isReadable(tree.parent(row)));
       if (isVisible) pages.existing(tree, row);
       this.budgetBytes -= VISIT_COST_BYTES;
       walk.advance(isVisible && (scope === Scope.subtree || (scope === Scope.children && isAtTop)));
     }
-    if (walk.next !== 0 || this.cursor < history.end) return;
-    history.walks.paused.delete(walk);
-    this.walk = null;
+    if (walk.next === 0 && this.cursor >= history.end) this.walk = null;
+    else walk.pause();
   }
 
-  private mayRead(row: Row): boolean {
+  private isReadable(row: Row): boolean {
     const { tree, acls } = this.shared.history.state;
-    return this.subscriber.mayRead(acls.get(tree.acl(row)));
+    return this.mayRead(acls.get(tree.acl(row)));
   }
 }

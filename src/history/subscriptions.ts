@@ -74,7 +74,7 @@ export class Subscriptions {
     const { subscriber, id, selection } = options;
     this.cancel(subscriber, id);
     const top = from === null ? tree.find(selection.bytes, 0, selection.bytes.length) : 0;
-    const walk = from === null ? new Walk(tree, top) : null;
+    const walk = from === null ? new Walk(tree, history.bookmarks, top) : null;
     let at = from === null ? history.end : history.locate(from);
     if (top !== 0 && !subscriber.mayRead(acls.get(tree.acl(top)))) at = Err.noAuth;
     const subscription = new Subscription(this.shared, options, at, walk);
@@ -182,7 +182,7 @@ export class Subscriptions {
     const own = this.bySubscriber.get(subscriber) ?? new Map<number, Subscription>();
     this.bySubscriber.set(subscriber, own.set(id, subscription));
     this.audiences.add(subscription);
-    if (walk !== null) this.history.walks.paused.add(walk);
+    walk?.pause();
     this.enqueue(subscription);
   }
 
@@ -197,7 +197,7 @@ export class Subscriptions {
     }
     this.audiences.remove(subscription);
     this.ready.delete(subscription);
-    if (walk !== null) this.history.walks.paused.delete(walk);
+    walk?.abandon();
     this.heapBytes -= heapBytesOf(subscription);
     if (--this.count > 0) return;
     this.history.onCommit = null;

@@ -1,19 +1,110 @@
 import type { Row } from '../state/tree/layout.ts';
 import type { Znodes } from '../state/tree/znodes.ts';
 
+/** The key of a bookmark is `row * KINDS + kind`. */
+const Kind = { before: 0, after: 1, top: 2 } as const;
+const KINDS = 3;
+/** The key of a top znode that has been deleted. No znode has row 0. */
+const DELETED = 0;
+
+/** A place in the tree, shared by all paused walks that refer to it. */
+interface Bookmark {
+  key: number;
+  users: number;
+  /** The bookmark that was already at the place to which this one moved. */
+  mergedInto: Bookmark | null;
+}
+
+/**
+ * The bookmarks of a tree's paused walks. A delete moves at most three, so it takes the same time
+ * however many listings wait for their readers.
+ */
+export class Bookmarks {
+  private readonly tree: Znodes;
+  private readonly byKey = new Map<number, Bookmark>();
+  /** The moves of the current command, with the keys before them. */
+  private readonly moves: { bookmark: Bookmark; key: number }[] = [];
+
+  constructor(tree: Znodes) {
+    this.tree = tree;
+  }
+
+  get size(): number {
+    return this.byKey.size;
+  }
+
+  take(key: number): Bookmark {
+    const bookmark = this.byKey.get(key) ?? { key, users: 0, mergedInto: null };
+    this.byKey.set(key, bookmark);
+    bookmark.users++;
+    return bookmark;
+  }
+
+  /** Returns the key at which the bookmark is now. Call it between commands. */
+  release(taken: Bookmark): number {
+    let bookmark = taken;
+    while (bookmark.mergedInto !== null) {
+      // Shortens the chain for its other users.
+      bookmark.mergedInto = bookmark.mergedInto.mergedInto ?? bookmark.mergedInto;
+      bookmark = bookmark.mergedInto;
+    }
+    if (--bookmark.users === 0) this.byKey.delete(bookmark.key);
+    return bookmark.key;
+  }
+
+  /** Moves the bookmarks off a leaf that is about to be deleted. */
+  deleting(row: Row): void {
+    if (this.byKey.size === 0) return;
+    const sibling = this.tree.nextSibling(row);
+    const next =
+      sibling === 0 ? keyOf(this.tree.parent(row), Kind.after) : keyOf(sibling, Kind.before);
+    this.move(keyOf(row, Kind.before), next);
+    this.move(keyOf(row, Kind.after), next);
+    this.move(keyOf(row, Kind.top), DELETED);
+  }
+
+  rollback(): void {
+    for (const { bookmark, key } of this.moves.splice(0).reverse()) {
+      if (bookmark.mergedInto === null) this.byKey.delete(bookmark.key);
+      else bookmark.mergedInto.users -= bookmark.users;
+      bookmark.mergedInto = null;
+      bookmark.key = key;
+      this.byKey.set(key, bookmark);
+    }
+  }
+
+  commit(): void {
+    if (this.moves.length > 0) this.moves.length = 0;
+  }
+
+  private move(from: number, to: number): void {
+    const bookmark = this.byKey.get(from);
+    if (bookmark === undefined) return;
+    this.moves.push({ bookmark, key: from });
+    this.byKey.delete(from);
+    bookmark.key = to;
+    bookmark.mergedInto = this.byKey.get(to) ?? null;
+    if (bookmark.mergedInto === null) this.byKey.set(to, bookmark);
+    else bookmark.mergedInto.users += bookmark.users;
+  }
+}
+
 /**
  * A pre-order traversal that may pause while the tree changes. It visits every znode that exists
- * throughout, once. A new znode is its parent's first child, so `next` never becomes one that the
- * current command has created.
+ * throughout, once. A new znode is its parent's first child, so the walk may miss it.
  */
 export class Walk {
-  /** The znode to visit; 0 at the end. */
+  /** The znode to visit; 0 at the end. Not valid while the walk is paused. */
   next: Row;
   private readonly tree: Znodes;
+  private readonly bookmarks: Bookmarks;
   private readonly top: Row;
+  private paused: { readonly next: Bookmark; readonly top: Bookmark } | null = null;
+  private isAbandoned = false;
 
-  constructor(tree: Znodes, top: Row) {
+  constructor(tree: Znodes, bookmarks: Bookmarks, top: Row) {
     this.tree = tree;
+    this.bookmarks = bookmarks;
     this.top = top;
     this.next = top;
   }
@@ -31,29 +122,30 @@ export class Walk {
     }
     this.next = next;
   }
+
+  /** Call it before the tree may change. */
+  pause(): void {
+    if (this.next === 0 || this.isAbandoned) return;
+    const next = this.bookmarks.take(keyOf(this.next, Kind.before));
+    this.paused = { next, top: this.bookmarks.take(keyOf(this.top, Kind.top)) };
+  }
+
+  resume(): void {
+    const { paused, bookmarks } = this;
+    if (paused === null) return;
+    this.paused = null;
+    const key = bookmarks.release(paused.next);
+    this.next = bookmarks.release(paused.top) === DELETED ? 0 : Math.floor(key / KINDS);
+    if (this.next !== 0 && key % KINDS === Kind.after) this.advance(false);
+  }
+
+  /** Releases its bookmarks for good. It may be running: sending can close the connection. */
+  abandon(): void {
+    this.resume();
+    this.isAbandoned = true;
+  }
 }
 
-/** The paused walks of a tree. They step over a znode before it is deleted. */
-export class Walks {
-  readonly paused: Set<Walk> = new Set();
-  /** Where the walks were that the current command has moved. */
-  private readonly moved = new Map<Walk, Row>();
-
-  deleting(row: Row): void {
-    if (this.paused.size === 0) return;
-    for (const walk of this.paused) {
-      if (walk.next !== row) continue;
-      if (!this.moved.has(walk)) this.moved.set(walk, row);
-      walk.advance(false);
-    }
-  }
-
-  rollback(): void {
-    for (const [walk, row] of this.moved) walk.next = row;
-    this.commit();
-  }
-
-  commit(): void {
-    if (this.moved.size > 0) this.moved.clear();
-  }
+function keyOf(row: Row, kind: number): number {
+  return row * KINDS + kind;
 }

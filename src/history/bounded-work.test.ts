@@ -1,0 +1,109 @@
+import { expect, it, vi } from 'vitest';
+import { BULK_BYTES_PER_TURN } from '../base/limits.ts';
+import { Prng } from '../base/prng.ts';
+import { sampleOf } from '../base/testing/runs.test-helper.ts';
+import { utf8Decode, utf8Encode } from '../base/utf8.ts';
+import { Writer } from '../base/writer.ts';
+import { SimClock } from '../io/memory/clock.ts';
+import { Scope } from '../protocol/changes.ts';
+import { Op } from '../protocol/constants.ts';
+import type { Acl } from '../state/acl.ts';
+import { Harness } from '../state/testing/harness.ts';
+import { History } from './history.ts';
+import { Selection } from './selection.ts';
+import { Subscriptions } from './subscriptions.ts';
+import { Walk } from './walk.ts';
+
+function start() {
+  const harness = new Harness();
+  const { tree } = harness.state;
+  const history = new History(harness.state, 65_536);
+  harness.state.observe(history);
+  const pausedAt = (path: string) => {
+    const walk = new Walk(tree, history.bookmarks, tree.find(utf8Encode(path), 0, path.length));
+    walk.pause();
+    return walk;
+  };
+  /** Visits one znode and pauses again. Null at the end. */
+  const step = (walk: Walk) => {
+    walk.resume();
+    if (walk.next === 0) return null;
+    const path = new Writer();
+    tree.writePath(walk.next, path);
+    walk.advance(true);
+    walk.pause();
+    return utf8Decode(path.bytes, 0, path.at);
+  };
+  return { harness, tree, history, pausedAt, step, zk: harness.open() };
+}
+
+it('walks that share bookmarks each visit what stays in their own subtree, once', () => {
+  for (let seed = 0; seed < sampleOf(50); seed++) {
+    const prng = new Prng(seed);
+    const { harness, history, pausedAt, step, zk } = start();
+    const anyPath = (depth: number) =>
+      `/t${Array.from({ length: prng.below(depth) }, () => `/${prng.below(3)}`).join('')}`;
+    const below = (path: string): string[] =>
+      harness.stat(path) === null
+        ? []
+        : [path, ...harness.children(path).flatMap((name) => below(`${path}/${name}`))];
+    for (let i = 0; i < 100; i++) zk.create(anyPath(4));
+    const startZxid = harness.state.zxid;
+    const tops = Array.from({ length: 8 }, () => anyPath(3));
+    const open = new Set(tops.map((top) => ({ top, walk: pausedAt(top), seen: [] as string[] })));
+    while (open.size > 0) {
+      for (const one of [...open].filter(() => prng.chance(0.7))) {
+        const path = step(one.walk);
+        if (path !== null) {
+          expect(below(one.top)).toContain(path);
+          one.seen.push(path);
+          if (prng.chance(0.98)) continue;
+        }
+        const kept = below(one.top).filter((at) => (harness.stat(at)?.czxid ?? 0) <= startZxid);
+        const seen = one.seen.filter((at) => kept.includes(at));
+        if (path === null) expect(seen.sort()).toEqual(kept.sort());
+        one.walk.abandon();
+        open.delete(one);
+      }
+      const doomed = below(anyPath(4)).reverse();
+      zk.multi(
+        ...doomed.map((path) => ({ opcode: Op.delete, path })),
+        { opcode: Op.create, path: anyPath(4) },
+        { opcode: Op.check, path: prng.chance(0.3) ? '/none' : '/' },
+      );
+    }
+    expect(history.bookmarks.size).toBe(0);
+  }
+});
+
+it('a delete does no work for each paused walk', () => {
+  const { tree, pausedAt, step, zk } = start();
+  const paths = Array.from({ length: 100 }, (_, i) => `/t/${i}`);
+  for (const path of ['/t', ...paths]) zk.create(path);
+  const walks = paths.map(() => pausedAt('/t'));
+  for (const walk of walks) step(walk);
+  const lookups = vi.spyOn(tree, 'nextSibling');
+  zk.multi(...paths.reverse().map((path) => ({ opcode: Op.delete, path })));
+  expect(lookups.mock.calls.length).toBeLessThan(500);
+  expect(walks.map(step)).toEqual(walks.map(() => null));
+});
+
+it("checking long ACLs counts towards a turn's budget", () => {
+  const { history, zk } = start();
+  const acl = [{ perms: 1, scheme: 'digest', id: `${'x'.repeat(100_000)}:hash` }];
+  for (let i = 0; i < 50; i++) zk.create(`/${i}`, '', 0, acl);
+  const hub = new Subscriptions(history, new SimClock(), { add: () => {} });
+  let checkedBytes = 0;
+  const subscriber = {
+    replies: { pageRoomBytes: 1e9, begin: () => new Writer(), endPage: () => {} },
+    mayRead: ({ encoded, open }: Acl) => {
+      checkedBytes += encoded.length;
+      return open;
+    },
+  };
+  const selection = new Selection('/', Scope.children);
+  hub.subscribe({ id: 1, subscriber, selection, withData: true, credit: 1e9 }, null);
+  hub.flush();
+  expect(checkedBytes).toBeGreaterThan(BULK_BYTES_PER_TURN / 2);
+  expect(checkedBytes).toBeLessThan(2 * BULK_BYTES_PER_TURN);
+});
