@@ -2,8 +2,10 @@ import { expect, it, vi } from 'vitest';
 import { ACLS_BYTES_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
-import { Err, Op } from '../protocol/constants.ts';
+import { Err, Op, Perm } from '../protocol/constants.ts';
 import { decodeMultiReply } from '../protocol/multi.ts';
+import { Acl } from './acl.ts';
+import { permits } from './acl-rules.ts';
 import { Identities } from './identities.ts';
 import type { Entry, Write } from './testing/commands.ts';
 import { type Client, Harness } from './testing/harness.ts';
@@ -76,4 +78,18 @@ it('at the ACL memory limit, only existing ACLs can be used', () => {
   expect(c.create('/b', '', 0, ip('10.0.0.2')).error).toBe(Err.invalidACL);
   expect(c.create('/c', '', 0, ip('10.0.0.1')).error).toBe(Err.ok);
   expect(c.create('/d').error).toBe(Err.ok);
+});
+
+it("one caller's reads match a long ACL once, and another caller gets its own result", () => {
+  const acl = new Acl(
+    Array.from({ length: 200 }, (_, i) => ({ perms: Perm.read, scheme: 'ip', id: `10.0.0.${i}` })),
+  );
+  const reader = new Identities([{ scheme: 'ip', id: '10.0.0.199' }]);
+  const stranger = new Identities([{ scheme: 'ip', id: '10.0.1.1' }]);
+  const matches = vi.spyOn(reader.list, 'some');
+  for (let i = 0; i < 100; i++) expect(permits(acl, Perm.read, reader, 0)).toBe(true);
+  expect(matches).toHaveBeenCalledTimes(200);
+  expect(permits(acl, Perm.admin, reader, 0)).toBe(false);
+  expect(permits(acl, Perm.read, stranger, 0)).toBe(false);
+  expect(permits(acl, Perm.read, reader, 0)).toBe(true);
 });

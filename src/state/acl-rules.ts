@@ -6,6 +6,9 @@ import { isDistinguishedName } from './distinguished-name.ts';
 import { ANY_SASL_USER, type Identities, type Identity } from './identities.ts';
 import { inCidr, isCidr } from './ip.ts';
 
+const LONG_ACL_ENTRIES = 32;
+const lastGrants = new WeakMap<Acl, { identities: Identities; flags: number; perms: number }>();
+
 /** An entry as a client sent it. */
 export interface AclClaim {
   readonly perms: number;
@@ -89,9 +92,21 @@ function authenticated(identities: Identities, flags: number): readonly Identity
 /** Like ZooKeeper's `checkACL`. If `perm` has several bits, any one suffices. */
 export function permits(acl: Acl, perm: number, identities: Identities, flags: number): boolean {
   if (permitsAnyone(acl, perm, flags) || identities.isSuper) return true;
+  if (acl.entries.length >= LONG_ACL_ENTRIES) {
+    return (cachedPerms(acl, identities, flags) & perm) !== 0;
+  }
   return acl.entries.some(
     (entry) => (entry.perms & perm) !== 0 && matchesAny(entry, identities, flags),
   );
+}
+
+/** One multiRead can check a long ACL 50,000 times, so each remembers its last caller. */
+function cachedPerms(acl: Acl, identities: Identities, flags: number): number {
+  const last = lastGrants.get(acl);
+  if (last?.identities === identities && last.flags === flags) return last.perms;
+  const perms = grantedPerms(acl, identities, flags);
+  lastGrants.set(acl, { identities, flags, perms });
+  return perms;
 }
 
 /**
