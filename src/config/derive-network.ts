@@ -1,6 +1,6 @@
 import { type ConnectionThrottleLimits, JUTE_MAXBUFFER_MAX } from '../base/limits.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
-import { FOUR_LETTER_WORDS } from './four-letter-words.ts';
+import { FOUR_LETTER_WORDS, NAMED_ONLY_WORDS } from './four-letter-words.ts';
 import type { OwnServer } from './own-server.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -86,7 +86,11 @@ export function withoutBrackets(host: string | undefined): string | undefined {
 /** srvr always answers, for scripts ask it whether the server runs. */
 function whitelist(d: Derivation): readonly string[] {
   const listed = d.settings.words('4lw.commands.whitelist');
-  if (listed.includes('*')) return [...FOUR_LETTER_WORDS];
+  if (listed.includes('*')) {
+    return FOUR_LETTER_WORDS.filter(
+      (word) => listed.includes(word) || !NAMED_ONLY_WORDS.includes(word),
+    );
+  }
   const isReadOnlyMode = d.settings.boolean('readonlymode.enabled');
   return FOUR_LETTER_WORDS.filter(
     (word) => listed.includes(word) || word === 'srvr' || (word === 'isro' && isReadOnlyMode),

@@ -27,3 +27,9 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   'wchs',
   'ydld',
 ];
+
+/**
+ * Words that `*` does not enable. Many sites have `*` for monitoring, and with these, anyone who
+ * reaches the client port could move the leadership or start snapshots without end.
+ */
+export const NAMED_ONLY_WORDS: readonly string[] = ['csnp', 'rqld', 'ydld'];

@@ -422,7 +422,10 @@ describe('four-letter words', () => {
   });
 
   it('are all there with *', () => {
-    expect(configOf('4lw.commands.whitelist=*').fourLetterWhitelist).toHaveLength(26);
+    const all = configOf('4lw.commands.whitelist=*').fourLetterWhitelist;
+    expect(all).toHaveLength(23);
+    for (const word of ['csnp', 'rqld', 'ydld']) expect(all).not.toContain(word);
+    expect(configOf('4lw.commands.whitelist=*,ydld').fourLetterWhitelist).toEqual([...all, 'ydld']);
     expect(warningsOf('4lw.commands.whitelist=*')).toEqual([]);
   });
 

@@ -19,7 +19,8 @@ export interface ServerKeys {
   /** Accepts TLS and plaintext on the client port. Default: false. */
   readonly 'client.portUnification'?: boolean;
   /**
-   * Enabled four-letter words, or `*` for all. `srvr` is always enabled. Default: srvr,mbrs,hlth.
+   * Enabled four-letter words, or `*` for all except `csnp`, `rqld` and `ydld`, which must be
+   * named. `srvr` is always enabled. Default: srvr,mbrs,hlth.
    */
   readonly '4lw.commands.whitelist'?: string | readonly string[];
   /**

@@ -56,7 +56,7 @@ it('keeps secrets out of logs, audit records, four-letter words, errors and data
       clientPortAddress=127.0.0.1
       admin.enableServer=false
       client.portUnification=true
-      4lw.commands.whitelist=*
+      4lw.commands.whitelist=*,csnp,rqld,ydld
       audit.enable=true
       ssl.keyStore.location=${path}
       ssl.keyStore.password=${password}

@@ -58,7 +58,7 @@ export const clientPort: KeySection = {
       '4lw.commands.whitelist',
       list([...FOUR_LETTER_WORDS, '*']),
       'srvr,mbrs,hlth',
-      'Enabled four-letter words, or `*` for all. `srvr` is always enabled.',
+      'Enabled four-letter words, or `*` for all except `csnp`, `rqld` and `ydld`, which must be named. `srvr` is always enabled.',
     ),
     honoured(
       'quoll.keeperExtensions',
