@@ -232,4 +232,8 @@ it('describes its routes in OpenAPI', async () => {
     required: ['acl', 'version'],
     properties: { acl: { type: 'array' } },
   });
+  expect(paths['/watch'].get.responses[200].content['text/event-stream'].schema).toMatchObject({
+    type: 'object',
+    required: ['type', 'path'],
+  });
 });

@@ -16,6 +16,10 @@ const BUFFERED_BYTES_MAX = 2 ** 20;
 const HEARTBEAT_MS = 10_000;
 const HEADERS = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
+type EitherEvent = { [K in Exclude<keyof ChangeEvent, 'type'>]?: ChangeEvent[K] | undefined } & {
+  type: (WatchEvent | ChangeEvent)['type'];
+};
+
 /** Starts the events of a session. */
 type Source = (session: LocalSession, send: (text: string) => void) => Promise<void>;
 
@@ -27,20 +31,21 @@ const querySchema = z.strictObject({
   scope: z.enum(['node', 'children', 'subtree']).optional(),
 });
 
-const watchEvent = z.object({
-  type: z.enum(TYPES),
-  path: z.string(),
-}) satisfies z.ZodType<WatchEvent>;
-
-const changeEvent = z.object({
-  type: z.enum(['created', 'dataChanged', 'aclChanged', 'deleted', 'revoked']),
-  path: z.string(),
-  zxid: z.string(),
-  time: z.int(),
-  isLast: z.boolean(),
-  stat: statSchema.nullable(),
-  data: z.base64().nullable().optional(),
-}) satisfies z.ZodType<ChangeEvent>;
+/** One object, not a union: generated clients find `type` and `path` only among its properties. */
+const eventSchema = z
+  .object({
+    type: z.enum([...TYPES, 'aclChanged', 'revoked']),
+    path: z.string(),
+    zxid: z.string().optional(),
+    time: z.int().optional(),
+    isLast: z.boolean().optional(),
+    stat: statSchema.nullable().optional(),
+    data: z.base64().nullable().optional(),
+  })
+  .describe(
+    'A watch has only type and path. Only a change stream has aclChanged and revoked, and only a ' +
+      'watch has childrenChanged.',
+  ) satisfies z.ZodType<EitherEvent>;
 
 export const WATCH_ROUTE: Route = route(
   {
@@ -48,7 +53,7 @@ export const WATCH_ROUTE: Route = route(
     path: '/watch',
     summary: 'Stream changes as server-sent events, after an event named ready',
     query: querySchema,
-    response: z.union([changeEvent, watchEvent]),
+    response: eventSchema,
     mediaType: HEADERS['content-type'],
   },
   (call, query) => stream(call, changeSource(call, query) ?? watchSource(call, query)),
