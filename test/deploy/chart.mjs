@@ -48,25 +48,29 @@ export async function templates() {
   assert.equal(JSON.parse(ofKind(objects, 'ConfigMap').data['quoll.json']).title, 'Quoll');
 
   const repeated = { name: 'ZOO_STANDALONE_ENABLED', value: 'false' };
-  for (const extraEnv of [[], [repeated]]) {
+  for (const extraEnv of [[], [repeated], [{ ...repeated, value: 'true' }]]) {
     const { containers } = ofKind(await render({ extraEnv }), 'StatefulSet').spec.template.spec;
     const found = containers[0].env.filter(({ name }) => name === repeated.name);
     assert.deepEqual(found, [repeated]);
   }
 
   const logIn = (value) => ({ extraEnv: [{ name: 'ZOO_DATA_LOG_DIR', value }] });
-  await render(logIn('/data/log'));
-  await render({ ...logIn('/log'), extraVolumeMounts: [{ name: 'log', mountPath: '/log/' }] });
+  for (const [values, directory] of [
+    [logIn('/data/log'), '/data/log'],
+    [{ ...logIn('/log'), extraVolumeMounts: [{ name: 'log', mountPath: '/log/' }] }, '/log'],
+    [logIn('/datalog'), '/data'],
+    [logIn(''), '/data'],
+  ]) {
+    const { env } = containerOf(await render(values), 'StatefulSet');
+    const found = env.filter(({ name }) => name === 'ZOO_DATA_LOG_DIR');
+    assert.deepEqual(found, logIn(directory).extraEnv);
+  }
 
   for (const [values, message] of [
-    [logIn('/datalog'), /on no volume/],
-    [logIn(''), /on no volume/],
-    [{ extraEnv: [{ ...repeated, value: 'true' }] }, /managed by the chart/],
     [{ image: {} }, /set image.repository/],
     [{ replicaCount: 0 }, /replicaCount/],
     [{ replicas: 5 }, /replicas/],
     [{ config: { reconfigEnabled: true } }, /managed by the chart/],
-    [{ extraEnv: [{ name: 'ZOO_SERVERS', value: '' }] }, /ZOO_SERVERS is managed by the chart/],
     [{ observers: { replicaCount: 1 }, peerEncryption: { enabled: false } }, /observers need/],
   ]) {
     await assert.rejects(render(values), message);

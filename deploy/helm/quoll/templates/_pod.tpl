@@ -10,24 +10,21 @@
 {{- $guard := $newer.stopGuard -}}
 {{- $archive := ternary $newer.archive dict $isVoter -}}
 {{- $isGuarded := and $isVoter $guard.enabled -}}
+{{- /* The chart's own variables win. A repeated name would fail a server-side apply. */ -}}
+{{- $managed := ternary (list "QUOLL_POD_NAME" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED") (list "QUOLL_JOIN") $isVoter -}}
+{{- $extraEnv := list -}}
 {{- $extraNames := list -}}
 {{- range $values.extraEnv -}}
-{{- $isRepeated := and (eq .name "ZOO_STANDALONE_ENABLED") (eq (toString .value) "false") -}}
-{{- if and (not $isRepeated) (has .name (list "QUOLL_CFG" "QUOLL_JOIN" "QUOLL_POD_NAME" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED")) -}}
-{{- fail (printf "extraEnv: %s is managed by the chart; use config or replicaCount" .name) -}}
-{{- end -}}
+{{- $isUsed := not (has .name (append $managed "QUOLL_CFG")) -}}
 {{- if and (eq .name "ZOO_DATA_LOG_DIR") (not .valueFrom) -}}
 {{- /* The server would move its log there, and the image's /datalog does not outlive the pod. */ -}}
 {{- $directory := default "/datalog" .value | clean -}}
-{{- $isMounted := contains "$(" $directory -}}
+{{- $isUsed = contains "$(" $directory -}}
 {{- range append ($values.extraVolumeMounts | default list) (dict "mountPath" "/data") -}}
-{{- if hasPrefix (print (clean .mountPath) "/") (print $directory "/") }}{{ $isMounted = true }}{{ end -}}
-{{- end -}}
-{{- if not $isMounted -}}
-{{- fail (printf "extraEnv: ZOO_DATA_LOG_DIR puts the log in %s, which is on no volume; remove the variable, or use a directory in /data or extraVolumeMounts" $directory) -}}
+{{- if hasPrefix (print (clean .mountPath) "/") (print $directory "/") }}{{ $isUsed = true }}{{ end -}}
 {{- end -}}
 {{- end -}}
-{{- $extraNames = append $extraNames .name -}}
+{{- if $isUsed }}{{ $extraEnv = append $extraEnv . }}{{ $extraNames = append $extraNames .name }}{{ end -}}
 {{- end -}}
 {{- $secrets := dict -}}
 {{- if $values.peerEncryption.enabled -}}
@@ -85,7 +82,7 @@ spec:
         - secretRef: {name: {{ quote . }}}
       {{- end }}
       env:
-        {{- with $values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with $extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (has "ZOO_DATA_LOG_DIR" $extraNames) }}
         - name: ZOO_DATA_LOG_DIR
           value: /data
@@ -94,10 +91,8 @@ spec:
         - name: QUOLL_POD_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
-        {{- if not (has "ZOO_STANDALONE_ENABLED" $extraNames) }}
         - name: ZOO_STANDALONE_ENABLED
           value: "false"
-        {{- end }}
         {{- /* In the pod template, so that another replicaCount causes a rolling restart. */}}
         - name: ZOO_SERVERS
           value: |
