@@ -235,8 +235,8 @@ export class Archiver implements ArchiveStatus {
     const hasUploaded = this.uploads > this.uploadsAtLook;
     const { lookedMs } = this;
     if (lookedMs !== null && !(hasUploaded && this.nowMs - lookedMs >= RIVAL_CHECK_MS)) return;
-    const { rival, hasObjects } = await this.look();
-    if (!hasObjects) this.upkeep.checkSoon();
+    const { rival, hasObjects, isOvertaken } = await this.look();
+    if (!hasObjects || isOvertaken) this.upkeep.checkSoon();
     if (rival !== null && this.options.source.preferred()?.includes(rival.serverId))
       this.standBy(`server ${rival.serverId} uploads`);
   }

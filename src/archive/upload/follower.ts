@@ -8,6 +8,8 @@ export interface News {
   readonly rival: IndexObject | null;
   /** The listing had objects. If it had none, the store has lost the last upload. */
   readonly hasObjects: boolean;
+  /** An object continues the last slot of this replica: it lags, or it has a clone. */
+  readonly isOvertaken: boolean;
 }
 
 /** Learns from the store how much of this replica's history has been archived, and by whom. */
@@ -32,8 +34,12 @@ export class Follower {
     const fromSlot = this.fromSlot ?? trail.tip?.slot ?? source.storage.log.firstSlot - 1;
     const appliedSlot = trail.newest?.slot ?? 0;
     const listed: IndexObject[] = [];
+    let ahead: IndexObject | null = null;
     for await (const object of listIndex(objects.store, writer.cluster, fromSlot)) {
-      if (object.to.slot > appliedSlot) break;
+      if (object.to.slot > appliedSlot) {
+        ahead = object;
+        break;
+      }
       listed.push(object);
     }
     let rival: IndexObject | null = null;
@@ -48,7 +54,9 @@ export class Follower {
     const tipSlot = trail.tip?.slot ?? null;
     this.fromSlot = tipSlot;
     this.seen = new Set(listed.filter(({ to }) => to.slot === tipSlot).map(({ key }) => key));
-    return { rival, hasObjects: listed.length > 0 };
+    const isOvertaken =
+      ahead !== null && tipSlot === appliedSlot && continues(ahead, trail.tip as Point);
+    return { rival, hasObjects: listed.length > 0, isOvertaken };
   }
 
   private async linkOwnEnd(listed: readonly IndexObject[]): Promise<void> {

@@ -46,7 +46,11 @@ export class Maintenance {
     await linkStrayHeads(catalog, this.trail, writer);
     const chain = await this.ownChain(catalog, tip);
     onNeed(this.needOf(catalog, chain, tip));
-    if (chain === null) return;
+    if (chain === null) {
+      // A clone's log looks like the continuation of an idle source, until that has another entry.
+      if (tip.slot === this.trail.newest?.slot) this.options.source.requestEntry();
+      return;
+    }
     const { keyId } = objects;
     const settings = { writer: writer.id, keyId, nowMs: clock.wallMs(), retentionMs, tuning };
     const { remove, merge } = planCleanup({ catalog, chain, ...settings });

@@ -25,6 +25,8 @@ export interface UploadSource {
   isLeader(): boolean;
   /** Requests a local snapshot. `isRepair`: the newest one is corrupt. */
   requestSnapshot(isRepair: boolean): void;
+  /** Requests a log entry that changes nothing. */
+  requestEntry(): void;
 }
 
 export interface UploadOptions {

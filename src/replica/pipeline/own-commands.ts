@@ -48,6 +48,14 @@ export class OwnCommands {
     this.end();
   }
 
+  /** Submits a command without effect or zxid: it attaches session 0, which never exists. */
+  noOp(): void {
+    const writer = this.begin(CommandKind.attachSession, 0, 0, 0, 0);
+    writer.i32(0);
+    writer.buffer(new Uint8Array(0));
+    this.end();
+  }
+
   end(): void {
     this.outbox.close();
     this.onCommand();

@@ -38,8 +38,12 @@ export function createArchiver(
   };
   const isLeader = (): boolean => replica.isLeading;
   const isApplying = (): boolean => replica.isApplying;
+  const requestEntry = (): void => {
+    if (replica.hasLeader && !replica.hasOwnCommands) replica.commands.noOp();
+  };
+  const requests = { requestSnapshot, requestEntry };
   return new Archiver({
-    source: { storage, serverId, checkpoint, preferred, isLeader, isApplying, requestSnapshot },
+    source: { storage, serverId, checkpoint, preferred, isLeader, isApplying, ...requests },
     objects: openArchive(archive, config, io),
     clock: io.clock,
     disk: io.disk,

@@ -215,6 +215,19 @@ describe('retention', () => {
     await drain(site, clone);
   });
 
+  test.each([1, 3])('of a clone of %i servers is not that of its idle source', async (size) => {
+    const { site, ensemble } = await writing(size);
+    await drain(site, ensemble);
+    const clone = await ensemble.clone('c', []).start();
+    clone.write();
+    await site.wait(25);
+    const { candidates } = await site.read();
+    expect(candidates.map(({ head }) => ensemble.has(head)).sort()).toEqual([false, true]);
+    const { lastSlot } = ensemble;
+    await site.wait(25);
+    expect(ensemble.lastSlot).toBe(lastSlot);
+  });
+
   test('never touches another ensemble, which an operator can remove', async () => {
     // An empty server does not start beside a history, so these two begin together.
     const site = new Site();
