@@ -61,6 +61,9 @@ export class Archive {
   }
 
   successorOf(history: History): History | undefined {
+    // An origin names only a cluster id, so it does not say which of two clones was restored.
+    if (this.histories.some((other) => other !== history && other.cluster === history.cluster))
+      return undefined;
     return this.histories.find((other) => replaces(other, history));
   }
 
