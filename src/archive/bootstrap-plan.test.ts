@@ -17,6 +17,7 @@ it.each([
   // This server's clock may be ahead.
   [{ candidates: [history('a', 200_000)] }, 'wait'],
   [{ candidates: [history('a', 3_600_000)] }, 'restore'],
+  [{ candidates: [history('a', 3_600_000)], isDisturbed: true }, 'wait'],
   [{ candidates: [history('a', -3_600_000)], unchangedMs: 90_000 }, 'restore'],
   [{ unchangedMs: 90_000, obstacle: 'set the key' }, 'refuse'],
   [{ unchangedMs: 90_000, candidates: [history('a', 0, [])] }, 'refuse'],

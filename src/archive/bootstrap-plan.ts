@@ -19,6 +19,8 @@ export interface BootstrapFacts<H extends Candidate> {
   readonly nowMs: number;
   /** For how long this server has seen no upload. */
   readonly unchangedMs: number;
+  /** It has seen an upload or an outage, so an old last upload proves nothing. */
+  readonly isDisturbed?: boolean;
   /** A running ensemble uploads at least this often. */
   readonly silenceMs: number;
 }
@@ -46,8 +48,8 @@ export function planBootstrap<H extends Candidate>(facts: BootstrapFacts<H>): Bo
     const advice = `To restore it, ${obstacle}, or ${RESTORE_BY_HAND}. ${START_EMPTY}`;
     return { kind: 'refuse', what, advice };
   }
-  if (unchangedMs >= silenceMs || nowMs - history.writtenMs >= silenceMs + SKEW_MS_MAX)
-    return { kind: 'restore', history };
+  const isOld = !facts.isDisturbed && nowMs - history.writtenMs >= silenceMs + SKEW_MS_MAX;
+  if (isOld || unchangedMs >= silenceMs) return { kind: 'restore', history };
   const advice = `It is restored after ${silenceMs / 1_000} seconds without an upload. If that ensemble is running, set quoll.archive.url to another prefix`;
   return { kind: 'wait', what: `${what}, which may be running`, advice };
 }

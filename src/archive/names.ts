@@ -6,6 +6,7 @@ import type { Anchor } from '../storage/types.ts';
 export const ROOT = 'v1';
 export const NEXT_ROOT = 'v2';
 export const POINT_HASH_BYTES = 8;
+export const WRITER_ID_BYTES = 4;
 const SLOT_DIGITS = 14;
 const INDEX_NAME =
   /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){9})\.(log|snapshot|gap|link|mark)$/;

@@ -1,9 +1,8 @@
 import { hexOf } from '../../base/bytes.ts';
-import { type IndexObject, indexObject, type ObjectFields } from '../names.ts';
+import { type IndexObject, indexObject, type ObjectFields, WRITER_ID_BYTES } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
 
-const WRITER_ID_BYTES = 4;
 const EMPTY = new Uint8Array(0);
 
 type Fields = Pick<ObjectFields, 'kind' | 'from' | 'to'> & Partial<ObjectFields>;

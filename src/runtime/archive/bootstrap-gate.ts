@@ -1,15 +1,19 @@
 import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
+import { putClaim } from '../../archive/claim.ts';
 import type { History } from '../../archive/history.ts';
+import { WRITER_ID_BYTES } from '../../archive/names.ts';
 import type { Objects } from '../../archive/objects.ts';
+import { Silence } from '../../archive/silence.ts';
 import { TUNING } from '../../archive/tuning.ts';
+import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import type { CreationGate, Origin } from '../../cluster/bootstrap/creation.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { type Restored, restore } from '../../datadir/restore.ts';
 import { unusable } from '../../datadir/unusable.ts';
-import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { epochOf, zxidText } from '../../datadir/zookeeper/format.ts';
 import { sleep } from '../../io/clock.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { Io } from '../io.ts';
@@ -38,6 +42,11 @@ export interface Clearance {
   readonly restored: Restored | null;
 }
 
+interface Watch {
+  readonly writer: string;
+  readonly silence: Silence;
+}
+
 /**
  * Holds back the creation of an ensemble until the archive has been read. It does nothing until
  * `allows` is called, so a server that has data, or joins an ensemble, never waits for the store.
@@ -50,10 +59,11 @@ export class BootstrapGate implements CreationGate {
   readonly mayRestore: boolean;
   private readonly config: ServerConfig & { readonly archive: ArchiveConfig };
   private readonly io: Io;
+  private watch: Watch | null = null;
   private objects: Objects | null = null;
   private refusal: StorageError | null = null;
   private downloaded: { readonly restored: Restored; readonly version: string } | null = null;
-  private seen = { version: '', sinceMs: 0 };
+  private claimed: Restored | null = null;
   private checked = { origin: '', atMs: 0 };
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private logged = { message: '', atMs: 0 };
@@ -94,7 +104,7 @@ export class BootstrapGate implements CreationGate {
   stop(): void {
     this.isStopped = true;
     this.objects?.store.close();
-    this.objects = this.clearance = this.downloaded = null;
+    this.objects = this.clearance = this.downloaded = this.claimed = null;
   }
 
   private async check(origin: Origin, isCreator: boolean): Promise<void> {
@@ -102,8 +112,9 @@ export class BootstrapGate implements CreationGate {
     this.nextCheckMs = Number.POSITIVE_INFINITY;
     let pauseMs = CHECK_EVERY_MS;
     this.clearance = null;
+    const watch = this.watch ?? this.beginWatch();
     try {
-      const clearance = await this.decide(origin, isCreator);
+      const clearance = await this.decide(origin, isCreator, watch);
       if (this.isStopped) return;
       this.clearance = clearance;
       this.checked = { origin, atMs: clock.monotonicMs() };
@@ -113,27 +124,44 @@ export class BootstrapGate implements CreationGate {
         this.refusal = error;
         if (error.kind !== 'foreign') pauseMs = RETRY_CORRUPT_MS;
         this.log('error', BLOCKED, error.message);
-      } else this.log('warn', UNREACHABLE, errorOf(error).message);
+      } else {
+        watch.silence.interrupt();
+        this.log('warn', UNREACHABLE, errorOf(error).message);
+      }
     }
     this.nextCheckMs = clock.monotonicMs() + pauseMs;
   }
 
-  private async decide(origin: Origin, isCreator: boolean): Promise<Clearance | null> {
+  private get markMs(): number {
+    return (this.io.archiveTuning ?? TUNING).markMs;
+  }
+
+  private beginWatch(): Watch {
+    const writer = hexOf(this.io.secrets.randomBytes(WRITER_ID_BYTES));
+    this.watch = { writer, silence: new Silence(writer, this.markMs) };
+    return this.watch;
+  }
+
+  private async decide(
+    origin: Origin,
+    isCreator: boolean,
+    watch: Watch,
+  ): Promise<Clearance | null> {
     const { config, io } = this;
+    const { silence } = watch;
     this.objects ??= openArchive(config.archive, config, io);
     const archive = await Archive.read(this.objects);
     this.isEmpty = archive.histories.length === 0;
     const highestEpoch = this.isEmpty ? null : archive.highestEpoch;
     if (origin === 'restore') return { highestEpoch, restored: null };
-    const version = archive.histories.map(({ id, writtenMs }) => `${id} ${writtenMs}`).join();
-    const nowMs = io.clock.monotonicMs();
-    if (version !== this.seen.version) this.seen = { version, sinceMs: nowMs };
+    silence.listed(archive.histories, io.clock.monotonicMs(), io.clock.wallMs());
     const plan = planBootstrap({
       candidates: archive.candidates,
       obstacle: this.obstacle,
       nowMs: io.clock.wallMs(),
-      unchangedMs: nowMs - this.seen.sinceMs,
-      silenceMs: 3 * (io.archiveTuning ?? TUNING).markMs,
+      unchangedMs: silence.observedMs,
+      isDisturbed: silence.isDisturbed,
+      silenceMs: 3 * this.markMs,
     });
     switch (plan.kind) {
       case 'start-empty':
@@ -150,13 +178,27 @@ export class BootstrapGate implements CreationGate {
         return null;
       case 'restore':
         if (!isCreator || this.isStopped) return null;
-        if (this.downloaded?.version === version)
-          return { highestEpoch, restored: this.downloaded.restored };
-        this.downloaded = null;
-        this.downloaded = { version, restored: await this.download(archive, plan.history) };
-        // The download takes time, so the listing is repeated.
-        return this.isStopped ? null : this.decide(origin, isCreator);
+        if (await this.prepare(archive, plan.history, watch))
+          return { highestEpoch, restored: this.claimed };
+        return this.isStopped ? null : this.decide(origin, isCreator, watch);
     }
+  }
+
+  /** Downloads or claims, after which the listing must be repeated. True if both are done. */
+  private async prepare(archive: Archive, history: History, watch: Watch): Promise<boolean> {
+    const { version } = watch.silence;
+    if (this.downloaded?.version !== version) {
+      this.downloaded = this.claimed = null;
+      this.downloaded = { version, restored: await this.download(archive, history) };
+      return false;
+    }
+    const { restored } = this.downloaded;
+    if (this.claimed === restored) return true;
+    const epoch = epochOf(restored.state.zxid);
+    const nowMs = this.io.clock.wallMs();
+    await putClaim(archive.objects, history, { writer: watch.writer, epoch, nowMs });
+    this.claimed = restored;
+    return false;
   }
 
   private get obstacle(): string | null {

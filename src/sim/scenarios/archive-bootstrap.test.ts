@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { History } from '../../archive/history.ts';
+import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Ensemble, Site } from '../archive/site.test-helper.ts';
@@ -110,6 +112,74 @@ describe('empty servers beside an archive', { timeout: 120_000 }, () => {
     expect(serving(next)).toBe(0);
     old.kill();
     expect(versionsIn(await next.start())).toEqual(versions);
+  });
+
+  it.each([20, 400])('do not count an outage of %i s as the silence of an ensemble', async (s) => {
+    const { site, old } = await lost(1);
+    await old.start();
+    const next = new Ensemble(site, 'n', 1, [RESTORE]);
+    launch(next);
+    await site.wait(5);
+    site.bucket.fault = 'down';
+    await site.wait(s);
+    site.bucket.fault = null;
+    site.bucket.blocked.add('s1');
+    await site.wait(4);
+    site.bucket.blocked.clear();
+    await site.wait(30);
+    expect(serving(next)).toBe(0);
+  });
+
+  it('wait for an ensemble that once uploaded with a clock that was ahead', async () => {
+    const { site, old } = await lost(1);
+    const archive = await site.read();
+    const { cluster, objects } = archive.choose();
+    const mark = objects.findLast(({ kind }) => kind === 'mark') as IndexObject;
+    const { key } = indexObject(cluster, { ...mark, writtenMs: mark.writtenMs + 3_600_000 });
+    await archive.objects.put(key, new Uint8Array(0));
+    await old.start();
+    const next = new Ensemble(site, 'n', 1, [RESTORE]);
+    launch(next);
+    await site.wait(40);
+    expect(serving(next)).toBe(0);
+  });
+
+  it('form only one ensemble if two restore at once', async () => {
+    const { site } = await lost(1);
+    await site.wait(400);
+    const both = ['a', 'b'].map((name) => new Ensemble(site, name, 1, [RESTORE]));
+    for (const one of both) launch(one);
+    await site.until(() => both.some(serving), 300);
+    await site.wait(30);
+    expect(both.filter(serving)).toHaveLength(1);
+  });
+
+  it('repeat no zxid of a restored ensemble that has archived nothing', async () => {
+    const { site } = await lost(1);
+    const { cluster } = (await site.read()).choose();
+    const first = await new Ensemble(site, 'a', 1, [RESTORE]).start();
+    const { zxid } = await write(site, first);
+    first.kill();
+    const { objects } = site.bucket;
+    for (const key of objects.keys()) if (!key.startsWith(`v1/${cluster}/`)) objects.delete(key);
+    const second = await new Ensemble(site, 'b', 1, [RESTORE]).start();
+    expect(epochOf(stateOf(second).zxid)).toBeGreaterThan(epochOf(zxid));
+  });
+
+  it("do not take the restore of a clone for its source's successor", async () => {
+    const { site, old } = await lost(1);
+    const clone = await old.clone('c', []).start();
+    await write(site, clone);
+    await write(site, await old.start());
+    for (const one of [old, clone]) one.kill();
+    const archive = await site.read();
+    const from = archive.source(archive.histories.find(({ head }) => clone.has(head)) as History);
+    const staging = new Ensemble(site, 't', 1);
+    const { disk } = staging.servers[0] as SimServer;
+    disk.schedule = queueMicrotask;
+    await restore({ ...archive.objects.io, disk, clock: new SimClock(), from, into: '/data' });
+    await write(site, await staging.start());
+    expect((await site.read()).candidates.some(({ head }) => old.has(head))).toBe(true);
   });
 
   it.each([1, 3])('never take an unreachable archive for empty (%i)', async (size) => {

@@ -1,0 +1,46 @@
+import type { History } from './history.ts';
+import { pointText } from './names.ts';
+
+/** Measures for how long an archive has had no upload, from one listing to the next. */
+export class Silence {
+  /** Changes with every upload of another writer. */
+  version = '';
+  /** Only time in which the store answered counts: nobody can upload during an outage. */
+  observedMs = 0;
+  /** An outage or an upload has been seen, so the times in the names prove no silence. */
+  isDisturbed = false;
+  private readonly writer: string;
+  private readonly markMs: number;
+  private listedMs: number | null = null;
+
+  constructor(writer: string, markMs: number) {
+    this.writer = writer;
+    this.markMs = markMs;
+  }
+
+  /** Call it after each listing. */
+  listed(histories: readonly History[], monotonicMs: number, wallMs: number): void {
+    const marks = histories
+      .flatMap(({ objects }) => objects)
+      .filter(({ kind, writer }) => kind === 'mark' && writer !== this.writer);
+    // Not the time of the last upload, which stands still after one from a clock that was ahead.
+    const version = [
+      ...histories.map(({ head }) => pointText(head)),
+      ...marks.map(({ key }) => key),
+    ].join();
+    // A mark with a recent state time may be the claim of another restore.
+    if (marks.some(({ timeMs }) => wallMs - timeMs < 3 * this.markMs)) this.isDisturbed = true;
+    if (this.listedMs !== null && version !== this.version) this.interrupt();
+    // A slow listing may have waited for an outage to end.
+    this.observedMs += Math.min(monotonicMs - (this.listedMs ?? monotonicMs), this.markMs);
+    this.listedMs = monotonicMs;
+    this.version = version;
+  }
+
+  /** Call it when a request has failed. */
+  interrupt(): void {
+    this.isDisturbed = true;
+    this.observedMs = 0;
+    this.listedMs = null;
+  }
+}
