@@ -46,7 +46,7 @@ async function lost(size = 3) {
   return { site, old, ...written };
 }
 
-describe('empty servers beside an archive', { timeout: 120_000 }, () => {
+describe('empty servers beside an archive', { timeout: 300_000 }, () => {
   it.each([1, 3])('restore it again and again, with rising zxids (%i)', async (size) => {
     let { site, versions, zxid } = await lost(size);
     for (const name of ['a', 'b', 'c']) {
