@@ -12,7 +12,13 @@ export interface FailureContext {
   readonly connection: string;
 }
 
-const CREATES: readonly number[] = [Op.create, Op.create2, Op.createContainer, Op.createTTL];
+const CREATES: readonly number[] = [
+  Op.create,
+  Op.create2,
+  Op.createContainer,
+  Op.createTTL,
+  Op.createIfNotExists,
+];
 
 export function detailsOf(call: Call): {
   readonly operation: string;

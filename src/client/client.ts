@@ -3,21 +3,30 @@ import type { Clock } from '../io/clock.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
-import { CREATE_RECURSIVE_RULES, DATA_RULES, FOLLOW_RULES } from './call-rules.ts';
+import {
+  CREATE_RECURSIVE_RULES,
+  CREATE_RULES,
+  DATA_RULES,
+  FOLLOW_RULES,
+  GET_DATA_RULES,
+} from './call-rules.ts';
 import { Feeds, probe } from './changes/feed.ts';
 import { ChangeStream } from './changes/stream.ts';
 import type { ChangesOptions } from './changes/types.ts';
 import { formatAddress } from './connect-string.ts';
 import { Call, ERR_CLOSING } from './core/call.ts';
 import type { SessionState, StateChange } from './core/deliveries.ts';
+import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { Escape } from './escape.ts';
+import { Extensions } from './extensions.ts';
 import { Listeners } from './listeners.ts';
+import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
 import { Following, type FollowOptions } from './members.ts';
 import { OPEN_ACL } from './node-options.ts';
-import { Operations } from './operations.ts';
+import { type CreateOptions, type GetDataOptions, Operations } from './operations.ts';
 import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
 import { type AclEntry, type NodeData, nothing } from './reply.ts';
@@ -44,6 +53,7 @@ export class Client extends Operations {
   private closing: Promise<void> | null = null;
   private readonly escape: Escape;
   private readonly feeds: Feeds;
+  private readonly extensions: Extensions;
 
   constructor(
     engine: Engine,
@@ -57,6 +67,7 @@ export class Client extends Operations {
     this.prng = prng;
     this.escape = new Escape(engine);
     this.feeds = new Feeds(engine);
+    this.extensions = new Extensions(engine);
     engine.onState = (change) => this.changed(change);
     engine.start();
   }
@@ -177,6 +188,34 @@ export class Client extends Operations {
     return (await probe(this.engine, options)) !== null;
   }
 
+  /**
+   * Creates a znode unless it exists. An existing one keeps its data, ACL and mode. Throws
+   * NoNodeError if the parent is missing.
+   */
+  async createIfAbsent<const A extends As = 'bytes'>(
+    path: string,
+    data?: Sendable<A>,
+    options?: Omit<CreateOptions<A>, 'sequential'>,
+  ): Promise<void> {
+    const checked = checkOptions('createIfAbsent', options, CREATE_RULES);
+    this.extensions.prefetch();
+    await createIfAbsent(this, this.extensions, path, data, checked);
+  }
+
+  /**
+   * The data and stat of each child. Quoll answers from one state, up to `maxFrameBytes`; otherwise
+   * each child is read separately. A watch is that of {@link getChildren}. Throws NoNodeError.
+   */
+  async getChildrenWithData<const A extends As = 'bytes'>(
+    path: string,
+    options?: GetDataOptions<A>,
+  ): Promise<ChildrenWithData<Decoded<A>>> {
+    const checked = checkOptions('getChildrenWithData', options, GET_DATA_RULES);
+    const { watch } = checked;
+    const target = watch === undefined ? null : this.targetOf(watch);
+    return getChildrenWithData(this.listingOf(checked), path, watch, target);
+  }
+
   /** Creates a znode and any missing parents. Throws NodeExistsError if the znode itself exists. */
   async createRecursive<const A extends As = 'bytes'>(
     path: string,
@@ -189,10 +228,13 @@ export class Client extends Operations {
     const whole = isByteStream(data, checked.as)
       ? await readStream(this.engine, call, data, limits)
       : data;
-    return createRecursive(this, path, whole as Sendable<A>, checked, limits);
+    return createRecursive(this, this.extensions, path, whole as Sendable<A>, checked, limits);
   }
 
-  /** Deletes a znode and its descendants. Does nothing if it does not exist. */
+  /**
+   * Deletes a znode and its descendants. Does nothing if it does not exist. On Quoll it is atomic
+   * for up to 50,000 znodes that all grant the DELETE permission.
+   */
   async deleteRecursive(path: string, options: CallOptions = {}): Promise<void> {
     if (path === '/' && this.chroot === '') {
       throw errorOf({
@@ -203,7 +245,7 @@ export class Client extends Operations {
       });
     }
     const limits = this.deadlineOf(checkOptions('deleteRecursive', options, CALL_RULES));
-    await deleteRecursive(this, path, limits);
+    await deleteRecursive(this, this.extensions, path, limits);
   }
 
   /** The paths of a znode and its descendants, each parent before its children. */
@@ -217,7 +259,7 @@ export class Client extends Operations {
     options: CallOptions & { readonly as?: A } = {},
   ): Promise<Map<string, NodeData<Decoded<A>>>> {
     const checked = checkOptions('readTree', options, DATA_RULES);
-    return readTree(this, path, checked, this.deadlineOf(checked));
+    return readTree(this.listingOf(checked), path);
   }
 
   /** The quota of a subtree and its usage; null if it has no quota. */
@@ -258,6 +300,11 @@ export class Client extends Operations {
   /** One deadline for all requests of a method. */
   private deadlineOf(options: CallOptions): CallOptions {
     return withOneDeadline(this.engine, limitsOf(options));
+  }
+
+  private listingOf<A extends As>(options: CallOptions & { readonly as?: A }): Listing<A> {
+    const format = options.as === undefined ? {} : { as: options.as };
+    return { zk: this, extensions: this.extensions, format, limits: this.deadlineOf(options) };
   }
 
   private changed(change: StateChange): void {

@@ -1,6 +1,6 @@
 import type { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { Op } from '../protocol/constants.ts';
+import { Err, Op } from '../protocol/constants.ts';
 import { DATA_RULES } from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { As, Decoded } from './data.ts';
@@ -62,9 +62,13 @@ export class MultiRead<R extends readonly unknown[] = []> {
 
 function readResults(reader: Reader, call: Call): ReadResult<unknown>[] {
   return (call.context as readonly Call[]).map((part) => {
-    const { type } = readHeader(reader);
-    if (type !== Op.error) return { status: 'fulfilled', value: part.decode(reader, part) };
-    const details = { code: reader.i32(), operation: `multiRead ${nameOf(part)}`, path: part.path };
+    const { type, err } = readHeader(reader);
+    // After discovery the server uses Keeper's form: a failed part keeps its type and has no body.
+    const code = type === Op.error ? reader.i32() : err;
+    if (type !== Op.error && code === Err.ok) {
+      return { status: 'fulfilled', value: part.decode(reader, part) };
+    }
+    const details = { code, operation: `multiRead ${nameOf(part)}`, path: part.path };
     return { status: 'rejected', reason: errorOf(details) };
   });
 }

@@ -401,7 +401,7 @@ export class Operations {
   /**
    * Maps a function to one target, so that it is called once per event however often it watches.
    */
-  private targetOf(watcher: Watcher): WatchTarget {
+  protected targetOf(watcher: Watcher): WatchTarget {
     if (watcher instanceof WatchQueue) return watcher;
     const known = this.watchers.get(watcher);
     if (known !== undefined) return known;

@@ -67,13 +67,17 @@ function readOwner(reader: Reader): bigint {
 }
 
 export function readNodeData(reader: Reader, call: Call): NodeData<unknown> {
+  const data = readData(reader, call.context as As | undefined, call.path);
+  return { data, stat: readStat(reader) };
+}
+
+export function readData(reader: Reader, as: As | undefined, path: string): unknown {
   try {
-    const data = decodeData(reader, call.context as As | undefined);
-    return { data, stat: readStat(reader) };
+    return decodeData(reader, as);
   } catch (error) {
     // JSON.parse does not know the path. Other errors of a codec pass through unchanged.
     if (!(error instanceof SyntaxError) || error.constructor !== SyntaxError) throw error;
-    throw new SyntaxError(`cannot parse the data of ${call.path}: ${error.message}`, {
+    throw new SyntaxError(`cannot parse the data of ${path}: ${error.message}`, {
       cause: error,
     });
   }

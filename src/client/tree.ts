@@ -1,13 +1,25 @@
 import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
+import { Err, Op } from '../protocol/constants.ts';
 import type { Sendable } from './byte-stream.ts';
+import { Call } from './core/call.ts';
+import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
-import { NoAuthError, NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
+import { NoAuthError, NoNodeError, NotEmptyError, ZooKeeperError } from './errors.ts';
+import { type Extensions, UNAVAILABLE } from './extensions.ts';
+import { childPath, type Listing, listAtOnce, readEach } from './listing.ts';
 import type { CreateOptions, Operations } from './operations.ts';
 import type { CallOptions } from './options.ts';
-import type { NodeData } from './reply.ts';
+import { type NodeData, nothing } from './reply.ts';
 
 /** Bounds the retries when other clients keep changing the tree. */
 const ROUNDS_MAX = 20;
+/** Leaves the limit of an atomic delete to the server. */
+const ANY_COUNT = 2 ** 31 - 1;
+/**
+ * Single deletes may succeed after these: they have no size limit, and do not need the DELETE
+ * permission on a leaf. Otherwise they report the znode that is at fault.
+ */
+const REFUSED_WHOLE: ReadonlySet<number> = new Set([Err.notEmpty, Err.noAuth, Err.badArguments]);
 
 export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
   /** The mode of missing parents, which are created without data. Default: `persistent`. */
@@ -16,10 +28,11 @@ export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
 
 /**
  * Tries the znode first, because its parents usually exist. Otherwise it pipelines a create for
- * every ancestor: the server applies them in order, and existing ones fail with NodeExists.
+ * every ancestor: the server applies them in order, and leaves existing ones as they are.
  */
 export async function createRecursive<A extends As>(
   zk: Operations,
+  extensions: Extensions,
   path: string,
   data: Sendable<A> | undefined,
   options: CreateRecursiveOptions<A>,
@@ -35,7 +48,9 @@ export async function createRecursive<A extends As>(
       if (refusal !== null || round === ROUNDS_MAX) throw refusal ?? error;
     }
     const node = own.acl === undefined ? { mode: parents } : { mode: parents, acl: own.acl };
-    const made = ancestors(path).map((parent) => zk.create(parent, '', { ...node, ...limits }));
+    const made = ancestors(path).map((parent) =>
+      createIfAbsent(zk, extensions, parent, '', { ...node, ...limits }),
+    );
     const outcomes = await Promise.allSettled(made);
     const [top] = outcomes;
     // The parent of a top-level znode is missing only if the chroot is.
@@ -48,10 +63,10 @@ export async function createRecursive<A extends As>(
  * The NoAuth error that kept a parent from being created, or null. Servers check permissions before
  * existence, so an ancestor that exists makes refusals above it irrelevant.
  */
-function refusalOf(outcomes: readonly PromiseSettledResult<string>[]): NoAuthError | null {
+function refusalOf(outcomes: readonly PromiseSettledResult<void>[]): NoAuthError | null {
   let refusal: NoAuthError | null = null;
   for (const outcome of outcomes) {
-    if (outcome.status === 'fulfilled' || outcome.reason instanceof NodeExistsError) refusal = null;
+    if (outcome.status === 'fulfilled') refusal = null;
     else if (outcome.reason instanceof NoAuthError) refusal ??= outcome.reason;
     // NoNode means that another client deleted an ancestor, which the next round handles.
     else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
@@ -68,15 +83,31 @@ function ancestors(path: string): string[] {
   return found;
 }
 
+/** Deletes a subtree in one transaction if the server can, and otherwise znode by znode. */
+export async function deleteRecursive(
+  zk: Operations,
+  extensions: Extensions,
+  path: string,
+  options: CallOptions,
+): Promise<void> {
+  const newCall = (): Call => {
+    const call = new Call(Op.removeRecursive, path, nothing);
+    call.argument = ANY_COUNT;
+    return call;
+  };
+  try {
+    if ((await extensions.run('removeRecursive', path, newCall, options)) !== UNAVAILABLE) return;
+  } catch (error) {
+    if (!(error instanceof ZooKeeperError && REFUSED_WHOLE.has(error.code))) throw error;
+  }
+  await deleteEach(zk, path, options);
+}
+
 /**
  * Deletes a znode and its descendants, children first. The deletes are pipelined, because a
  * session's requests are applied in order. Znodes that are added meanwhile cause another round.
  */
-export async function deleteRecursive(
-  zk: Operations,
-  path: string,
-  options: CallOptions,
-): Promise<void> {
+async function deleteEach(zk: Operations, path: string, options: CallOptions): Promise<void> {
   for (let round = 1; ; round++) {
     const paths: string[] = [];
     for await (const found of walk(zk, path, options)) paths.push(found);
@@ -114,8 +145,7 @@ export async function* walk(
         const parent = window[i] as string;
         if (names === null) continue;
         yield parent;
-        const prefix = parent === '/' ? '/' : `${parent}/`;
-        for (const name of names) next.push(prefix + name);
+        for (const name of names) next.push(childPath(parent, name));
       }
     }
     level = next;
@@ -138,27 +168,40 @@ async function childrenOf(
 
 /** The data and stat of the path and its descendants, by path. Not an atomic snapshot. */
 export async function readTree<A extends As>(
-  zk: Operations,
+  listing: Listing<A>,
   path: string,
-  format: { readonly as?: A },
-  limits: CallOptions,
 ): Promise<Map<string, NodeData<Decoded<A>>>> {
   const tree = new Map<string, NodeData<Decoded<A>>>();
-  let window: string[] = [];
-  const read = async (): Promise<void> => {
-    const paths = window;
-    window = [];
-    const options = { ...format, ...limits };
-    const outcomes = await Promise.allSettled(paths.map((one) => zk.getData(one, options)));
-    for (const [i, outcome] of outcomes.entries()) {
-      if (outcome.status === 'fulfilled') tree.set(paths[i] as string, outcome.value);
-      else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
+  for (let level = await readEach(listing, [path]); level.length > 0; ) {
+    for (const [one, node] of level) tree.set(one, node);
+    const parents = level.filter(([, { stat }]) => stat.numChildren > 0).map(([one]) => one);
+    const next: (typeof level)[] = [];
+    for (let from = 0; from < parents.length; from += CLIENT_TREE_REQUESTS_MAX) {
+      next.push(await readBelow(listing, parents.slice(from, from + CLIENT_TREE_REQUESTS_MAX)));
     }
-  };
-  for await (const found of walk(zk, path, limits)) {
-    window.push(found);
-    if (window.length === CLIENT_TREE_REQUESTS_MAX) await read();
+    level = next.flat();
   }
-  await read();
   return tree;
+}
+
+/** The children of these parents, by path. */
+async function readBelow<A extends As>(
+  listing: Listing<A>,
+  parents: readonly string[],
+): Promise<[string, NodeData<Decoded<A>>][]> {
+  const found: [string, NodeData<Decoded<A>>][] = [];
+  const unread: string[] = [];
+  const list = async (parent: string): Promise<void> => {
+    const listed = await listAtOnce(listing, parent);
+    if (listed === UNAVAILABLE) {
+      const names = await listing.zk.getChildren(parent, listing.limits);
+      for (const name of names) unread.push(childPath(parent, name));
+    } else for (const [name, node] of listed.children) found.push([childPath(parent, name), node]);
+  };
+  for (const outcome of await Promise.allSettled(parents.map(list))) {
+    if (outcome.status === 'rejected' && !(outcome.reason instanceof NoNodeError)) {
+      throw outcome.reason;
+    }
+  }
+  return found.concat(await readEach(listing, unread));
 }

@@ -42,6 +42,7 @@ export {
   UnimplementedError,
   ZooKeeperError,
 } from '../client/errors.ts';
+export type { ChildrenWithData } from '../client/listing.ts';
 export type { MemberServer } from '../client/member-list.ts';
 export type { FollowOptions } from '../client/members.ts';
 export type { Multi, MultiCreated, MultiVersion } from '../client/multi.ts';

@@ -29,6 +29,7 @@ const REPEATABLE: ReadonlySet<number> = new Set([
   Op.addWatch,
   Op.whoAmI,
   Op.multiRead,
+  Op.listWithData,
 ]);
 
 /**
@@ -51,6 +52,8 @@ export class Call {
   body: Uint8Array | null = null;
   /** The path is not relative to the chroot. */
   isAbsolute = false;
+  /** Only the current server is known to accept it, so it never moves to another connection. */
+  isExtension = false;
   watcher: WatchTarget | null = null;
   /** Extra input for `decode`. */
   context: unknown = null;
@@ -90,6 +93,11 @@ export class Call {
   /** Whether it is safe to resend: the effect is the same, and the result is correct. */
   get isRepeatable(): boolean {
     return REPEATABLE.has(this.op);
+  }
+
+  /** Whether its watch is on the children of its path. */
+  get listsChildren(): boolean {
+    return this.op === Op.getChildren || this.op === Op.getChildren2 || this.op === Op.listWithData;
   }
 }
 

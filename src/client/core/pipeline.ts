@@ -29,6 +29,8 @@ export class Pipeline {
   /** A lower bound for all deadlines. The call that set it may have settled. */
   earliestDeadlineMs: number = Number.POSITIVE_INFINITY;
   outgoing: Writer = new Writer(4_096);
+  /** Counts lost connections and failed attempts, so it differs for each connection. */
+  connection = 0;
   private readonly waiting: CallList = new CallList();
   private readonly scratch: Writer = new Writer();
   private readonly chroot: string;
@@ -126,7 +128,8 @@ export class Pipeline {
       this.fail(call, Err.sessionMoved, 'notSent');
       return;
     }
-    this.waiting.push(call);
+    if (call.isExtension) this.fail(call, Err.connectionLoss, 'notSent');
+    else this.waiting.push(call);
   }
 
   /**
@@ -136,6 +139,7 @@ export class Pipeline {
    * that was pipelined before it. `wasResuming`: only setWatches requests had been sent.
    */
   connectionLost(wasResuming: boolean): readonly Call[] {
+    this.connection += 1;
     let isSent = true;
     let isInDoubt = false;
     const failed = this.reviewWaiting(wasResuming);
@@ -150,9 +154,10 @@ export class Pipeline {
         if (isSent && !call.isRepeatable) isInDoubt = true;
         continue;
       }
-      if (call.isRepeatable && call.losses < CLIENT_LOSSES_MAX) this.waiting.push(call);
+      const mayResend = call.isRepeatable && !call.isExtension;
+      if (mayResend && call.losses < CLIENT_LOSSES_MAX) this.waiting.push(call);
       else if (ENDS_WITH_CONNECTION.has(call.op)) this.answer(call);
-      else if (isSent || isInDoubt) {
+      else if (isSent || isInDoubt || call.isExtension) {
         this.fail(call, Err.connectionLoss, isSent ? 'unknown' : 'notSent');
         if (!call.isRepeatable) isInDoubt = true;
         failed.push(call);
@@ -202,8 +207,7 @@ export class Pipeline {
     for (const list of [this.inFlight, this.waiting]) {
       for (let call = list.head; call !== null; call = call.next) {
         if (call.path !== path || call.watcher === null || call.op === Op.addWatch) continue;
-        const isChild = call.op === Op.getChildren || call.op === Op.getChildren2;
-        if (kinds.includes(isChild ? 'child' : 'data')) call.watcher = null;
+        if (kinds.includes(call.listsChildren ? 'child' : 'data')) call.watcher = null;
       }
     }
   }

@@ -1,6 +1,7 @@
 import type { Writer } from '../../base/writer.ts';
 import { CreateMode, Op } from '../../protocol/constants.ts';
 import { beginFrame, endFrame } from '../../protocol/frames.ts';
+import { ListFilter } from '../../protocol/keeper.ts';
 import { isValidPath } from '../../protocol/paths.ts';
 import type { ACL } from '../../protocol/records.ts';
 import type { Call } from './call.ts';
@@ -48,6 +49,8 @@ export function encodeBody(writer: Writer, call: Call, chroot: string): boolean 
       if (!encodePath(writer, chroot, call.path)) return false;
       writer.bool(call.argument !== 0);
       return true;
+    case Op.listWithData:
+      return encodeListWithData(writer, chroot, call);
     case Op.getACL:
     case Op.sync:
     case Op.getAllChildrenNumber:
@@ -66,12 +69,23 @@ export function encodeBody(writer: Writer, call: Call, chroot: string): boolean 
     case Op.create2:
     case Op.createContainer:
     case Op.createTTL:
+    case Op.createIfNotExists:
       return encodeCreate(writer, chroot, call);
     default:
       if (!encodePath(writer, chroot, call.path)) return false;
       writer.i32(call.argument);
       return true;
   }
+}
+
+/** Asks for all children, with their stats and data. */
+function encodeListWithData(writer: Writer, chroot: string, call: Call): boolean {
+  if (!encodePath(writer, chroot, call.path)) return false;
+  writer.bool(call.argument !== 0);
+  writer.u8(ListFilter.all);
+  writer.bool(true);
+  writer.bool(true);
+  return true;
 }
 
 function encodeSetData(writer: Writer, chroot: string, call: Call): boolean {

@@ -95,6 +95,11 @@ export class Session {
     return this.replies.lastZxid;
   }
 
+  /** A number that differs for each connection. */
+  get connection(): number {
+    return this.pipeline.connection;
+  }
+
   get isClosed(): boolean {
     return this.phase === 'closed';
   }

@@ -61,8 +61,7 @@ export class Watching {
     } else if (op === Op.exists && err === Err.noNode) {
       this.table.add('exist', call.path, call.watcher);
     } else if (err === Err.ok) {
-      const isChild = op === Op.getChildren || op === Op.getChildren2;
-      this.table.add(isChild ? 'child' : 'data', call.path, call.watcher);
+      this.table.add(call.listsChildren ? 'child' : 'data', call.path, call.watcher);
     }
   }
 
