@@ -73,8 +73,15 @@ it('imports an export, also as a Windows editor saves it, and refuses a truncate
   expect(await post('import?path=/form', text, form)).toMatchObject({ status: 415 });
 });
 
-it("applies the caller's ACLs to every operation, and audits its writes", async () => {
-  const { run, http, zk, post } = await start('audit.enable=true', 'quoll.auditLogFile=$DIR/audit');
+it.each([
+  ['quoll.keeperExtensions=false', /delete.*owner/],
+  ['quoll.keeperExtensions=true', /deleteRecursive.*\/app\b/],
+])("applies the caller's ACLs, and audits its writes, with %s", async (line, deletion) => {
+  const { run, http, zk, post } = await start(
+    'audit.enable=true',
+    'quoll.auditLogFile=$DIR/audit',
+    line,
+  );
   await zk.setACL('/app/a/b', ANN_ONLY);
   const grant = { mode: 'add', acl: [{ scheme: 'digest', id: 'bob:secret', perms: 'r' }] };
   const { text } = await http.with({ auth: 'ann:pw' }).get('subtree/export?path=/app/a');
@@ -95,13 +102,7 @@ it("applies the caller's ACLs to every operation, and audits its writes", async 
   await run.server.close();
   const audit = readFileSync(`${run.directory}/audit`, 'utf8');
   const lines = audit.split('\n').filter((line) => line.includes('ann'));
-  for (const pattern of [
-    /setAcl.*\/app\/a\/b/,
-    /\/copy\/b/,
-    /imported/,
-    /\/moved/,
-    /delete.*owner/,
-  ])
+  for (const pattern of [/setAcl.*\/app\/a\/b/, /\/copy\/b/, /imported/, /\/moved/, deletion])
     expect(
       lines.some((line) => pattern.test(line)),
       String(pattern),
@@ -109,28 +110,38 @@ it("applies the caller's ACLs to every operation, and audits its writes", async 
   expect(audit).not.toContain('secret');
 });
 
-it('deletes a subtree beyond the size limit in parts, and refuses other operations', async () => {
-  const { http, zk, post } = await start();
-  for (let from = 0; from <= ZNODES_MAX; from += 1_000)
-    await Promise.all(Array.from({ length: 1_000 }, (_, i) => zk.create(`/app/a/${from + i}`)));
-  expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject({ status: 413 });
-  expect(await post('acl?path=/app', { mode: 'add', acl: [] })).toMatchObject({ status: 413 });
-  const hidden = await zk.create('/app/a/7/hidden', '', { acl: ANN_ONLY });
-  expect(await post('delete?path=/app', { znodes: 10 ** 6 })).toMatchObject({ status: 403 });
-  await zk.delete(hidden);
-  const result = { znodes: ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
-  expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(result);
-  expect(await post('delete?path=/app', { znodes: result.znodes - 1 })).toMatchObject({
-    status: 409,
-  });
-  const streaming = http.with({ headers: { accept: 'application/x-ndjson' } });
-  const response = await streaming.open('POST', 'subtree/delete?path=/app', {
-    znodes: result.znodes,
-  });
-  const lines = (await readText(response)).trimEnd().split('\n');
-  expect(JSON.parse(lines.at(-1)!)).toEqual({ result });
-  expect(await zk.getChildren('/')).toEqual(['zookeeper']);
-});
+it.each([
+  ['in parts', false],
+  ['atomically', true],
+])(
+  'deletes a subtree beyond the size limit %s, and refuses other operations',
+  async (_, isAtomic) => {
+    const { http, zk, post } = await start(`quoll.keeperExtensions=${isAtomic}`);
+    for (let from = 0; from <= ZNODES_MAX; from += 1_000)
+      await Promise.all(Array.from({ length: 1_000 }, (_, i) => zk.create(`/app/a/${from + i}`)));
+    expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject({ status: 413 });
+    expect(await post('acl?path=/app', { mode: 'add', acl: [] })).toMatchObject({ status: 413 });
+    const hidden = await zk.create('/app/a/7/hidden', '', { acl: ANN_ONLY });
+    expect(await post('delete?path=/app', { znodes: 10 ** 6 })).toMatchObject({ status: 403 });
+    await zk.delete(hidden);
+    const result = { znodes: ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
+    expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(result);
+    expect(await post('delete?path=/app', { znodes: result.znodes - 1 })).toMatchObject({
+      status: 409,
+    });
+    const deletedAt = new Set<number | null>();
+    for (const path of ['/app', '/app/a/7'])
+      await zk.exists(path, { watch: ({ zxid }) => deletedAt.add(zxid) });
+    const streaming = http.with({ headers: { accept: 'application/x-ndjson' } });
+    const response = await streaming.open('POST', 'subtree/delete?path=/app', {
+      znodes: result.znodes,
+    });
+    const lines = (await readText(response)).trimEnd().split('\n');
+    expect(JSON.parse(lines.at(-1)!)).toEqual({ result });
+    expect(await zk.getChildren('/')).toEqual(['zookeeper']);
+    expect(deletedAt.size).toBe(isAtomic ? 1 : 2);
+  },
+);
 
 it('refuses a long destination, and a dump with too many values', async () => {
   const { post } = await start();

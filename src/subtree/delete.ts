@@ -1,4 +1,5 @@
-import { SubtreeError, unless } from './errors.ts';
+import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
+import { hasCode, SubtreeError, unless } from './errors.ts';
 import { byLevel, checkWritable } from './paths.ts';
 import { type ListOptions, listSubtree } from './read.ts';
 import { Steps } from './steps.ts';
@@ -33,7 +34,10 @@ export async function deleteSubtree(
     throw new SubtreeError('conflict', message);
   }
   const steps = new Steps(options, 'delete', listed.length);
-  for (const level of options.dryRun ? [] : byLevel(listed).reverse()) {
+  options.signal?.throwIfAborted();
+  const pathBytes = listed.reduce((sum, { path }) => sum + Buffer.byteLength(path), 0);
+  const isDone = options.dryRun || (await deleteAtOnce(tree, root, listed.length, pathBytes));
+  for (const level of isDone ? [] : byLevel(listed).reverse()) {
     await steps.each(level, ({ path }) =>
       unless(tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
     );
@@ -43,4 +47,31 @@ export async function deleteSubtree(
     ephemerals: listed.filter(({ stat }) => stat.ephemeralOwner !== 0n).length,
     bytes: listed.reduce((sum, { stat }) => sum + stat.dataLength, 0),
   };
+}
+
+/**
+ * Deletes a subtree that has been counted, in one transaction. Returns false if that is not
+ * possible, and single deletes may still succeed.
+ */
+export async function deleteAtOnce(
+  tree: Tree,
+  root: string,
+  znodes: number,
+  pathBytes: number,
+): Promise<boolean> {
+  const fits =
+    znodes <= RECURSIVE_DELETE_ZNODES_MAX && pathBytes <= RECURSIVE_DELETE_PATH_BYTES_MAX;
+  if (tree.deleteAtomically === undefined || !fits || znodes === 1) return false;
+  try {
+    await tree.deleteAtomically(root, znodes);
+    return true;
+  } catch (error) {
+    // A single delete does not need the DELETE permission on the znode itself.
+    if (hasCode(error, 'noAuth')) return false;
+    if (!hasCode(error, 'notEmpty')) throw error;
+    throw new SubtreeError(
+      'notEmpty',
+      `${root} has grown since it was counted, and was not deleted`,
+    );
+  }
 }

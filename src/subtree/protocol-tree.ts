@@ -12,13 +12,21 @@ export interface ProtocolSession {
 }
 
 /** A `Tree` on a session without a chroot. */
-export function protocolTree(session: ProtocolSession, requestBytesMax: number): Tree {
+export function protocolTree(
+  session: ProtocolSession,
+  requestBytesMax: number,
+  hasRemoveRecursive = false,
+): Tree {
   const call = <T extends Body>(verb: string, path: string, type: number, body: Body): Promise<T> =>
     session.call<T>(type, body).catch((error: { code?: string }) => {
       const err = Err[error.code as keyof typeof Err] as number | undefined;
       throw err === undefined ? error : requestError(err, verb, path);
     });
+  const deleteAtomically = async (path: string, limit: number): Promise<void> => {
+    await call('delete', path, Op.removeRecursive, { path, limit });
+  };
   return {
+    ...(hasRemoveRecursive ? { deleteAtomically } : {}),
     chroot: '',
     requestBytesMax,
     async sync() {

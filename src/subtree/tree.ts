@@ -27,6 +27,11 @@ export interface Tree {
   setAcl(path: string, acl: Acl, aversion: number): Promise<void>;
   /** Applies all of the changes in one multi, or none. */
   commit(changes: readonly Change[]): Promise<void>;
+  /**
+   * Deletes a subtree in one transaction, or fails with `notEmpty` if it has more than `znodesMax`
+   * znodes. Absent if the ensemble cannot.
+   */
+  deleteAtomically?(path: string, znodesMax: number): Promise<void>;
   /** The address of this client, as the `ip` scheme sees it. */
   ownAddress(): Promise<string | undefined>;
 }

@@ -1,9 +1,11 @@
 // A parent that has grown out of bounds is the usual reason for a recursive delete, so this is the
-// one subtree operation without a size limit. It counts in the tree, and deletes in parts.
+// one subtree operation without a size limit. It counts in the tree, and deletes in parts if one
+// transaction cannot.
+import { RECURSIVE_DELETE_ZNODES_MAX } from '../../../base/limits.ts';
 import { Err } from '../../../protocol/constants.ts';
 import { kindOf, NodeKind } from '../../../state/node-kind.ts';
 import type { Row } from '../../../state/tree/layout.ts';
-import { deleteSubtree } from '../../../subtree/delete.ts';
+import { deleteAtOnce, deleteSubtree } from '../../../subtree/delete.ts';
 import { requestError, SubtreeError, unless } from '../../../subtree/errors.ts';
 import { checkWritable } from '../../../subtree/paths.ts';
 import type { Deletion } from '../api-types.ts';
@@ -31,12 +33,13 @@ export async function deleteRecursively(
     return deleteSubtree(job.tree, path, options);
   }
   checkWritable(job.tree, path);
-  const counted = await count(view, path);
+  const { pathBytes, ...counted } = await count(view, path);
   if (confirmed === null) return counted;
   if (counted.znodes > confirmed) {
     const message = `${path} now has ${counted.znodes} znodes instead of ${confirmed}; nothing was deleted`;
     throw new SubtreeError('conflict', message);
   }
+  if (await deleteAtOnce(job.tree, path, counted.znodes, pathBytes)) return counted;
   return deleteInParts(view, job, path, counted.znodes);
 }
 
@@ -44,9 +47,9 @@ function sizeOf({ tree }: TreeView, row: Row): number {
   return tree.descendantCount(row) + 1;
 }
 
-async function count(view: TreeView, path: string): Promise<Deletion> {
+async function count(view: TreeView, path: string): Promise<Deletion & { pathBytes: number }> {
   const { tree } = view;
-  const counted = { znodes: 0, ephemerals: 0, bytes: 0 };
+  const counted = { znodes: 0, ephemerals: 0, bytes: 0, pathBytes: 0 };
   let top = view.find(path);
   for (let row = tree.firstRow; row < tree.endRow; row++) {
     if (view.shouldPause()) {
@@ -56,6 +59,9 @@ async function count(view: TreeView, path: string): Promise<Deletion> {
     if (!view.mayList(row, top)) continue;
     if (!view.mayRead(row)) throw requestError(Err.noAuth, 'read', view.path(row));
     counted.znodes++;
+    // More znodes than this are deleted in parts, whatever their paths.
+    if (counted.znodes <= RECURSIVE_DELETE_ZNODES_MAX)
+      counted.pathBytes += Buffer.byteLength(view.path(row));
     counted.bytes += Math.max(tree.dataLength(row), 0);
     if (kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ephemeral)
       counted.ephemerals++;

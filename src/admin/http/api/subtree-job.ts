@@ -1,5 +1,6 @@
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { utf8Encode } from '../../../base/utf8.ts';
+import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
 import type { ReadOptions } from '../../../subtree/read.ts';
@@ -45,7 +46,11 @@ export async function runJob<T>(call: Call, run: (job: Job) => Promise<T>): Prom
   let session: LocalSession | undefined;
   try {
     session = await port.pool.open(call.principal);
-    const unlimitedTree = protocolTree(keepingOpen(session, socket), port.config.juteMaxbuffer);
+    const unlimitedTree = protocolTree(
+      keepingOpen(session, socket),
+      port.config.juteMaxbuffer,
+      hasFeature(session.connection.context, 'removeRecursive'),
+    );
     const options = { signal: socket.signal, znodesMax: ZNODES_MAX, bytesMax: BYTES_MAX };
     const job = { tree: limited(unlimitedTree, session), unlimitedTree, options };
     return await run(job);
