@@ -27,40 +27,44 @@ export interface RecentChanges {
   readonly oldestZxid: number;
 }
 
+export interface RecentOptions {
+  readonly limit: number;
+  readonly bytesMax: number;
+  /** Awaited between the parts of the history, so that the server can do other work. */
+  readonly pause?: () => Promise<void>;
+}
+
 /**
  * The changes at one path that the reader may see, at most `limit` of them and `bytesMax` of data.
  * It scans the history from its end, all of it for a path with few changes.
  */
-export function recentChanges(
+export async function recentChanges(
   { history, visibility }: { readonly history: History; readonly visibility: Visibility },
   path: string,
   reader: AclReader,
-  { limit, bytesMax }: { readonly limit: number; readonly bytesMax: number },
-): RecentChanges {
+  { limit, bytesMax, pause }: RecentOptions,
+): Promise<RecentChanges> {
   const changes: RecentChange[] = [];
-  const oldestZxid = history.oldest.zxid;
-  let bytes = 0;
-  for (const record of newestFirst(history, new Selection(path, Scope.node))) {
-    if (visibility.of(record, reader) !== 'whole') continue;
-    const change = decode(record);
-    bytes += change.data?.length ?? 0;
-    if (changes.length >= limit || bytes > bytesMax) {
-      return { changes, isTruncated: true, oldestZxid };
-    }
-    changes.push(change);
-  }
-  return { changes, isTruncated: false, oldestZxid };
-}
-
-function* newestFirst(history: History, selection: Selection): Generator<RecordView> {
+  const selection = new Selection(path, Scope.node);
   const record = history.newView();
+  let bytes = 0;
   let to = history.end;
   for (const from of history.partStarts.reverse()) {
+    // Writes during the pause have evicted this part.
+    if (from < history.start) break;
     for (const at of addressesIn(history, from, to, selection).reverse()) {
-      yield history.read(at, record);
+      if (visibility.of(history.read(at, record), reader) !== 'whole') continue;
+      const change = decode(record);
+      bytes += change.data?.length ?? 0;
+      if (changes.length >= limit || bytes > bytesMax) {
+        return { changes, isTruncated: true, oldestZxid: history.oldest.zxid };
+      }
+      changes.push(change);
     }
     to = from;
+    await pause?.();
   }
+  return { changes, isTruncated: false, oldestZxid: history.oldest.zxid };
 }
 
 function addressesIn(history: History, from: number, to: number, selection: Selection): number[] {
@@ -78,5 +82,7 @@ function decode({ bytes, code, zxid, timeMs, offset }: RecordView): RecentChange
   reader.at = offset + STAT_AT;
   const stat = decodeRecord(reader, 'Stat');
   reader.span();
-  return { type: changeTypeOf(code), zxid, timeMs, stat, data: reader.buffer() };
+  // A copy, because later writes reuse the history's memory.
+  const data = reader.buffer();
+  return { type: changeTypeOf(code), zxid, timeMs, stat, data: data && new Uint8Array(data) };
 }

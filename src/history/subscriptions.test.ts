@@ -231,7 +231,7 @@ it('answers a request for progress once it has credit again', () => {
 });
 
 describe('ACLs', () => {
-  it('an old value needs READ both then and now', () => {
+  it('an old value needs READ both then and now', async () => {
     const { zk, now, subscribe, hub } = setUp();
     const start = now();
     zk.create('/opened', 'secret', 0, THEIRS);
@@ -243,8 +243,8 @@ describe('ACLs', () => {
     const tap = subscribe('/', start);
     expect(tap.lines).toEqual(['aclChanged /opened public', 'revoked /closed']);
     const limits = { limit: 10, bytesMax: 1_000 };
-    expect(recentChanges(hub, '/closed', tap, limits).changes).toEqual([]);
-    expect(recentChanges(hub, '/opened', tap, limits).changes).toHaveLength(1);
+    expect((await recentChanges(hub, '/closed', tap, limits)).changes).toEqual([]);
+    expect((await recentChanges(hub, '/opened', tap, limits)).changes).toHaveLength(1);
   });
 
   it('the last ACL of a deleted znode counts, not that of a new one at its path', () => {
@@ -315,17 +315,27 @@ it('a listing in many pages is the tree at its zxid, whatever is written meanwhi
   }
 });
 
-it("reads a znode's recent changes, newest first and within limits", () => {
+it("reads a znode's recent changes, newest first and within limits", async () => {
   const { zk, hub } = setUp(8_192);
   zk.create('/a');
   for (let i = 100; i < 200; i++) for (const path of ['/a', '/']) zk.setData(path, `${i}`);
-  const read = (limit: number, bytesMax: number) => {
-    const { changes, isTruncated } = recentChanges(hub, '/a', new Tap(false), { limit, bytesMax });
+  const read = async (limit: number, bytesMax: number, pause = async () => {}) => {
+    const { changes, isTruncated } = await recentChanges(hub, '/a', new Tap(false), {
+      limit,
+      bytesMax,
+      pause,
+    });
     return { values: changes.map(({ data }) => Number(text(data))), isTruncated };
   };
-  expect(read(3, 100)).toEqual({ values: [199, 198, 197], isTruncated: true });
-  expect(read(3, 7)).toEqual({ values: [199, 198], isTruncated: true });
-  const { values, isTruncated } = read(1_000, 1_000);
+  expect(await read(3, 100)).toEqual({ values: [199, 198, 197], isTruncated: true });
+  expect(await read(3, 7)).toEqual({ values: [199, 198], isTruncated: true });
+  const { values, isTruncated } = await read(1_000, 1_000);
   expect([isTruncated, values.length > 30]).toEqual([false, true]);
   expect(values).toEqual(values.map((_, i) => 199 - i));
+  const overtaken = await read(1_000, 1_000, async () => {
+    for (let i = 0; i < 3; i++) zk.setData('/a', '999');
+  });
+  expect(overtaken.values.length).toBeGreaterThan(0);
+  expect(overtaken.values.length).toBeLessThan(values.length);
+  expect(overtaken.values).toEqual(values.slice(0, overtaken.values.length));
 });

@@ -62,6 +62,7 @@ export const ACCESS: AccessTable = {
     'POST /api/v1/subtree/acl': 'acl',
     // These omit the paths that ACLs hide.
     'GET /api/v1/watch': 'session',
+    'GET /api/v1/history': 'session',
     'GET /api/v1/whoami': 'session',
     'GET /api/v1/sessions': 'session',
     'GET /api/v1/session': 'session',

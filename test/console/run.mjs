@@ -28,6 +28,7 @@ import {
   urls,
   zk,
 } from './fixture.mjs';
+import { historyTests } from './history.mjs';
 
 test('loads under 60 kB compressed, 200 kB more for the editor, and has a strict policy', async () => {
   const folder = `${projectRoot}/dist/console`;
@@ -175,6 +176,7 @@ test('ranks the busiest and the largest paths', async () => {
 });
 
 editingTests();
+historyTests();
 
 test('shows the server and address of a session on another server', async () => {
   const otherId = (serverId % 3) + 1;

@@ -199,6 +199,26 @@ export interface ChangeEvent {
   data?: string | null | undefined;
 }
 
+export interface PastChange {
+  type: 'created' | 'dataChanged' | 'aclChanged' | 'deleted';
+  zxid: string;
+  time: number;
+  /** After the change; for a delete, before it. */
+  stat: NodeStat;
+  /** Null for a delete. */
+  data: string | null;
+}
+
+/** GET /history?path&limit. */
+export interface NodeHistory {
+  /** Newest first. */
+  items: PastChange[];
+  /** A limit has left out older changes. */
+  truncated: boolean;
+  /** The server's history starts after this zxid. */
+  oldestZxid: string;
+}
+
 export interface SessionConnection {
   address: string;
   establishedMs: number;

@@ -14,6 +14,7 @@ import { loadContent } from './content.ts';
 import { DataCard } from './data-card.tsx';
 import { CreateChild, DeleteNode, type EditProps } from './dialogs.tsx';
 import { EditData } from './edit-data.tsx';
+import { HistoryCard } from './history.tsx';
 import { NameCard } from './name-card.tsx';
 
 function Breadcrumbs({ path }: { path: string }): VNode {
@@ -155,6 +156,14 @@ export function Detail({
         )}
       </Loaded>
       {currentAcl !== null && <AclCard node={currentAcl} open={setDialog} onClose={onClose} />}
+      <HistoryCard
+        path={path}
+        node={current}
+        isMissing={isMissing}
+        revision={revision}
+        open={setDialog}
+        onClose={onClose}
+      />
       {dialog}
     </div>
   );

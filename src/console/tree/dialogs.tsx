@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Written } from '../../admin/http/api-types.ts';
+import type { AclItem, Written } from '../../admin/http/api-types.ts';
 import { write } from '../api.ts';
 import { useEditor } from '../editor/use-editor.tsx';
 import { shortPath } from '../format.ts';
@@ -15,19 +15,24 @@ export interface EditProps<T> {
   onClose: () => void;
 }
 
+/** The ACL of a new znode. `chosenAcl` reads it. */
+export function AccessChoice(): VNode {
+  const choices = { world: 'Anyone', auth: 'Only the user who is logged in' };
+  return <Choice name="access" label="Access" of={choices} />;
+}
+
+export function chosenAcl(field: Fields): AclItem[] {
+  const identity =
+    field('access') === 'auth' ? { scheme: 'auth', id: '' } : { scheme: 'world', id: 'anyone' };
+  return [{ ...identity, perms: 'cdrwa' }];
+}
+
 export function CreateChild({ node, onClose }: EditProps<{ path: string }>): VNode {
   const [name, setName] = useState('');
   const editor = useEditor({ path: name, initial: '' });
   const create = async (field: Fields): Promise<void> => {
     const path = childOf(node.path, name);
-    const identity =
-      field('access') === 'auth' ? { scheme: 'auth', id: '' } : { scheme: 'world', id: 'anyone' };
-    await write(
-      'POST',
-      'node',
-      { path },
-      { text: editor.read(), acl: [{ ...identity, perms: 'cdrwa' }] },
-    );
+    await write('POST', 'node', { path }, { text: editor.read(), acl: chosenAcl(field) });
     location.hash = linkTo('tree', path);
   };
   return (
@@ -50,11 +55,7 @@ export function CreateChild({ node, onClose }: EditProps<{ path: string }>): VNo
         />
       </label>
       {editor.field}
-      <Choice
-        name="access"
-        label="Access"
-        of={{ world: 'Anyone', auth: 'Only the user who is logged in' }}
-      />
+      <AccessChoice />
     </Dialog>
   );
 }

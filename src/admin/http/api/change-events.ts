@@ -1,5 +1,6 @@
 import type { Reader } from '../../../base/reader.ts';
 import { Writer } from '../../../base/writer.ts';
+import type { Subscriptions } from '../../../history/subscriptions.ts';
 import { readPage, type WireChange } from '../../../protocol/change-pages.ts';
 import {
   describePositionError,
@@ -72,15 +73,15 @@ export async function subscribeEvents(
   await session.callExtension(OP_SUBSCRIBE, body.written());
 }
 
+/** Throws if the server keeps no history. */
+export function subscriptionsOf(session: LocalSession): Subscriptions {
+  const { subscriptions } = session.connection.context;
+  if (subscriptions !== null) return subscriptions;
+  throw new HttpError(501, 'noHistory', 'change streams are off, because quoll.historyBytes is 0');
+}
+
 async function startOf(session: LocalSession, from: Position | null): Promise<Position> {
-  const history = session.connection.context.subscriptions?.history;
-  if (history === undefined) {
-    throw new HttpError(
-      501,
-      'noHistory',
-      'change streams are off, because quoll.historyBytes is 0',
-    );
-  }
+  const { history } = subscriptionsOf(session);
   if (from === null) return { zxid: history.zxid, check: history.check };
   // The position may come from a server that is ahead of this one.
   if (from.zxid > history.zxid) await session.call(Op.sync, { path: '/' });

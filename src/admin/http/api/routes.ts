@@ -1,5 +1,6 @@
 import { BUSIEST_ROUTE } from './busiest.ts';
 import { ENSEMBLE_ROUTES } from './ensemble.ts';
+import { HISTORY_ROUTE } from './history.ts';
 import { LARGEST_ROUTE } from './largest.ts';
 import { LISTING_ROUTES } from './listing.ts';
 import { LOCKS_ROUTE } from './locks.ts';
@@ -17,6 +18,7 @@ export const ROUTES: readonly Route[] = [
   ...LISTING_ROUTES,
   ...SUBTREE_ROUTES,
   WATCH_ROUTE,
+  HISTORY_ROUTE,
   ...ENSEMBLE_ROUTES,
   ...SESSION_ROUTES,
   LOCKS_ROUTE,

@@ -1,0 +1,137 @@
+import { Fragment, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { NodeHistory, PastChange, Znode } from '../../admin/http/api-types.ts';
+import { hasCode } from '../api.ts';
+import { formatBytes, formatTime } from '../format.ts';
+import { useApi } from '../resource.ts';
+import { Button, Card, Loaded, Note, Table } from '../ui/parts.tsx';
+import { DataDifference } from './difference.tsx';
+import { RestoreValue } from './restore.tsx';
+
+const CHANGES_MAX = 50;
+const COLUMNS = ['Time', 'Change', 'Version', 'Size', 'Actions'];
+const LABELS: Record<PastChange['type'], string> = {
+  created: 'Created',
+  dataChanged: 'Data changed',
+  aclChanged: 'ACL changed',
+  deleted: 'Deleted',
+};
+
+interface Props {
+  path: string;
+  /** Null unless the znode is readable. */
+  node: Znode | null;
+  isMissing: boolean;
+  revision: number;
+  open: (dialog: VNode) => void;
+  onClose: () => void;
+}
+
+/** A multi can change one znode several times at one zxid. */
+function keyOf({ type, zxid, stat }: PastChange): string {
+  return `${zxid} ${type} ${stat.version}`;
+}
+
+function mayRestore({ node, isMissing }: Props, change: PastChange): boolean {
+  if (change.type === 'deleted') return false;
+  // A persistent copy of a lock or a registration would never go away.
+  if (node === null) return isMissing && change.stat.ephemeralOwner === null;
+  return change.data !== node.data;
+}
+
+function Comparison({
+  change,
+  older,
+}: {
+  change: PastChange;
+  older?: PastChange | undefined;
+}): VNode {
+  const { czxid, version } = change.stat;
+  const isPrevious = older?.stat.czxid === czxid && older.stat.version === version - 1;
+  return (
+    <>
+      {!isPrevious && change.type !== 'created' && (
+        <small>The value before this change is not available. This is the whole new value.</small>
+      )}
+      <DataDifference before={isPrevious ? older.data : null} after={change.data} />
+    </>
+  );
+}
+
+function ChangeTable({ items, ...props }: Props & { items: PastChange[] }): VNode {
+  const { path, node, open, onClose } = props;
+  const [shown, setShown] = useState<string | null>(null);
+  const restore = (change: PastChange): void =>
+    open(<RestoreValue path={path} node={node} change={change} onClose={onClose} />);
+  const rows = items.map((change, index) => {
+    const key = keyOf(change);
+    const isShown = shown === key;
+    return (
+      <Fragment key={key}>
+        <tr>
+          <td title={`zxid ${change.zxid}`}>{formatTime(change.time)}</td>
+          <td>{LABELS[change.type]}</td>
+          <td>{change.stat.version}</td>
+          <td>{formatBytes(change.stat.dataLength)}</td>
+          <td>
+            <div class="actions">
+              {(change.type === 'created' || change.type === 'dataChanged') && (
+                <Button pressed={isShown} onClick={() => setShown(isShown ? null : key)}>
+                  Difference
+                </Button>
+              )}
+              {mayRestore(props, change) && (
+                <Button onClick={() => restore(change)}>Restore</Button>
+              )}
+            </div>
+          </td>
+        </tr>
+        {isShown && (
+          <tr>
+            <td colSpan={COLUMNS.length}>
+              <Comparison change={change} older={items[index + 1]} />
+            </td>
+          </tr>
+        )}
+      </Fragment>
+    );
+  });
+  return <Table columns={COLUMNS}>{rows}</Table>;
+}
+
+function Changes(props: Props): VNode {
+  const { path, revision } = props;
+  const refresh = { revision, isCostly: true };
+  const history = useApi<NodeHistory>('history', { path, limit: CHANGES_MAX }, refresh);
+  if (hasCode(history.error, 'noHistory')) {
+    return <Note>This server keeps no history, because quoll.historyBytes is 0.</Note>;
+  }
+  return (
+    <Loaded from={history}>
+      {({ items, truncated, oldestZxid }) => (
+        <>
+          {items.length > 0 && <ChangeTable {...props} items={items} />}
+          <Note>
+            {items.length === 0 && 'No recent changes that you may read. '}
+            {truncated
+              ? 'Older changes are not shown.'
+              : `This server's history starts after zxid ${oldestZxid}.`}
+          </Note>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+/** Loads on demand, because the server scans its history for each request. */
+export function HistoryCard(props: Props): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const toggle = (
+    <Button onClick={() => setOpen(!isOpen)}>{isOpen ? 'Hide changes' : 'Show changes'}</Button>
+  );
+  return (
+    <Card title="Recent changes" actions={toggle}>
+      {isOpen && <Changes {...props} />}
+    </Card>
+  );
+}

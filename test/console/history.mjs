@@ -1,0 +1,67 @@
+// A znode's recent changes, and putting an earlier value back.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  button,
+  card,
+  dialog,
+  openZnode,
+  page,
+  screenshot,
+  see,
+  stored,
+  submit,
+  zk,
+} from './fixture.mjs';
+
+const changes = () => card('Recent changes');
+const row = (text) => changes().getByRole('row').filter({ hasText: text }).first();
+
+export function historyTests() {
+  test('shows recent changes, and restores a value only over the version that was shown', async () => {
+    const path = '/config/undo';
+    const first = '{"pool":10,"note":"<img src=x onerror=alert(1)>"}';
+    await zk.create(path, first);
+    await zk.setData(path, '{"pool":10,"note":"none"}');
+    await openZnode(path);
+    await see('none', card('Data'));
+    await button('Show changes').click();
+    await button('Difference', row('Data changed')).click();
+    await see('<img src=x', changes().locator('.removed'));
+    assert.deepEqual(await changes().locator('.added').allTextContents(), ['+  "note": "none"']);
+    await changes().scrollIntoViewIfNeeded();
+    await screenshot('history');
+
+    await button('Restore', row('Created')).click();
+    await see('still at version 1', dialog());
+    await zk.setData(path, Buffer.of(0xff, 0));
+    await button('Restore', dialog()).click();
+    await see('Another client changed this znode', dialog());
+    await submit('Cancel');
+    await see('ff 00', card('Data'));
+    await button('Restore', row('Created')).click();
+    await see('ff 00', dialog().locator('.removed'));
+    await screenshot('restore', 'dark');
+    await submit('Restore');
+    assert.equal(String(await stored(path)), first);
+
+    await zk.delete(path);
+    await see('This znode does not exist');
+    await row('Deleted').waitFor();
+    await button('Restore', row('2 B')).click();
+    await see('without the earlier ACL', dialog());
+    await submit('Restore');
+    assert.deepEqual([...(await stored(path))], [0xff, 0]);
+  });
+
+  test('says that the history is off', async () => {
+    const json = { code: 'noHistory', error: 'off' };
+    await page.route('**/api/v1/history?*', (route) => route.fulfill({ status: 501, json }));
+    await openZnode('/config/banner');
+    await page.locator('.outline a[aria-current="true"][title="/config/banner"]').waitFor();
+    await button('Show changes').click();
+    await see('keeps no history', changes());
+    await button('Hide changes').click();
+    await page.unrouteAll();
+  });
+}
