@@ -4,7 +4,7 @@ import { startServer } from '../entry/testing.ts';
 import { Op } from '../protocol/constants.ts';
 import { KeeperPath } from '../protocol/keeper.ts';
 import { CuttingProxy } from './client.test-helper.ts';
-import { Pipeline } from './core/pipeline.ts';
+import { Session } from './core/session.ts';
 
 vi.mock('../base/limits.ts', async (original) => ({
   ...(await original()),
@@ -31,7 +31,7 @@ async function started(config = {}, options = {}) {
 
 /** Returns a function that takes the opcodes that were sent since its last call. */
 function recordRequests() {
-  const send = vi.spyOn(Pipeline.prototype, 'send');
+  const send = vi.spyOn(Session.prototype, 'submit');
   onTestFinished(() => send.mockRestore());
   return () =>
     send.mock.calls
@@ -135,10 +135,12 @@ it('asks again after a move, and takes no extension along', async () => {
   onTestFinished(() => proxy.close());
   const zk = await client(proxy.address);
   await zk.getChildrenWithData('/p');
+  const sent = recordRequests();
   const cut = proxy.cutAfter(1, false);
   const listed = zk.getChildrenWithData('/p');
   await cut;
   expect((await listed).children.size).toBe(1);
+  expect(sent()).toEqual([Op.listWithData, 'discovery', Op.listWithData]);
 
   // The other server must be ahead to accept the client, which then starts a new session.
   for (let i = 0; i < 20; i++) await older.zk.setData('/p', '');
@@ -147,7 +149,7 @@ it('asks again after a move, and takes no extension along', async () => {
   proxy.cut();
   await lost;
   await zk.connected();
-  const sent = recordRequests();
+  sent();
   await zk.deleteRecursive('/p');
   expect(sent()).toEqual(['discovery', Op.getChildren, Op.getChildren, Op.delete, Op.delete]);
 }, 60_000);
