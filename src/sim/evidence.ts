@@ -1,3 +1,4 @@
+import { CommandKind } from '../state/command.ts';
 import type { Membership } from '../state/membership.ts';
 import type { Model } from '../state/testing/model.ts';
 import type { ModelOutcome } from '../state/testing/model-parts.ts';
@@ -9,6 +10,8 @@ import { moveModelNearWraps } from './near-wraps.ts';
 
 /** A decided command, and its outcome in the reference model. */
 export interface AppliedCommand extends LoggedCommand {
+  /** For an opening, the id that the session got, and not the provisional one in the log. */
+  readonly session: bigint;
   readonly outcome: ModelOutcome;
   /** The membership after the command. */
   readonly members: Membership | null;
@@ -32,8 +35,13 @@ export function replayed(
   return entries.flatMap(commandsOf).map((command) => {
     const outcome = model.apply(command);
     show(model);
-    return { outcome, members: model.members, ...command };
+    return { outcome, members: model.members, ...command, session: sessionOf(command, outcome) };
   });
+}
+
+/** A new session keeps the top byte of its provisional id, followed by the zxid. */
+function sessionOf({ kind, session }: LoggedCommand, { zxid }: ModelOutcome): bigint {
+  return kind === CommandKind.openSession ? ((session >> 56n) << 56n) | BigInt(zxid) : session;
 }
 
 /** Names one request of one client: an xid is never used twice in a session. */

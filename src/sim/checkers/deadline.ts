@@ -1,6 +1,6 @@
 import { CommandKind } from '../../state/command.ts';
 import { Level } from '../../state/ensemble.ts';
-import type { AppliedCommand, Evidence } from '../evidence.ts';
+import type { Evidence } from '../evidence.ts';
 
 /** The leader's clock may be 5 % slow, and the reporting server's 5 % fast. */
 const DRIFT = 0.08;
@@ -26,8 +26,7 @@ export function checkDeadline(
   };
   let level = 1;
   for (const command of log) {
-    const { kind, opening, outcome, decidedUs } = command;
-    const session = sessionOf(command);
+    const { kind, session, opening, outcome, decidedUs } = command;
     level = Math.max(level, command.level ?? 0);
     if (command.opensEpoch === true) dueUs.clear();
     if (kind === CommandKind.attachSession) dueUs.delete(session);
@@ -39,10 +38,4 @@ export function checkDeadline(
   }
   for (const session of [...dueUs.keys()]) judge(session, endUs);
   return breaches;
-}
-
-/** An opening names a provisional id. The session keeps its top byte, followed by the zxid. */
-function sessionOf({ kind, session, outcome }: AppliedCommand): bigint {
-  if (kind !== CommandKind.openSession) return session;
-  return ((session >> 56n) << 56n) | BigInt(outcome.zxid);
 }
