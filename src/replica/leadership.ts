@@ -182,8 +182,9 @@ export class Leadership {
    */
   allowForAttachment(outcome: Outcome, isLocal: boolean, nowMs: number): void {
     if (this.peers === NO_PEERS || (isLocal && this.paxos.isAlone)) return;
-    const { sessionHigh: high, sessionLow: low, generation } = outcome;
-    this.expiry.touch({ high, low, grant: { generation, serial: 0, windowMs: Infinity } }, nowMs);
+    const { sessionHigh: high, sessionLow: low, generation, timeoutMs } = outcome;
+    const grant = { generation, serial: 0, windowMs: timeoutMs * EXPIRY_SLACK };
+    this.expiry.touch({ high, low, grant }, nowMs);
   }
 
   /** The syncs that a server received in one event loop turn count as one. */

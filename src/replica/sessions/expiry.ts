@@ -96,7 +96,8 @@ export class Expiry {
       this.unknownMs = Math.max(this.unknownMs, nowMs + (grant?.windowMs ?? NEVER));
       return;
     }
-    const windowMs = Math.min(grant?.windowMs ?? Infinity, lease.timeoutMs * EXPIRY_SLACK);
+    // Not limited by the timeout here, which an attachment that is not applied yet may raise.
+    const windowMs = grant?.windowMs ?? lease.timeoutMs * EXPIRY_SLACK;
     if (grant === undefined || grant.generation < lease.generation) {
       lease.touchedMs = Math.max(lease.touchedMs, nowMs + Math.min(windowMs, 0));
       lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);

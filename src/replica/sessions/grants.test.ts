@@ -20,7 +20,7 @@ class Pair {
   constructor(isLeader = false) {
     const outcome = Object.assign(new Outcome(), { generation: 1, timeoutMs: TIMEOUT_MS });
     const timer = this.expiry.start(0, 0, TIMEOUT_MS, 0);
-    this.touch(1, 0, Number.POSITIVE_INFINITY, 0);
+    this.touch(1, 0, TIMEOUT_MS / 4, 0);
     this.attachment = new Attachment(outcome, new TestClient(), isLeader ? timer : { ...timer });
     this.attachment.confirmedMs = 0;
   }
@@ -69,6 +69,14 @@ describe('the leader', () => {
     const { expiry } = new Pair();
     expiry.touch({ high: 0, low: 7, grant: { generation: 1, serial: 2, windowMs: 500 } }, 0);
     expect(expiry.start(0, 7, TIMEOUT_MS, 10).fixedMs).toBe(500);
+  });
+
+  it('honours a grant that arrives before an attachment with a longer timeout', () => {
+    const pair = new Pair();
+    pair.touch(2, 1, 5_000, 100);
+    pair.expiry.start(0, 0, 20_000, 110);
+    pair.touch(2, 0, 5_000, 110);
+    expect(pair.deadlineMs).toBe(25_100);
   });
 
   it('does not take its own report for new activity of the client', () => {
