@@ -16,7 +16,8 @@ export function exitDespiteBlockedOutput(code: number): void {
     const isBlocked = process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
     if (!isBlocked) process.exit(code);
     process.removeAllListeners('SIGTERM');
-    process.kill(process.pid, 'SIGTERM');
+    // systemd takes SIGTERM for a clean exit, and would not restart a server that has failed.
+    process.kill(process.pid, code === 0 ? 'SIGTERM' : 'SIGKILL');
   }, OUTPUT_MS_MAX).unref();
 }
 
