@@ -66,7 +66,7 @@ export interface InstanceSource {
   readonly snapshotter: Snapshotter;
   readonly recovered: Recovered;
   readonly sequences: SequenceCounters;
-  readonly disk: { readonly acceptsWrites: boolean };
+  readonly disk: { readonly acceptsWrites: boolean; readonly isStalled: boolean };
   readonly availability: { readonly mode: ServerMode; readonly isServing: boolean };
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
@@ -262,6 +262,7 @@ function storageStatus({ storage, snapshotter, recovered, disk }: InstanceSource
     snapshotCount: () => storage.snapshots.list().length,
     logBytes: () => storage.bytesSinceSnapshot,
     refusesWrites: () => !disk.acceptsWrites,
+    isStalled: () => disk.isStalled,
   };
 }
 
@@ -276,6 +277,7 @@ function unopenedStorage(): StorageStatus {
     snapshotCount: () => 0,
     logBytes: () => 0,
     refusesWrites: () => false,
+    isStalled: () => false,
   };
 }
 

@@ -17,6 +17,7 @@ function judge(faults: string[], serverId: number, quorum = {}) {
       id,
       isServing: faults[id - 1] !== 'stopping',
       refusesWrites: faults[id - 1] === 'full',
+      isDiskStalled: faults[id - 1] === 'stalled',
       followers: id === 1 ? followers : null,
     }));
   const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));
@@ -28,6 +29,7 @@ it.each([
   ['hung', 'does not answer'],
   ['stopping', 'is not serving'],
   ['full', 'has a full disk'],
+  ['stalled', 'has a stalled disk'],
   ['slow', 'is not caught up'],
   ['partitioned', 'is not caught up'],
   ['uncounted', 'is not caught up'],

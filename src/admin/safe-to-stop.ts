@@ -9,6 +9,7 @@ export interface VoterReport {
   readonly id: number;
   readonly isServing: boolean;
   readonly refusesWrites: boolean;
+  readonly isDiskStalled?: boolean;
   /** Null unless it leads. */
   readonly followers: readonly FollowerStatus[] | null;
   /** Set by a caller that measures the lag itself, because the leader does not report it. */
@@ -78,6 +79,7 @@ function whyNotReady(id: number, reports: readonly VoterReport[]): string | null
   if (report === undefined) return 'does not answer';
   if (!report.isServing) return 'is not serving';
   if (report.refusesWrites) return 'has a full disk';
+  if (report.isDiskStalled) return 'has a stalled disk';
   if (report.followers !== null) return null;
   const link = reports.flatMap(({ followers }) => followers ?? []).find((one) => one.id === id);
   const isInSync = link?.isConnected && link.isSynced && link.lagSlots <= LAG_SLOTS_MAX;

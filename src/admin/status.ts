@@ -159,6 +159,8 @@ export interface StorageStatus {
   logBytes(): number;
   /** True while writes are rejected because the disk is full. */
   refusesWrites(): boolean;
+  /** True while a write to the log has been pending for over a second. */
+  isStalled(): boolean;
 }
 
 /** The parts of a running replica that ClickHouse Keeper's four-letter words use. */

@@ -18,6 +18,7 @@ export interface Health {
   readonly usedBytes: number;
   readonly volume: Volume | null;
   readonly refusesWrites: boolean;
+  readonly isDiskStalled?: boolean;
   readonly diagnosis?: Diagnosis | undefined;
   /** The highest of any znode. */
   readonly sequenceCounter?: number | undefined;
@@ -46,6 +47,7 @@ export function healthText(status: ServerStatus): string {
     usedBytes: status.dataDirBytes() + logBytes,
     volume: status.volume?.() ?? null,
     refusesWrites: status.storage.refusesWrites(),
+    isDiskStalled: status.storage.isStalled(),
     diagnosis: status.diagnosis?.() ?? undefined,
     sequenceCounter: status.sequenceCounter?.(),
     archive: archiveHealth(status),

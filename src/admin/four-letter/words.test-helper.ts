@@ -37,6 +37,7 @@ export const STATUS: ServerStatus = {
     snapshotCount: () => 3,
     logBytes: () => 4_096,
     refusesWrites: () => false,
+    isStalled: () => false,
   },
   loopDelay: null,
   phase: 'running',

@@ -146,6 +146,7 @@ function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink
   sink.gauge('quoll_set_aside_directories', status.lineage?.setAside.length ?? 0);
   sink.gauge('quoll_zookeeper_log_grown', status.lateWrites?.isDetected ? 1 : 0);
   sink.gauge('quoll_writes_refused', storage.refusesWrites() ? 1 : 0);
+  sink.gauge('quoll_disk_stalled', storage.isStalled() ? 1 : 0);
   sink.counter('quoll_requests_refused_no_space', counters.requestsRefusedNoSpace);
   sink.summary('quoll_batch_bytes', replica.stats.batchBytes);
 }

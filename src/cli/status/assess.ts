@@ -17,7 +17,7 @@ const FINDINGS = {
     'error',
     'Start or reconnect the missing voters. If their data is lost, run quoll recover on a survivor.',
   ],
-  'no-writes': ['error', 'Free disk space. Writes resume without a restart.'],
+  'no-writes': ['error', 'Free disk space, or repair the disks. Writes resume without a restart.'],
   'several-leaders': [
     'warning',
     'If this lasts, check that the servers have the same server lines and that --server names one ensemble.',
@@ -33,6 +33,7 @@ const FINDINGS = {
   ],
   'needs-operator': ['warning', 'Check its log.'],
   'writes-refused': ['warning', 'Free space in its dataDir and dataLogDir, or enlarge the volume.'],
+  'disk-stalled': ['warning', 'Check its volume, and stop no other voter meanwhile.'],
   'low-disk': ['warning', 'Free space or enlarge the volume.'],
   lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
   'membership-mismatch': [
@@ -92,7 +93,9 @@ export function assess({ members, quorum }: Survey): Assessment {
   const linkOf = (member: Member): FollowerStatus | undefined =>
     followers.find(({ id }) => id === member.id);
   const up = members.filter((member) => isUp(member, linkOf(member)));
-  const writable = up.filter(({ refusesWrites }) => !refusesWrites);
+  const writable = up.filter(
+    ({ refusesWrites, health }) => !refusesWrites && !health?.isDiskStalled,
+  );
   const idsOf = (some: Member[]): Set<number> => new Set(some.flatMap(({ id }) => id ?? []));
   const isQuorum = (some: Member[]): boolean =>
     quorum === null ? some.length > 0 : new Quorums(quorum).isWriteQuorum(idsOf(some));
@@ -109,7 +112,7 @@ export function assess({ members, quorum }: Survey): Assessment {
   } else if (up.length === 0) {
     findings.unshift(finding('no-service', 'no server is serving requests'));
   } else if (!isQuorum(writable)) {
-    findings.unshift(finding('no-writes', 'too few servers have disk space to accept writes'));
+    findings.unshift(finding('no-writes', 'too few servers have a disk that accepts writes'));
   }
 
   const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
@@ -164,6 +167,7 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
   ) {
     yield finding('low-disk', `${name} has only ${bytesText(volume.freeBytes)} of free disk space`);
   }
+  if (health?.isDiskStalled) yield finding('disk-stalled', `${name} has a stalled disk`);
   if (health?.archive?.isBehind) {
     const seconds = Math.round(health.archive.lagMs / 1_000);
     yield finding('archive-behind', `${name} has found no backup of its last ${seconds} s`);

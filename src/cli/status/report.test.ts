@@ -48,7 +48,11 @@ async function check(faults: string[], { version = STATUS.version, words = ['hlt
     return healthText({
       ...STATUS,
       conf: { ...STATUS.conf, serverId: id },
-      storage: { ...STATUS.storage, refusesWrites: () => fault === 'full' },
+      storage: {
+        ...STATUS.storage,
+        refusesWrites: () => fault === 'full',
+        isStalled: () => fault === 'stalled',
+      },
       volume: () => ({ totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 }),
       diagnosis: () => (fault === 'copied' ? DUPLICATE : null),
       archive: { ...ARCHIVE, isBehind: fault === 'unarchived' },
@@ -74,6 +78,11 @@ it.each([
   [
     ['', '', 'slow'],
     ['degraded', 1, 'lagging'],
+  ],
+  [['stalled'], ['degraded', 0, 'disk-stalled']],
+  [
+    ['stalled', 'stalled'],
+    ['unavailable', 0, 'no-writes', 'disk-stalled', 'disk-stalled'],
   ],
   [['low'], ['degraded', 1, 'low-disk']],
   [['copied'], ['degraded', 1, 'needs-operator']],

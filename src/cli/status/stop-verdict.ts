@@ -39,5 +39,6 @@ function reportOf(member: Member): VoterReport[] {
   if (id === undefined || error !== undefined) return [];
   const followers = health?.ensemble?.followers ?? null;
   const isCaughtUp = lag !== undefined && lag <= LAG_MAX;
-  return [{ id, isServing: isServing(member), refusesWrites, followers, isCaughtUp }];
+  const disk = { refusesWrites, isDiskStalled: health?.isDiskStalled === true };
+  return [{ id, isServing: isServing(member), ...disk, followers, isCaughtUp }];
 }

@@ -32,6 +32,11 @@ export class RunAhead {
     this.options = options;
   }
 
+  /** How long the local write in flight has taken so far. */
+  get waitedMs(): number {
+    return this.options.writes.waitedMs;
+  }
+
   /**
    * How long a local write has been pending while peers have decided further without it; otherwise
    * 0. A hung disk that all replicas share therefore counts against none of them.

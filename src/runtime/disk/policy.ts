@@ -55,6 +55,11 @@ export class DiskPolicy {
     return this.options.isExhausted();
   }
 
+  /** The server may still serve from memory, but it adds nothing to a quorum. */
+  get isStalled(): boolean {
+    return this.options.replica.runAhead.waitedMs > HELD_UP_MS_MAX && !this.isExhausted;
+  }
+
   /** A server that cannot apply would serve increasingly stale reads and no watch events. */
   get refusesClients(): boolean {
     return this.heldUpChecks >= CHECKS_BEFORE_DISCONNECT;

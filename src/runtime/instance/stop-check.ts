@@ -114,6 +114,7 @@ export class StopCheck {
       id: role.serverId,
       isServing: status.serving() && status.mode() !== 'read-only',
       refusesWrites: status.storage.refusesWrites(),
+      isDiskStalled: status.storage.isStalled(),
       followers: status.ensemble?.followers() ?? null,
       quorum: quorum(),
     };

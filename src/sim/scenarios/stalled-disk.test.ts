@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { ProcessStatus } from '../../admin/process-status.ts';
 import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
@@ -7,7 +8,13 @@ const SECOND_US = 1_000_000;
 
 /** A client of the stalled server writes until its connection is lost. */
 async function stalled(role: string) {
-  const bench = new Bench(3);
+  const statuses: ProcessStatus[] = [];
+  const messageSizes = { retainBytes: 100_000, chunkBytes: 20_000 };
+  const setup = {
+    messageSizes,
+    onStatus: (status: unknown) => statuses.push(status as ProcessStatus),
+  };
+  const bench = new Bench(3, [], { setup });
   const { world, cluster } = bench;
   await world.run(FORMED_US);
   const isLeader = role === 'leader';
@@ -27,7 +34,7 @@ async function stalled(role: string) {
     writes.longestUs = Math.max(writes.longestUs, world.nowUs - sentUs);
     world.schedule(pauseUs, () => void write(pauseUs));
   };
-  return { world, cluster, server, resume, writes, write };
+  return { world, cluster, server, resume, writes, write, statuses };
 }
 
 describe.each(['leader', 'follower'])('the disk of a %s stalls', (role) => {
@@ -39,6 +46,22 @@ describe.each(['leader', 'follower'])('the disk of a %s stalls', (role) => {
     expect(writes.count).toBeGreaterThan(500);
     expect(writes.longestUs).toBeLessThan(250_000);
     expect(cluster.leader?.id ?? server.id).not.toBe(server.id);
+  });
+
+  it('and no other voter is safe to stop until it responds', async () => {
+    const { world, server, resume, write, statuses } = await stalled(role);
+    const safeIds = async (): Promise<number[]> => {
+      const verdicts = statuses.map(({ clients }) => clients?.stopCheck?.verdict());
+      await world.run(SECOND_US / 10);
+      const safe = (await Promise.all(verdicts)).map((verdict) => verdict?.safe);
+      return statuses.flatMap(({ conf }, i) => (safe[i] ? [conf.serverId] : []));
+    };
+    void write(200_000);
+    await world.run(1_500_000);
+    expect(await safeIds()).toEqual([server.id]);
+    resume();
+    await world.run(2 * SECOND_US);
+    expect(await safeIds()).toHaveLength(3);
   });
 
   it('and its client is disconnected after a minute', async () => {
