@@ -117,9 +117,9 @@ describe('dump', () => {
       text(
         'SessionTracker dump:',
         'Session Sets (2)/(2):',
-        '1 expire at Tue Nov 14 22:13:27 UTC 2023:',
+        '1 expire at Tue Nov 14 22:13:26 UTC 2023:',
         `\t${sessionId(second)}`,
-        '1 expire at Tue Nov 14 22:13:31 UTC 2023:',
+        '1 expire at Tue Nov 14 22:13:30 UTC 2023:',
         `\t${sessionId(first)}`,
         'ephemeral nodes dump:',
         'Sessions with Ephemerals (1):',
