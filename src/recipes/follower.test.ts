@@ -98,6 +98,34 @@ describe.each(MECHANISMS)('a map that follows with %s', (_, lines) => {
     ]);
   });
 
+  it('loads 10,000 children in a few requests', async () => {
+    const { scene, zk, writer } = await setUp(lines);
+    await fill(writer, 10_000);
+    await writer.create('/map/7/deep');
+    const before = await scene.run.figure('packets_received');
+    const cache = await new Cache(zk, '/map').start();
+    expect(cache.size).toBe(10_002);
+    expect((await scene.run.figure('packets_received')) - before).toBeLessThan(30);
+  });
+
+  it('loads a large parent whose children change meanwhile', async () => {
+    const { zk, writer } = await setUp(lines);
+    await fill(writer, 100);
+    const list = zk.getChildrenWithData.bind(zk);
+    const change = () => writer.multi().delete('/map/0').setData('/map/1', '1').commit();
+    const lists = vi.spyOn(zk, 'getChildrenWithData').mockImplementation(async (...call) => {
+      const listing = await list(...call);
+      await change();
+      await zk.sync();
+      await zk.sync();
+      return listing;
+    });
+    const map = await new SharedMap<number>(zk, '/map').start();
+    if (lists.mock.calls.length === 0) await change();
+    await map.sync();
+    expect([map.size, map.has('0'), map.get('1')]).toEqual([99, false, 1]);
+  });
+
   it('reports only the last state of a znode in a transaction', async () => {
     const { zk, writer } = await setUp(lines);
     const cache = await new Cache(zk, '/a', { as: 'string' }).start();
@@ -118,13 +146,13 @@ describe.each(MECHANISMS)('a map that follows with %s', (_, lines) => {
 });
 
 describe('a map on a server with change streams', () => {
-  it('loads 10,000 entries, and resumes after ten changes, in a few packets', async () => {
+  it('resumes after ten changes of 10,000 entries in a few packets', async () => {
     const { scene, zk, proxy, writer } = await setUp();
     await fill(writer, 10_000);
     const packets = async (): Promise<number> =>
       (await scene.run.figure('packets_received')) + (await scene.run.figure('packets_sent'));
-    const before = await packets();
     const map = await new SharedMap<number>(zk, '/map').start();
+    const before = await packets();
     const heard = changesOf(map);
     const listings = vi.spyOn(zk, 'changes');
     proxy.refuse();
@@ -132,7 +160,7 @@ describe('a map on a server with change streams', () => {
     proxy.accept();
     await map.sync();
     expect([map.size, heard.length, listings.mock.calls]).toEqual([10_000, 10, []]);
-    expect((await packets()) - before).toBeLessThan(200);
+    expect((await packets()) - before).toBeLessThan(100);
   });
 
   it('lists again when its position is too old, and reports only the differences', async () => {

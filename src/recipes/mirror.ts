@@ -41,6 +41,8 @@ interface Look {
 const PASSING = [ConnectionLossError, SessionExpiredError, ThrottledError] as const;
 /** The wait before retrying a throttled request. */
 const PAUSE_MS = 100;
+/** Fewer children are read one by one, in parallel with those of other parents. */
+const LARGE_PARENT = 64;
 
 /**
  * Follows a znode, its children or a whole tree. Events of a persistent watch trigger reads, so
@@ -63,6 +65,10 @@ export class Mirror {
   /** Unfinished deep reads. At 0 the load or resync is complete. */
   private deepLooks = 0;
   private onComplete: (() => void)[] = [];
+  /** Large parents are read one at a time, which bounds the requests in flight. */
+  private largeReads: Promise<unknown> = Promise.resolve();
+  /** The paths whose own reads overlap the current read of a large parent. */
+  private overlapping: Set<string> | null = null;
   private watch: Watch | null = null;
   private readonly closing = new AbortController();
   private stopListening: () => void = () => {};
@@ -193,6 +199,7 @@ export class Mirror {
   }
 
   private want(path: string, isDeep: boolean): Look {
+    this.overlapping?.add(path);
     let look = this.wanted.get(path);
     if (look === undefined) {
       look = { path, isDeep: false, onEnd: [] };
@@ -230,7 +237,8 @@ export class Mirror {
       if (data !== null) this.found(look, { data, stat });
       // The watch reports children created from now on, so a leaf needs no `getChildren`.
       const hasAny = stat.numChildren > 0 || (this.index.get(path)?.children?.size ?? 0) > 0;
-      if (isDeep && hasAny && this.showsChildrenOf(path)) await this.lookBelow(path);
+      if (isDeep && hasAny && this.showsChildrenOf(path))
+        await this.lookBelow(path, stat.numChildren);
     } catch (error) {
       if (error instanceof ThrottledError) await sleep(this.zk.clock, PAUSE_MS);
       if (!this.isClosed) this.failed(look, error);
@@ -263,13 +271,38 @@ export class Mirror {
     return false;
   }
 
-  private async lookBelow(path: string): Promise<void> {
+  private async lookBelow(path: string, count: number): Promise<void> {
+    // For known children, comparing stats transfers less.
+    if (count >= LARGE_PARENT && this.index.get(path)?.children === null) {
+      const loading = this.largeReads.then(() => this.loadChildren(path));
+      this.largeReads = loading.catch(() => {});
+      if (await loading) return;
+    }
     const names = await this.zk.getChildren(path, UNLIMITED);
     if (this.isClosed) return;
     const known = this.index.get(path)?.children ?? [];
     const there = new Set(names);
     for (const name of known) if (!there.has(name)) this.want(childPath(path, name), false);
     for (const name of names) this.want(childPath(path, name), true);
+  }
+
+  /** One request with Keeper's extensions. False if it fails: single reads then show the cause. */
+  private async loadChildren(parent: string): Promise<boolean> {
+    const overlapping = new Set([...this.wanted.keys(), ...this.underWay.keys()]);
+    this.overlapping = overlapping;
+    const limits = { signal: this.closing.signal, ...UNLIMITED };
+    const listing = await this.zk.getChildrenWithData(parent, limits).catch(() => null);
+    this.overlapping = null;
+    for (const [name, node] of listing?.children ?? []) {
+      if (this.isClosed) break;
+      const path = childPath(parent, name);
+      // Another read may have reported a newer state, or a deletion.
+      const isListed = !overlapping.has(path);
+      if (isListed) this.found({ path, isDeep: false, onEnd: [] }, node);
+      const hasChildren = node.stat.numChildren > 0 && this.showsChildrenOf(path);
+      if (!isListed || hasChildren) this.want(path, true);
+    }
+    return listing !== null || this.isClosed;
   }
 
   private failed(look: Look, error: unknown): void {
