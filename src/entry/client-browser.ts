@@ -104,7 +104,12 @@ export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
 export { LeaderLatch } from '../recipes/leader-latch.ts';
 export { LeaderSelector } from '../recipes/leader-selector.ts';
 export type { RecipeState } from '../recipes/lifecycle.ts';
-export { InvalidConfigError, LiveConfig, type LiveConfigOptions } from '../recipes/live-config.ts';
+export {
+  type ConfigVersion,
+  InvalidConfigError,
+  LiveConfig,
+  type LiveConfigOptions,
+} from '../recipes/live-config.ts';
 export type { LiveMap } from '../recipes/live-map.ts';
 export type { Lock } from '../recipes/lock.ts';
 export type { Reach } from '../recipes/mirror.ts';
