@@ -5,8 +5,8 @@ import type { History } from './history.ts';
 import { originKey, partKeys } from './names.ts';
 
 /**
- * Deletes the objects that no other history needs, and returns their number. The newest go first,
- * so an interruption leaves a shorter history that can be removed again.
+ * Deletes the objects that no other history needs, and returns their number. The oldest go first:
+ * an interruption must not leave an earlier state that looks like the end of the history.
  */
 export async function removeHistory(
   archive: Archive,
@@ -22,7 +22,7 @@ export async function removeHistory(
   const isLast = archive.histories.every((other) => other === history || other.cluster !== cluster);
   const keys = [
     ...own
-      .toReversed()
+      .toSorted((a, b) => a.to.slot - b.to.slot)
       .flatMap((one) => [...(one.kind === 'snapshot' ? partKeys(cluster, one) : []), one.key]),
     ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
   ];

@@ -228,6 +228,24 @@ describe('retention', () => {
     expect(ensemble.lastSlot).toBe(lastSlot);
   });
 
+  test('leaves no earlier state as the newest if a removal is interrupted', async () => {
+    const { site, ensemble } = await writing(1);
+    await drain(site, ensemble);
+    ensemble.kill();
+    const archive = await site.read();
+    const { objects } = site.bucket;
+    const moments: (typeof objects)[] = [];
+    const keep = () => void moments.push(new Map(objects));
+    await removeHistory(archive, archive.choose(), Number.POSITIVE_INFINITY, keep);
+    expect([objects.size, moments.length > 3]).toEqual([0, true]);
+    for (const moment of moments) {
+      objects.clear();
+      for (const [key, bytes] of moment) objects.set(key, bytes);
+      for (const { ranges } of (await site.read()).histories)
+        expect(ranges.at(-1)?.end.slot ?? ensemble.lastSlot).toBe(ensemble.lastSlot);
+    }
+  });
+
   test('never touches another ensemble, which an operator can remove', async () => {
     // An empty server does not start beside a history, so these two begin together.
     const site = new Site();
