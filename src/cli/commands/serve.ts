@@ -3,7 +3,7 @@ import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../flags.ts';
 import { loadProcessConfig } from '../load-config.ts';
 import { serve } from '../serve.ts';
-import { exitDespiteBlockedOutput, processHost } from '../serve-host.ts';
+import { processHost } from '../serve-host.ts';
 
 const HELP = `
 Without a file, the server listens on 127.0.0.1:2181 and stores data in ./quoll-data. With a file,
@@ -28,8 +28,6 @@ export function registerServe(program: Command, { terminal, setExitCode }: Comma
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action(async (file: string | undefined) => {
-    const code = await serve(loadProcessConfig(file, typed), processHost(terminal));
-    setExitCode(code);
-    exitDespiteBlockedOutput(code);
+    setExitCode(await serve(loadProcessConfig(file, typed), processHost(terminal)));
   });
 }
