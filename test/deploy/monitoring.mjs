@@ -29,6 +29,7 @@ export const causes = {
   QuollTreeNearLimit: { quoll_tree_bytes: 90, quoll_tree_limit_bytes: 100 },
   QuollSlowFsync: { fsynctime_sum: '0+200', fsynctime_count: '0+1' },
   QuollSnapshotsFailing: { snapshot_error_count: '0+1' },
+  QuollDiskStalled: { quoll_disk_stalled: 1 },
   QuollArchiveBehind: { quoll_archive_behind: 1 },
   QuollFileDescriptorsLow: { open_file_descriptor_count: 90, max_file_descriptor_count: 100 },
   QuollCertificateExpiring: { quoll_client_tls_expiry_timestamp_seconds: 86400 },

@@ -130,6 +130,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to write a snapshot"
           description: The transaction log grows until a snapshot succeeds. The server log has the error.
+      - alert: QuollDiskStalled
+        expr: quoll_disk_stalled == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a log write that does not complete"
+          description: The server does not count towards a quorum until its disk responds. Check the volume.
       - alert: QuollArchiveBehind
         expr: quoll_archive_behind == 1
         for: 5m
