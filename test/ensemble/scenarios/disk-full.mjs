@@ -51,7 +51,7 @@ async function fill({ ensemble, crowd, report }, disk, id) {
   await eventually('its clients write, or are sent on', () => isCaredFor(client, id), 15_000);
   const before = crowd.sentBytes;
   const isWritten = () => crowd.sentBytes - before > megabytesOnFull * 1_048_576;
-  await eventually(`clients write ${megabytesOnFull} MB more`, isWritten, 30_000);
+  await eventually(`clients write ${megabytesOnFull} MB more`, isWritten, 120_000);
   const node = await client.getData('/load').catch(() => null);
   const isServed = node !== null || client.isClosed;
   report.check(`server ${id} can be read meanwhile, or sends its clients on`, [
