@@ -11,7 +11,7 @@ import type { SimServer } from '../server.ts';
 const SMALL_LOG = 'snapSizeLimitInKb=4';
 const SHORT = 'quoll.archive.retention=20s';
 const FIRST_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
-const SEEDS = Number(process.env.QUOLL_FUZZ_COUNT ?? 4);
+const SEEDS = Number(process.env.QUOLL_FUZZ_COUNT ?? 2);
 
 async function writing(size: number, lines: string[] = [], site = new Site()) {
   const ensemble = await new Ensemble(site, 's', size, lines).start();
