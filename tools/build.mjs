@@ -14,6 +14,8 @@ const entries = {
   client: 'src/entry/client.ts',
   'client-browser': 'src/entry/client-browser.ts',
 };
+/** Each contains the whole server, and its source map would add a megabyte to the package. */
+const withoutMaps = ['server-thread', 'testing'];
 /** Loaded on first use, each from a file of its own, because they would slow every start. */
 const libraries = {
   pino: 'lib/pino',
@@ -41,7 +43,11 @@ const moduleIds = [];
 mkdirSync('dist/lib', { recursive: true });
 // What src/cli/launch.ts keeps of earlier programs.
 for (const name of readdirSync('dist')) if (name.endsWith('.cache')) rmSync(`dist/${name}`);
-for (const [name, input] of Object.entries(entries)) write(name, await bundle(input, constants));
+for (const [name, input] of Object.entries(entries)) {
+  const output = await bundle(input, constants);
+  if (withoutMaps.includes(name)) writeFileSync(`dist/${name}.js`, output.code);
+  else write(name, output);
+}
 // For loaders that cannot require an ES module, such as Jest's. Node.js itself takes the ES module
 // through the `module-sync` condition, so `import` and `require` share one set of error classes.
 for (const [name, input] of Object.entries(entries)) {
