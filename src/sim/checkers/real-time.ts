@@ -4,11 +4,12 @@ import type { Call } from '../history.ts';
 import { isWrite } from './session-order.ts';
 
 /**
- * A write that is rejected for lack of disk space is not in the log. Its reply carries the last
- * zxid that the server knows, which may be stale.
+ * A write that is rejected for lack of disk space, or before its feature level, is not in the log.
+ * Its reply carries the last zxid that the server knows, which may be stale.
  */
 function tookPlace(call: Call): boolean {
-  return isWrite(call) && call.zxid > 0 && call.err !== Err.systemError;
+  const isRejected = call.err === Err.systemError || call.err === Err.unimplemented;
+  return isWrite(call) && call.zxid > 0 && !isRejected;
 }
 
 /**
