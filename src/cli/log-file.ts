@@ -1,4 +1,5 @@
 import { write, writeSync } from 'node:fs';
+import { pendingOutput } from '../io/node/pending-output.ts';
 
 /** Bytes that wait for a reader who has stopped reading; then lines are lost. */
 const WAITING_MAX = 4_194_304;
@@ -71,7 +72,9 @@ export class LogFile {
 
   private send(text: Buffer): void {
     this.isWriting = true;
+    pendingOutput.writes++;
     write(this.fd, text, (error, written) => {
+      pendingOutput.writes--;
       if (error?.code === 'EAGAIN') {
         setTimeout(() => this.send(text), RETRY_MS).unref();
         return;

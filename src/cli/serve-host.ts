@@ -1,5 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { startServer } from '../entry/server.ts';
+import { pendingOutput } from '../io/node/pending-output.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
 import { isDetached, type Terminal } from './terminal.ts';
@@ -13,8 +14,7 @@ const OUTPUT_MS_MAX = 900;
  */
 export function exitDespiteBlockedOutput(code: number): void {
   setTimeout(() => {
-    const isBlocked = process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
-    if (!isBlocked) process.exit(code);
+    if (pendingOutput.writes === 0) return process.exit(code);
     process.removeAllListeners('SIGTERM');
     // systemd takes SIGTERM for a clean exit, and would not restart a server that has failed.
     process.kill(process.pid, code === 0 ? 'SIGTERM' : 'SIGKILL');

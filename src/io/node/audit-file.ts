@@ -6,6 +6,7 @@ import type { Clock } from '../clock.ts';
 import type { LineSink } from '../line-sink.ts';
 import type { Logger } from '../logger.ts';
 import { Seldom } from '../seldom.ts';
+import { pendingOutput } from './pending-output.ts';
 
 const BUFFERED_CHARACTERS_MAX = 16_777_216;
 const FLUSH_TIMEOUT_MS = 5_000;
@@ -60,9 +61,11 @@ export class AuditFile implements LineSink {
       const { lines } = this;
       this.lines = [];
       this.characters = 0;
+      pendingOutput.writes++;
       await appendFile(this.path, `${lines.join('\n')}\n`, PRIVATE).catch((error: unknown) =>
         this.reportLoss(lines.length, errorOf(error).message),
       );
+      pendingOutput.writes--;
     }
     this.writing = null;
   }
