@@ -179,7 +179,8 @@ describe('the rehearsal of client TLS', () => {
     const [good, old] = [await ca.issue('good'), await ca.issue('old', EXPIRED)];
     expect(await preflight(lines, good.path)).toMatchObject({ code: 0, err: '' });
     expect(await preflight(lines, old.path, file('sha1.pem', weak('sha1')))).toMatchObject(
-      fails(/old.pem: this client would be rejected: certificate has expired.*sha1.pem.*too weak/s),
+      // The second is weak and has an unknown issuer. OpenSSL versions differ in which they report.
+      fails(/old.pem: [^\n]*rejected: certificate has expired.*sha1.pem.*(too weak|local issuer)/s),
     );
   });
 });

@@ -60,9 +60,9 @@ async function rehearseOwnCertificate(
   if (reason !== null) {
     // OpenSSL reports an unknown issuer first.
     const cause = context.expiresAtMs < clock.wallMs() ? 'certificate has expired' : reason;
-    // A trust store may list every server but its own.
+    // A trust store may list every server but its own. Node.js 24 appends a hint to the reason.
     const isUnlisted =
-      /^self.signed certificate$/.test(cause) &&
+      /^self.signed certificate(;|$)/.test(cause) &&
       !trusted.some(({ subject }) => subject === certificate.subject);
     findings.push(
       finding(isUnlisted ? 'warning' : 'error', 'peers with the same trust store', cause),
