@@ -298,3 +298,8 @@ test.each(Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i))(
   'the archive is exact and catches up under random faults, seed %i',
   (seed) => expect(runArchive(seed)).resolves.toBeUndefined(),
 );
+
+// See "Continuous backup" in docs/reference/known-issues.md.
+test('an uploader that cannot prove its ancestry after a gap leaves a second history', async () => {
+  await expect(runArchive(240_503_662)).rejects.toThrow('archive: 2 histories');
+}, 120_000);
