@@ -5,9 +5,10 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
+import { killAll } from '../test/lib/commands.mjs';
 import { projectRoot } from '../test/lib/servers.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
-import { cpuSeconds, killAll, residentBytes } from './processes.mjs';
+import { cpuSeconds, residentBytes } from './processes.mjs';
 import { OwnServer } from './servers.mjs';
 import { formatNumber, median, spread } from './stats.mjs';
 

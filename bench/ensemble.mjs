@@ -2,8 +2,9 @@
 // machine, as a whole in the place of one server of `servers.mjs`.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { end } from '../test/lib/commands.mjs';
 import { fourLetterWord, freePort } from '../test/lib/servers.mjs';
-import { end, sleep } from './processes.mjs';
+import { sleep } from './processes.mjs';
 import { OwnServer } from './servers.mjs';
 
 const SETTLE_TIMEOUT_MS = 60_000;

@@ -2,7 +2,8 @@
 // other, and the start of Node itself.
 import { closeSync, constants, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { end, launch, run } from './processes.mjs';
+import { end, launch } from '../test/lib/commands.mjs';
+import { measured } from './processes.mjs';
 import { quantile } from './stats.mjs';
 
 /** A setData of 100 bytes as a log record: the request, and a header of about its size. */
@@ -14,7 +15,7 @@ function sizesOf({ requestBytes, replyBytes }) {
 }
 
 async function startEchoServer(benchDir, program, args) {
-  const child = launch(process.execPath, [join(benchDir, program), ...args.map(String)]);
+  const child = launch([process.execPath, join(benchDir, program), ...args.map(String)], measured);
   const line = await new Promise((resolve) => child.stdout.once('data', resolve));
   return { pid: child.pid, ports: JSON.parse(line.toString()), stop: () => end(child) };
 }
@@ -82,6 +83,6 @@ export function appendFloor(directory, seconds) {
 /** From spawn to exit of a Node process that does nothing. */
 export async function nodeStartMs() {
   const started = performance.now();
-  await run(process.execPath, ['-e', '0']);
+  await launch([process.execPath, '-e', '0'], measured).ended;
   return performance.now() - started;
 }

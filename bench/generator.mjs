@@ -3,7 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { launch } from './processes.mjs';
+import { launch } from '../test/lib/commands.mjs';
+import { measured } from './processes.mjs';
 import { kernelShare } from './stats.mjs';
 
 const SOURCES = ['zkload.c', 'zkload.h', 'zkload-setup.h', 'zkload-tls.h'];
@@ -55,7 +56,7 @@ export class Generator {
 
   /** Starts a load; `interrupt` ends it early, `result` holds its figures. */
   start(args) {
-    const child = launch(this.binary, ['-q', ...args.map(String)]);
+    const child = launch([this.binary, '-q', ...args.map(String)], measured);
     const output = readText(child.stdout);
     const result = child.ended.then(({ code }) => {
       // 1 says that some replies were errors: they are in the figures.

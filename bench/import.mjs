@@ -13,10 +13,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { outputOf } from '../test/lib/commands.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { Connection } from '../test/lib/wire.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
-import { environment, peakResidentBytes, run, settledResidentBytes } from './processes.mjs';
+import { environment, peakResidentBytes, settledResidentBytes } from './processes.mjs';
 import { median } from './stats.mjs';
 import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 
@@ -95,9 +96,10 @@ async function measureImport() {
     join(imported, 'data'),
   ];
   const startedMs = performance.now();
-  const { code, output } = await run(process.execPath, ['--require', hook, ...command]);
+  const output = await outputOf(process.execPath, ['--require', hook, ...command], {
+    env: environment,
+  });
   const importMs = performance.now() - startedMs;
-  assert.equal(code, 0);
   assert.match(output, new RegExp(`Znodes +${parents * CHILDREN + 4},`));
   return {
     importMs,

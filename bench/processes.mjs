@@ -1,9 +1,8 @@
-// Child processes: every one that a run starts is known here by its pid, and ends with the run.
-import { spawn } from 'node:child_process';
+// The environment of measured processes, and their CPU time and memory as /proc reports them.
 import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const CLOCK_TICKS_PER_SECOND = 100;
-const children = new Set();
 
 /**
  * What a shell may hold for other programs of Node.js is not what is measured: version 20 reads
@@ -11,48 +10,10 @@ const children = new Set();
  */
 const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: _options, ...environment } = process.env;
 
-export { environment };
+export { environment, sleep };
 
-export function launch(command, args, options = {}) {
-  const child = spawn(command, args, {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    env: environment,
-    ...options,
-  });
-  return track(child);
-}
-
-/** Makes a child known to `end` and `killAll`. */
-export function track(child) {
-  child.ended = new Promise((resolve) => {
-    child.once('exit', (code, signal) => resolve({ code, signal }));
-    child.once('error', (error) => resolve({ code: null, signal: null, error }));
-  });
-  children.add(child);
-  child.ended.then(() => children.delete(child));
-  return child;
-}
-
-/** Runs a command to its end and returns what it printed. */
-export async function run(command, args) {
-  const child = launch(command, args);
-  const chunks = [];
-  child.stdout.on('data', (chunk) => chunks.push(chunk));
-  const { code, signal, error } = await child.ended;
-  if (error) throw error;
-  return { code: code ?? signal, output: Buffer.concat(chunks).toString() };
-}
-
-/** SIGKILL also ends a child that is paused, which SIGTERM does not. */
-export function killAll() {
-  for (const child of children) child.kill('SIGKILL');
-}
-
-export async function end(child, signal = 'SIGTERM') {
-  child.kill('SIGCONT');
-  child.kill(signal);
-  return await child.ended;
-}
+/** Options of `launch` for a measured program whose standard output is read. */
+export const measured = { stdio: ['ignore', 'pipe', 'inherit'], env: environment };
 
 /** User and system time that a process has used, in seconds. */
 export function cpuTimes(pid) {
@@ -86,10 +47,6 @@ export function peakResidentBytes(pid) {
 /** Makes the kernel forget the peak so far, so that the next reading covers only what follows. */
 export function resetPeak(pid) {
   writeFileSync(`/proc/${pid}/clear_refs`, '5');
-}
-
-export function sleep(ms) {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** Waits until resident memory has moved by less than a hundredth for two seconds. */

@@ -2,10 +2,11 @@
 // get a configuration file with the same content; only ports and data directory differ.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { end } from '../test/lib/commands.mjs';
 import { zookeeperClassPath } from '../test/lib/jars.mjs';
 import { fourLetterWord, freePort, startServer } from '../test/lib/servers.mjs';
 import { untilAnswered } from './client.mjs';
-import { end, environment, track } from './processes.mjs';
+import { environment } from './processes.mjs';
 
 const ZOOKEEPER_VERSION = '3.9.5';
 
@@ -94,7 +95,7 @@ export class OwnServer {
       logPath: join(this.directory, 'server.log'),
       wait: false,
     });
-    this.child = track(child);
+    this.child = child;
   }
 
   async answered(path) {

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { killAll } from '../processes.mjs';
+import { killAll } from '../../test/lib/commands.mjs';
 import { OwnServer } from '../servers.mjs';
 import { median } from '../stats.mjs';
 import { directory, packages } from './packages.mjs';

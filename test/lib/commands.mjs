@@ -27,9 +27,11 @@ export async function outputOf(program, args, options) {
   throw Object.assign(new Error(`${summary}\n${result.stderr}${result.stdout}`), result);
 }
 
+export const quollBinary = resolve(projectRoot, 'dist/quoll.cjs');
+
 const withBinary =
   (run) =>
-  (args, { binary = 'dist/quoll.cjs', ...options } = {}) =>
+  (args, { binary = quollBinary, ...options } = {}) =>
     run(process.execPath, [resolve(projectRoot, binary), ...args], options);
 
 /** `execute` for a `quoll` command. The option `binary` selects another build. */
@@ -39,16 +41,34 @@ export const runQuoll = withBinary(execute);
 export const quoll = withBinary(outputOf);
 
 const children = new Set();
-process.once('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
-});
+process.once('exit', killAll);
 
-/** Starts a program that is killed when this process exits. Its output is appended to `logPath`. */
+/** Kills every launched program. Unlike SIGTERM, SIGKILL also ends one that is paused. */
+export function killAll() {
+  for (const child of children) child.kill('SIGKILL');
+}
+
+/**
+ * Starts a program that is killed when this process exits. Its output is appended to `logPath`.
+ * The child's `ended` resolves to `{ code, signal }`.
+ */
 export function launch([program, ...args], { logPath, ...options } = {}) {
   const log = logPath === undefined ? undefined : openSync(logPath, 'a');
   const child = spawn(program, args, { stdio: log && ['ignore', log, log], ...options });
   if (log !== undefined) closeSync(log);
   children.add(child);
   child.once('exit', () => children.delete(child));
+  child.ended = new Promise((done) => {
+    child.once('exit', (code, signal) => done({ code, signal }));
+    // A program that could not be started reports only 'error' and 'close'.
+    child.once('close', (code, signal) => done({ code, signal }));
+  });
   return child;
+}
+
+/** Signals a launched program, even a paused one, and waits until it has ended. */
+export function end(child, signal = 'SIGTERM') {
+  child.kill('SIGCONT');
+  child.kill(signal);
+  return child.ended;
 }

@@ -1,23 +1,10 @@
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { projectRoot } from '../lib/servers.mjs';
+import { runQuoll } from '../lib/commands.mjs';
 
-export const binary = join(projectRoot, 'dist/quoll.cjs');
+/** The checks compare times and non-ASCII output, so they fix the time zone and the locale. */
+export const environmentWith = (env) => ({ ...process.env, TZ: 'UTC', LC_ALL: 'C.UTF-8', ...env });
 
-export function execute(program, args, input = '', env = {}) {
-  const options = {
-    encoding: 'buffer',
-    timeout: 120_000,
-    env: { ...process.env, TZ: 'UTC', LC_ALL: 'C.UTF-8', ...env },
-  };
-  return new Promise((done) => {
-    const child = execFile(program, args, options, (error, bytes, err) => {
-      done({ code: error ? error.code : 0, bytes, out: String(bytes), err: String(err) });
-    });
-    child.stdin.on('error', () => {}).end(input);
-  });
-}
-
+/** Runs a command line, split at spaces, against the server at `address`. */
 export function quoll(address, line, input) {
-  return execute(process.execPath, [binary, ...line.split(' ')], input, { QUOLL_SERVER: address });
+  const env = environmentWith({ QUOLL_SERVER: address });
+  return runQuoll(line.split(' '), { input, env, timeout: 120_000 });
 }

@@ -1,12 +1,11 @@
 // Copies, moves and dumps between ZooKeeper and Quoll, of trees shaped like Kafka's and Dubbo's.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { connect } from '../../dist/client.js';
-import { binary, quoll } from './commands.mjs';
+import { launch, quollBinary } from '../lib/commands.mjs';
+import { quoll } from './commands.mjs';
 
 const TOPICS = 250;
 const AUTH = '--auth digest:kafka:secret';
@@ -36,17 +35,21 @@ async function buildTrees(zk) {
 }
 
 async function run(address, line, pattern, expectedCode = 0, input = '') {
-  const { code, out, err } = await quoll(address, `${line} ${AUTH}`, input);
-  assert.equal(code, expectedCode, `${line}: ${out}${err}`);
-  assert.match(out + err, pattern);
+  const { code, stdout, stderr } = await quoll(address, `${line} ${AUTH}`, input);
+  assert.equal(code, expectedCode, `${line}: ${stdout}${stderr}`);
+  assert.match(stdout + stderr, pattern);
 }
 
 /** Kills a move once it has started to delete, and continues it. */
 async function checkKilledMove(here, there, zk, file) {
   const line = `mv /kafka ${there}/moved --leave-ephemerals`;
   const watch = await zk.watch('/kafka', { recursive: true });
-  const child = spawn(process.execPath, [binary, ...`${line} ${AUTH} --server ${here}`.split(' ')]);
-  const exited = once(child, 'exit').then(() => watch.close());
+  const child = launch([
+    process.execPath,
+    quollBinary,
+    ...`${line} ${AUTH} --server ${here}`.split(' '),
+  ]);
+  const exited = child.ended.then(() => watch.close());
   for await (const { type, path } of watch) {
     if (type === 'deleted' && path.endsWith('/state')) child.kill('SIGKILL');
   }

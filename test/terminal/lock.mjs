@@ -1,23 +1,15 @@
 // `quoll lock` with real processes and signals.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { binary, quoll } from './commands.mjs';
+import { launch, quollBinary } from '../lib/commands.mjs';
+import { quoll } from './commands.mjs';
 
 /** The output closes only when the command's background process has ended too. */
 async function hold(address, prelude = '') {
   const script = `${prelude} sleep 600 & echo "$QUOLL_FENCING_TOKEN"; wait`;
   const options = ['--server', address, '--kill-after', '100', '--session-timeout', '8000'];
-  const child = spawn(process.execPath, [
-    binary,
-    'lock',
-    '/lock',
-    ...options,
-    '--',
-    'sh',
-    '-c',
-    script,
-  ]);
+  const args = ['lock', '/lock', ...options, '--', 'sh', '-c', script];
+  const child = launch([process.execPath, quollBinary, ...args]);
   const limit = { signal: AbortSignal.timeout(60_000) };
   const closed = once(child, 'close', limit).then(([code, signal]) => code ?? signal);
   const [token] = await once(child.stdout, 'data', limit);
@@ -33,7 +25,7 @@ export async function checkLock({ address }) {
 
   const stubborn = await waiting;
   assert.ok(stubborn.token > first.token);
-  await quoll(address, `rm /lock/${(await quoll(address, 'ls /lock')).out.trim()}`);
+  await quoll(address, `rm /lock/${(await quoll(address, 'ls /lock')).stdout.trim()}`);
   assert.equal(await stubborn.closed, 76);
 
   // The shell dies of the signal, and its child ignores it.

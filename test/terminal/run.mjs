@@ -33,9 +33,9 @@ function servers() {
 async function checkOneShots({ address }) {
   const data = randomBytes(900_000);
   const run = async (line, pattern, input) => {
-    const { code, out, err } = await quoll(address, line, input);
-    assert.equal(code, 0, err);
-    assert.match(out, pattern);
+    const { code, stdout, stderr } = await quoll(address, line, input);
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, pattern);
   };
   await run('create -p /one/big', /^\/one\/big\n$/, data);
   assert.ok(data.equals((await quoll(address, 'get /one/big')).bytes));
@@ -49,7 +49,7 @@ async function checkOneShots({ address }) {
     await run('set /one/big x', /^$/);
     return Promise.race([watching, null]);
   });
-  assert.equal(event.out, 'dataChanged /one/big\n');
+  assert.equal(event.stdout, 'dataChanged /one/big\n');
   await run('rm -r /one --json', /"deleted":true/);
   await run('status', /standalone.*\n\nhealthy/);
 }

@@ -16,9 +16,11 @@ export async function checkEnsembleStatus(kind) {
     let result;
     await eventually(pattern, async () => {
       result = await quoll(`127.0.0.1:${ensemble.port(1)}`, 'status');
-      return result.code === code && pattern.test(result.out);
-    }).catch(() => assert.fail(`expected ${code} and ${pattern}:\n${result.out}${result.err}`));
-    return result.out;
+      return result.code === code && pattern.test(result.stdout);
+    }).catch(() =>
+      assert.fail(`expected ${code} and ${pattern}:\n${result.stdout}${result.stderr}`),
+    );
+    return result.stdout;
   };
   try {
     // A third JVM would only add time.

@@ -2,13 +2,15 @@
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { execute, quollBinary } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
-import { binary, execute, quoll } from './commands.mjs';
+import { environmentWith, quoll } from './commands.mjs';
 
 /** Starts a program in a terminal. `type` sends keys, and waits until the screen matches. */
 export async function openTerminal(socket, words, env) {
-  const tmux = (...args) => execute('tmux', ['-S', socket, '-f', '/dev/null', ...args], '', env);
-  const screen = async () => (await tmux('capture-pane', '-p')).out.trimEnd();
+  const options = { env: environmentWith(env), timeout: 120_000 };
+  const tmux = (...args) => execute('tmux', ['-S', socket, '-f', '/dev/null', ...args], options);
+  const screen = async () => (await tmux('capture-pane', '-p')).stdout.trimEnd();
   const type = async (keys, pattern) => {
     if (keys.length > 0) await tmux('send-keys', ...keys);
     await eventually(pattern, async () => pattern.test(await screen()), 30_000, 50).catch(
@@ -16,7 +18,7 @@ export async function openTerminal(socket, words, env) {
     );
   };
   const started = await tmux('new-session', '-d', '-x', '100', '-y', '80', ...words);
-  assert.equal(started.code, 0, `cannot start tmux: ${started.err}`);
+  assert.equal(started.code, 0, `cannot start tmux: ${started.stderr}`);
   return { type, close: () => tmux('kill-server') };
 }
 
@@ -25,7 +27,7 @@ export async function checkTerminal({ address, kind }, directory) {
   const editor = `sh -c 'printf "text? "; read -r text; echo "$text" > "$0"'`;
   const env = { QUOLL_HISTORY: history, QUOLL_SERVER: address, VISUAL: editor };
   const twice = '"$@"; echo "exit $?"; "$@"';
-  const words = ['sh', '-c', twice, 'sh', process.execPath, binary, 'shell'];
+  const words = ['sh', '-c', twice, 'sh', process.execPath, quollBinary, 'shell'];
   const { type, close } = await openTerminal(join(directory, `${kind}.tmux`), words, env);
   // Readline treats a tab within a burst of input as pasted text.
   const tab = async (text, pattern) => {

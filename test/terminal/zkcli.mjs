@@ -1,8 +1,9 @@
 // One script through zkCli.sh against ZooKeeper, and through quoll shell against both servers.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { execute } from '../lib/commands.mjs';
 import { classPath, zookeeperClassPath } from '../lib/jars.mjs';
-import { execute, quoll } from './commands.mjs';
+import { environmentWith, quoll } from './commands.mjs';
 
 const script = readFileSync(new URL('script.zk', import.meta.url));
 const cleanUp = ['box', 'ttl', 'closed', 'mine', 'later']
@@ -10,8 +11,8 @@ const cleanUp = ['box', 'ttl', 'closed', 'mine', 'later']
   .join('');
 
 /** Masks ports, zxids, sessions and times. zkCli prints events from another thread. */
-function comparable({ code, out, err }) {
-  const masked = out
+function comparable({ code, stdout, stderr }) {
+  const masked = stdout
     .replace(/127\.0\.0\.1:\d+/g, 'ADDRESS')
     .replace(/0x[1-9a-f][\da-f]*|(?<=zxid: )\d+/g, 'ID')
     .replace(/\w{3} \w{3} \d\d \d\d:\d\d:\d\d UTC \d{4}/g, 'TIME');
@@ -20,7 +21,7 @@ function comparable({ code, out, err }) {
     code,
     out: masked.replace(events, '').split('\n'),
     events: masked.match(events)?.sort(),
-    err: err.split('\n').filter((line) => !/^(SLF4J|Picked up)/.test(line)),
+    err: stderr.split('\n').filter((line) => !/^(SLF4J|Picked up)/.test(line)),
   };
 }
 
@@ -30,7 +31,11 @@ export async function compareWithZkCli(zookeeper, server) {
   const env = { CLIENT_JVMFLAGS: `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp ${jars}` };
   const args = ['-server', zookeeper.address];
   const expected = comparable(
-    await execute('/usr/share/zookeeper/bin/zkCli.sh', args, script, env),
+    await execute('/usr/share/zookeeper/bin/zkCli.sh', args, {
+      input: script,
+      env: environmentWith(env),
+      timeout: 120_000,
+    }),
   );
   assert.equal(expected.code, 127, expected.err.join('\n'));
   await quoll(zookeeper.address, 'shell', cleanUp);
