@@ -6,7 +6,7 @@ export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
-/** Holds in production too: a broken invariant stops one replica rather than spreading. */
+/** Also active in production: a broken invariant stops one replica before it spreads. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }

@@ -36,7 +36,7 @@ export class BufferPool {
     if (!isPooled(length)) return;
     const free = this.freeLists();
     if (free.bytes + length > POOL_BYTES_MAX) {
-      // Otherwise buffers of a size that is no longer needed could fill the pool for good.
+      // Otherwise buffers of a size that is no longer needed could fill the pool permanently.
       this.free = null;
       return;
     }

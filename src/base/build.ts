@@ -1,6 +1,6 @@
 import manifest from '../../package.json' with { type: 'json' };
 
-/** Put in by `tools/build.mjs`; absent when the sources run as they are. */
+/** Defined by `tools/build.mjs`; absent when the sources run unbundled. */
 declare const QUOLL_BUILT_AT: string | undefined;
 
 export const VERSION: string = manifest.version;

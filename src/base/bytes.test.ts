@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { copyBytes, copyWords, viewOf } from './bytes.ts';
 
-test('copies any part to any place, whatever its length, and nothing beside it', () => {
+test('copies any range to any offset, and leaves the bytes around it unchanged', () => {
   const place = fc.nat(9);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), place, place, place, (all, from, cut, at) => {

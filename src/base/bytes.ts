@@ -19,7 +19,7 @@ export function copyBytes(
   for (let i = from, o = at; i < to; i++, o++) target[o] = source[i] as number;
 }
 
-/** Up to this many bytes `copyWords` beats the object that the other way takes. */
+/** Up to this many bytes, a word loop is faster than allocating a view for `set`. */
 const WORD_COPY_MAX = 160;
 
 /**
@@ -51,7 +51,7 @@ export function copyWords(
   for (; i < to; i++, o++) target.setUint8(o, source.getUint8(i));
 }
 
-/** The bytes themselves, not a copy; a third of the time that `subarray` takes on Node.js 20. */
+/** A view, not a copy. It takes a third of the time of `subarray` on Node.js 20. */
 export function partOf(bytes: Uint8Array, from: number, to: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
 }
@@ -68,7 +68,7 @@ export function equalBytes(
   return true;
 }
 
-/** A DataView over the very bytes of `bytes`. */
+/** A DataView over exactly the range of `bytes`. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

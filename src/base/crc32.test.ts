@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { viewOf } from './bytes.ts';
 import { crc32, crc32Int, crc32Long, crc32Register } from './crc32.ts';
 
-test('crc32 is that of zlib, for any part of any bytes', () => {
+test('crc32 matches zlib for any range of any bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(20), fc.nat(20), (bytes, skip, cut) => {
       const from = Math.min(skip, bytes.length);
@@ -16,7 +16,7 @@ test('crc32 is that of zlib, for any part of any bytes', () => {
   );
 });
 
-test('crc32 goes on from a seed', () => {
+test('crc32 continues from a seed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
       const at = Math.min(cut, bytes.length);

@@ -6,8 +6,8 @@ const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base6
 const key = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const line = base64(new Uint8Array(32).fill(7));
 
-describe('lines of keys', () => {
-  it('are read in their order, as they were written', () => {
+describe('a key file', () => {
+  it('yields its keys in order', () => {
     fc.assert(
       fc.property(fc.uniqueArray(key, { minLength: 1, maxLength: 8, selector: base64 }), (keys) => {
         expect(parseKeyLines(keys.map(base64).join('\n'))).toEqual(keys);
@@ -15,11 +15,11 @@ describe('lines of keys', () => {
     );
   });
 
-  it('may stand between comments, empty lines and spaces', () => {
+  it('may contain comments, empty lines and spaces', () => {
     expect(parseKeyLines(`# new\r\n\n  ${line} \r\n#old\n`)).toEqual([new Uint8Array(32).fill(7)]);
   });
 
-  it('may say that there was none before', () => {
+  it('may list plain in any position', () => {
     expect(parseKeyLines(`plain\n${line}`)?.[0]).toHaveLength(0);
     expect(parseKeyLines(`${line}\nplain`)).toHaveLength(2);
   });
@@ -36,9 +36,9 @@ describe('lines of keys', () => {
       Array.from({ length: 9 }, (_, i) => base64(new Uint8Array(32).fill(i))).join('\n'),
       /more than 8/,
     ],
-  ])('of %j are refused', (text, reason) => expect(parseKeyLines(text)).toMatch(reason));
+  ])('containing %j is rejected', (text, reason) => expect(parseKeyLines(text)).toMatch(reason));
 
-  it('are never told when they are refused', () => {
+  it('is never quoted in an error', () => {
     const secret = base64(new Uint8Array(33).fill(9));
     expect(parseKeyLines(secret)).not.toContain(secret.slice(0, 8));
   });

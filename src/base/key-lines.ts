@@ -4,12 +4,12 @@ const KEY_BYTES = 32;
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const KEY_LINE = /^[A-Za-z0-9+/]{43}=$/;
 
-/** Stands for having no key, on the way from none to one. */
+/** Means "no key", for the rollout from plaintext to encryption. */
 const NO_KEY = 'plain';
 
 /**
- * Keys of 32 bytes, one a line in base64; empty lines and those that begin with `#` say nothing, and
- * `plain` is a key of no bytes. A text is what is wrong, and never holds anything of a key.
+ * Parses 32-byte keys in base64, one per line. Empty lines and lines that begin with `#` are
+ * ignored, and `plain` is an empty key. A string result is the error; it never quotes a key.
  */
 export function parseKeyLines(text: string): Uint8Array[] | string {
   const keys: Uint8Array[] = [];
@@ -30,7 +30,7 @@ export function parseKeyLines(text: string): Uint8Array[] | string {
   return keys;
 }
 
-/** 43 characters of six bits, the last two of which are beyond the key. */
+/** 43 characters of six bits each. The last two bits are padding. */
 function decoded(line: string): Uint8Array {
   const key = new Uint8Array(KEY_BYTES);
   let [bits, count, at] = [0, 0, 0];

@@ -4,9 +4,8 @@
 export const JUTE_MAXBUFFER_DEFAULT = 1_048_575;
 
 /**
- * The highest `jute.maxbuffer`. One record of the log has to hold a batch of the leader that was
- * almost full, a chunk of another server that was, too, the longest command on top of that, and
- * the identities in its header.
+ * The highest `jute.maxbuffer`. One log record must hold an almost full batch, an almost full chunk
+ * from another server, the longest command, and the identities in that command's header.
  */
 export const JUTE_MAXBUFFER_MAX = 63_963_136;
 
@@ -26,8 +25,8 @@ export const OUTPUT_HIGH_WATER_BYTES = 1_048_576;
 export const OUTPUT_PART_BYTES = 262_144;
 
 /**
- * Beyond this a client that does not read is disconnected. It has to hold the largest reply that
- * is allowed plus the events that came meanwhile.
+ * Above this, a client that does not read is disconnected. It must hold the largest allowed reply
+ * plus the events that arrive meanwhile.
  */
 export const OUTPUT_MAX_BYTES = 134_217_728;
 
@@ -97,8 +96,8 @@ export const CHILD_LISTS_MAX = 4_096;
 export const CHILD_LISTS_BYTES_MAX = 67_108_864;
 
 /**
- * File descriptors that clients leave to the log, snapshots and other servers; half of them where
- * the process may have few. A log that can't open its next file ends the server.
+ * File descriptors reserved for the log, snapshots and peers; half of the limit if that is low. The
+ * server stops if the log cannot open its next segment.
  */
 export const DESCRIPTORS_RESERVED = 256;
 
@@ -116,8 +115,8 @@ export const EPHEMERALS_REPLY_BYTES_MAX = 67_108_864;
 export const IDENTITIES_PER_CONNECTION_MAX = 64;
 
 /**
- * Bytes of one connection's identities. They travel in the header of each of its commands: without
- * a limit a few auth packets would make every small write as long as a record of the log may be.
+ * Bytes of one connection's identities. Each of its commands carries them, so without a limit a few
+ * auth packets would make every small write as long as the largest log record.
  */
 export const IDENTITIES_BYTES_MAX = 65_536;
 
@@ -144,16 +143,16 @@ export const ACLS_BYTES_MAX = 1_073_741_824;
  */
 export const SNAPSHOT_CHUNK_BYTES_MAX = 134_217_728;
 
-/** What the superblock holds for the consensus protocol: vote, promise, configuration. */
+/** The consensus state in the superblock: vote, promise and configuration. */
 export const SUPERBLOCK_STATE_BYTES_MAX = 65_536;
 
-/** Characters of a four-letter word's answer; lines beyond are left out, and the answer says so. */
+/** Characters in a four-letter word's reply. Further lines are omitted, with a notice. */
 export const FOUR_LETTER_ANSWER_CHARS_MAX = 33_554_432;
 
-/** Nodes below /zookeeper/quota that one report of the metrics looks at. */
+/** Znodes below /zookeeper/quota that one metrics report visits. */
 export const QUOTA_NODES_TOLD_MAX = 10_000;
 
-/** A frame between replicas: the longest record, and what is said of it. */
+/** A frame between replicas: the longest record, plus its message header. */
 export const PEER_FRAME_BYTES_MAX = 68_157_440;
 
 /**
@@ -177,31 +176,34 @@ export const COMMANDS_AHEAD_BYTES = 262_144;
  */
 export const OPENINGS_UNDER_WAY_MAX = 1_024;
 
-/** What waits for a peer that does not read; beyond it the connection ends, and starts afresh. */
+/** Output queued for a peer that does not read. Above it the connection is closed and reopened. */
 export const PEER_OUTPUT_BYTES_MAX = 134_217_728;
 
-/** Decided entries that a replica keeps in memory for others: an empty one takes memory, too. */
+/** Decided entries that a replica retains for its peers. Even an empty entry takes memory. */
 export const SLOTS_RETAINED_MAX = 16_384;
 
 /**
- * A gossip packet with its seal: below the smallest common MTU (1,500) less IPv6, UDP and a
- * tunnel's headers, so that no packet is ever cut into fragments, of which one loss loses all.
+ * An encrypted gossip packet: the smallest common MTU (1,500) less IPv6, UDP and tunnel headers.
+ * This avoids fragmentation, where one lost fragment loses the whole packet.
  */
 export const GOSSIP_PACKET_BYTES_MAX = 1_400;
 
-/** What encryption adds to a gossip packet: key number, nonce and tag, with room for a change. */
+/**
+ * What encryption adds to a gossip packet: key number, nonce and tag, with space for a format
+ * change.
+ */
 export const GOSSIP_SEAL_BYTES = 40;
 
-/** What a member says of itself, encoded: two addresses and a version, several to a packet. */
+/** A member's encoded metadata: two addresses and a version. Several must fit in a packet. */
 export const GOSSIP_META_BYTES_MAX = 512;
 
-/** Members that one knows: beyond that everyone knowing everyone costs more than it gives. */
+/** The size of the member list. Beyond it, full membership costs more than it is worth. */
 export const GOSSIP_MEMBERS_MAX = 5_000;
 
-/** Members remembered as dead or left; the oldest makes room. As many as can die at once. */
+/** Dead or departed members that are remembered, oldest evicted first. All may die at once. */
 export const GOSSIP_TOMBSTONES_MAX = 5_000;
 
-/** Addresses remembered from `join`, asked again when a network was cut for long. */
+/** Addresses remembered from `join`, which are contacted again after a long partition. */
 export const GOSSIP_SEEDS_MAX = 16;
 
 /** Indirect probes in flight. Further requests are dropped, which costs the requester a nack. */
@@ -213,10 +215,10 @@ export const GOSSIP_RELAYS_MAX = 256;
  */
 export const GOSSIP_EXCHANGE_REPLIES_MAX = 8;
 
-/** Bytes of members or of entries in a stream's message; a longer entry goes alone. */
+/** Bytes of members or entries in one stream message. A longer entry is sent alone. */
 export const GOSSIP_CHUNK_BYTES = 262_144;
 
-/** Committed entries kept for others, in bytes of bodies (and one entry, however long). */
+/** Committed entries retained for peers, in body bytes. One entry is kept whatever its size. */
 export const GOSSIP_WINDOW_BYTES = 16_777_216;
 
 /** The same in entries: an empty body still takes an object and two hashes. */
@@ -228,19 +230,19 @@ export const GOSSIP_AHEAD_BYTES = 8_388_608;
 /** The same in entries. */
 export const GOSSIP_AHEAD_SLOTS = 4_096;
 
-/** Bytes pushed to a neighbour that it has not confirmed: what a slow one can make us queue. */
+/** Unconfirmed bytes pushed to one neighbour. This bounds the queue of a slow one. */
 export const GOSSIP_FLOW_BYTES = 4_194_304;
 
 /**
- * What waits for a member that does not read its stream: a few times the above. Beyond it the
- * connection ends; what was lost with it is asked for.
+ * Output queued for a member that does not read its stream: a few times the limit above. Beyond it
+ * the connection is closed, and the member requests what it missed.
  */
 export const GOSSIP_STREAM_BYTES_MAX = 16_777_216;
 
 /** Keys in one key file, for rotation. An outsider's packet costs one decryption per key. */
 export const GOSSIP_KEYS_MAX = 8;
 
-/** How many connections may open or take up sessions in a time; configuration and server agree. */
+/** The rate at which connections may open or resume sessions. Shared by `config` and `server`. */
 export interface ConnectionThrottleLimits {
   /** Tokens in a full bucket; 0 switches the throttle off. */
   readonly tokens: number;
@@ -257,41 +259,41 @@ export interface ConnectionThrottleLimits {
   readonly renewSessionWeight: number;
 }
 
-/** Observers that hang on one member: each costs a connection, and two small frames a heartbeat. */
+/** Observers attached to one member. Each costs a connection, and two small frames a heartbeat. */
 export const OBSERVERS_MAX = 2_048;
 
-/** Newest entries that a member keeps for its observers, in bytes; who lags further fetches. */
+/** Recent entries that a member keeps for its observers, in bytes. Older ones must be fetched. */
 export const OBSERVER_TAIL_BYTES = 16_777_216;
 
 /** The same in entries. */
 export const OBSERVER_TAIL_SLOTS = 16_384;
 
-/** Entries that wait for one observer to read; it gets more when it has taken them. */
+/** Bytes of entries queued for one observer. It gets more once it has read them. */
 export const OBSERVER_AHEAD_BYTES = 262_144;
 
 /**
- * Commands of one observer that have not been applied: above it nothing more is read from it. As
- * much as a few thousand usual writes, or one of the longest.
+ * Unapplied commands of one observer; above it the connection is not read. Enough for a few
+ * thousand typical writes, or one of the longest.
  */
 export const OBSERVER_PENDING_BYTES = 8_388_608;
 
-/** Transfers of logs and snapshots to observers at one time; others are told to ask elsewhere. */
+/** Concurrent log and snapshot transfers to observers. Further ones must try another source. */
 export const OBSERVER_FETCHES_MAX = 16;
 
-/** The longest reply that a client takes: four times the longest data, for lists of children. */
+/** The longest reply that a client accepts: four times the longest data, for child lists. */
 export const CLIENT_FRAME_BYTES_MAX = 4_194_304;
 
-/** Events of one watch that wait for the program; beyond it they give way to one `resync`. */
+/** Queued events of one watch. Above it they are replaced by one `resync`. */
 export const CLIENT_EVENTS_MAX = 10_000;
 
-/** Connections that one request may see end before its answer: it may be what ends them. */
+/** Connection losses after which a request fails, because it may be their cause. */
 export const CLIENT_LOSSES_MAX = 5;
 
 /** Requests that the client's tree helpers keep in flight: enough to hide the round trip. */
 export const CLIENT_TREE_REQUESTS_MAX = 256;
 
 /**
- * Bytes of paths in one setWatches, as in the Java client: well below any server's limit of a
- * frame, however many watches there are.
+ * Bytes of paths in one setWatches, as in the Java client: well below any server's frame limit,
+ * however many watches there are.
  */
 export const CLIENT_SET_WATCHES_BYTES = 131_072;

@@ -11,11 +11,11 @@ describe('MD5', () => {
     ['', 'd41d8cd98f00b204e9800998ecf8427e'],
     ['abc', '900150983cd24fb0d6963f7d28e17f72'],
     ['message digest', 'f96b697d7cb7938d525a2f31aaf161d0'],
-  ])('of %j is that of RFC 1321', (text, digest) => {
+  ])('of %j matches RFC 1321', (text, digest) => {
     expect(hex(md5(utf8Encode(text)))).toBe(digest);
   });
 
-  it('is that of Node.js for any bytes', () => {
+  it('matches Node.js for any bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(hex(md5(bytes))).toBe(createHash('md5').update(bytes).digest('hex'));

@@ -13,8 +13,8 @@ const SINES = Int32Array.from({ length: 64 }, (_, i) =>
 );
 
 /**
- * MD5 (RFC 1321), for a protocol that asks for it, where no platform offers it. Nothing is safe
- * because of it: collisions are found in seconds.
+ * MD5 (RFC 1321), for DIGEST-MD5 on platforms that lack it. It is not secure: collisions are found
+ * in seconds.
  */
 export function md5(message: Uint8Array): Uint8Array {
   const state = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476);

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { Prng } from './prng.ts';
 
 describe('the generator', () => {
-  it('is xoshiro128**, by the outputs that its authors and others publish', () => {
+  it('matches the published outputs of xoshiro128**', () => {
     const prng = Prng.ofState(1, 2, 3, 4);
     const expected = [11_520, 0, 5_927_040, 70_819_200, 2_031_721_600, 1_637_235_492];
     expect(expected.map(() => prng.u32()).slice(0, 4)).toEqual(expected.slice(0, 4));
   });
 
-  it('gives the same numbers for the same seed, and others for a seed nearby', () => {
+  it('repeats for the same seed, and differs for a nearby seed', () => {
     const draw = (seed: number): number[] => {
       const prng = new Prng(seed);
       return [prng.u32(), prng.u32(), prng.u32()];
@@ -18,7 +18,7 @@ describe('the generator', () => {
     expect(new Set(seeds.map((seed) => String(draw(seed)))).size).toBe(seeds.length);
   });
 
-  it('begins with another number for another seed', () => {
+  it('gives a different first number for each seed', () => {
     const firsts = Array.from({ length: 200 }, (_, seed) => new Prng(seed).u32());
     expect(new Set(firsts).size).toBe(200);
   });

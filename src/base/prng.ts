@@ -16,7 +16,7 @@ export class Prng {
     const low = seed | 0;
     const high = Math.floor(seed / TWO_32) | 0;
     this.a = mixed(low);
-    // The first number comes from `b` alone, so that it has to depend on both halves.
+    // The first number comes from `b` alone, which must therefore depend on both halves.
     this.b = mixed(low ^ mixed(high ^ 0x9e3779b9));
     this.c = mixed(low + 0x3c6ef372);
     this.d = mixed(high + 0x78dde6e4) | 1;
@@ -65,12 +65,12 @@ export class Prng {
     return list[this.below(list.length)] as T;
   }
 
-  /** Times between events that know nothing of each other, in whole units. */
+  /** The interval between independent events, as an integer. */
   exponential(mean: number): number {
     return Math.floor(-Math.log(1 - this.fraction()) * mean);
   }
 
-  /** A number of any magnitude between the two: 3 to 30 is as likely as 30 to 300. */
+  /** Log-uniform between the bounds: 3 to 30 is as likely as 30 to 300. */
   magnitude(low: number, high: number): number {
     return Math.round(low * (high / low) ** this.fraction());
   }
@@ -88,7 +88,7 @@ export class Prng {
     return result;
   }
 
-  /** A generator of its own: how many numbers one part draws changes nothing for the others. */
+  /** An independent generator, so that one component's draws do not affect another's. */
   fork(): Prng {
     return Prng.ofState(this.u32(), this.u32(), this.u32(), this.u32() | 1);
   }

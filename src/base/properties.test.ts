@@ -16,7 +16,7 @@ describe('the properties syntax', () => {
     expect(pairs('a==b')).toEqual({ a: '=b' });
   });
 
-  it('takes # and ! for comments only at the beginning of a line', () => {
+  it('treats # and ! as comments only at the start of a line', () => {
     expect(pairs('# a=1\n  ! b=2\nc=3 # not a comment')).toEqual({ c: '3 # not a comment' });
   });
 
@@ -24,11 +24,11 @@ describe('the properties syntax', () => {
     expect(pairs('a=one,\\\n    two\nb=2')).toEqual({ a: 'one,two', b: '2' });
   });
 
-  it('takes two backslashes at the end for one that means itself', () => {
+  it('reads two trailing backslashes as one literal backslash', () => {
     expect(pairs('a=c:\\\\dir\\\\\nb=2')).toEqual({ a: 'c:\\dir\\', b: '2' });
   });
 
-  it('joins a comment line to a value when a backslash stood before it', () => {
+  it('joins a comment line to a value that ends in a backslash', () => {
     expect(pairs('a=1\\\n#2')).toEqual({ a: '1#2' });
   });
 
@@ -36,7 +36,7 @@ describe('the properties syntax', () => {
     expect(pairs('# a\\\nb=2')).toEqual({ b: '2' });
   });
 
-  it('ends quietly when the last line wants to continue', () => {
+  it('accepts a continuation on the last line', () => {
     expect(pairs('a=1\\')).toEqual({ a: '1' });
   });
 
@@ -50,7 +50,7 @@ describe('the properties syntax', () => {
     expect(parsed.lines.map((line) => line.key)).toEqual(['a', 'c']);
   });
 
-  it('knows where a key begins, whatever ends the lines', () => {
+  it('reports the line of a key, with any line ending', () => {
     const { lines } = parseProperties('a=1\r\n\r\n#\rb=2\\\n  3\nc=4');
     expect(lines.map(({ key, line }) => [key, line])).toEqual([
       ['a', 1],
@@ -63,7 +63,7 @@ describe('the properties syntax', () => {
     expect(pairs('\uFEFFa=1')).toEqual({ a: '1' });
   });
 
-  it('takes any text without an exception', () => {
+  it('never throws', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const { lines, errors } = parseProperties(text);

@@ -26,10 +26,10 @@ interface LogicalLine {
 const BLANKS = ' \t\f';
 
 /**
- * Java's properties syntax: `key=value`, `key: value` or `key value`; `#` and `!` begin comments;
- * a backslash escapes a character or joins the next line. Keys and values are trimmed, as
- * ZooKeeper trims them. The text is Unicode: where Java would take a UTF-8 path for Latin-1 and
- * create a directory of another name, the path is taken as it looks.
+ * Java's properties syntax: `key=value`, `key: value` or `key value`; `#` and `!` begin comments; a
+ * backslash escapes a character or joins the next line. Keys and values are trimmed, as ZooKeeper
+ * trims them. The text is Unicode, whereas Java reads a UTF-8 path as Latin-1 and creates a
+ * directory with a different name.
  */
 export function parseProperties(text: string): ParsedProperties {
   const lines: PropertyLine[] = [];

@@ -6,7 +6,7 @@ const NO_VIEW = viewOf(NO_BYTES);
 
 const TWO_32 = 4_294_967_296;
 
-/** Bytes that do not hold what they should. The sender's fault, never an assertion. */
+/** Malformed input. It is the sender's fault, so it is never an assertion failure. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }

@@ -38,7 +38,7 @@ function reference(low: number, high: number, message: Uint8Array, c: number, d:
   return (v[1] as number) ^ (v[3] as number);
 }
 
-test('the reference is HalfSipHash: vectors of its authors', () => {
+test('the reference matches the published HalfSipHash vectors', () => {
   // HalfSipHash-2-4 with key 00 01 … 07 over the empty string and over one zero byte.
   const key = [0x03020100, 0x07060504] as const;
   expect(reference(...key, new Uint8Array(0), 2, 4) >>> 0).toBe(0x5b9f35a9);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Slab } from './slab.ts';
 
-it('gives pieces of any length that share no byte', () => {
+it('returns pieces of any length that do not overlap', () => {
   const slab = new Slab();
   const pieces = Array.from({ length: 400 }, (_, i) => slab.take((i * 37) % 1_500).fill(i % 251));
   pieces.forEach((piece, i) => {

@@ -15,7 +15,7 @@ describe('a summary', () => {
     });
   });
 
-  it('knows the extremes even where all values are on one side of zero', () => {
+  it('has the right minimum and maximum when all values have one sign', () => {
     const summary = new Summary();
     for (const value of [-3, -7]) summary.record(value);
     expect([summary.min, summary.max, summary.last, summary.mean]).toEqual([-7, -3, -7, -5]);

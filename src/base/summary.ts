@@ -1,4 +1,4 @@
-/** What a value was, over many records: numbers only, so that recording is a few stores. */
+/** Statistics of a recorded value. It holds only numbers, so that recording is cheap. */
 export class Summary {
   count = 0;
   sum = 0;
@@ -40,14 +40,14 @@ const BUCKETS = STEPS * (31 - STEPS_LOG2 + 1);
 const TICKS_MAX = 2_147_483_647;
 
 /**
- * A summary that also knows quantiles, from counts in buckets whose width grows with the value.
- * Not a reservoir of samples: that would need dice, and forgets just the rare slow ones.
+ * A summary with quantiles, from buckets whose width grows with the value. A sample reservoir would
+ * need randomness, and would drop the rare slow values.
  */
 export class Histogram extends Summary {
   private readonly buckets = new Uint32Array(BUCKETS);
   private readonly ticksPerUnit: number;
 
-  /** `resolution` is the step that can still be told near 0, in the unit of the values. */
+  /** `resolution` is the bucket width near 0, in the unit of the values. */
   constructor(resolution = 1) {
     super();
     this.ticksPerUnit = 1 / resolution;

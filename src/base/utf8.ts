@@ -48,9 +48,9 @@ export function utf8Encode(text: string): Uint8Array {
   return bytes;
 }
 
-/** From here on one call for many letters is worth its price. */
+/** From this length on, converting many characters in one call is faster. */
 const LONG_TEXT_BYTES = 64;
-/** Letters that one call makes a string of: arguments lie on the stack. */
+/** Characters converted in one call. They are arguments, so they must fit on the stack. */
 const RUN_MAX = 4096;
 
 /**

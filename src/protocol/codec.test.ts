@@ -122,7 +122,7 @@ describe('a vector', () => {
     expect(childrenOf('80000000')).toEqual([]);
   });
 
-  it('that claims more elements than there are bytes is refused before it is built', () => {
+  it('whose count exceeds the remaining bytes is rejected before allocation', () => {
     expect(() => childrenOf('7fffffff00000000')).toThrow('vector of 2147483647 elements');
   });
 });

@@ -100,8 +100,8 @@ function compile(name: string, type: FieldType): CompiledField {
 function decodeVector(reader: Reader, element: CompiledField): unknown[] | null {
   const count = reader.i32();
   if (count === -1) return null;
-  // No element is shorter than a length, so a greater count is a lie; refusing it here keeps a
-  // frame of a few bytes from claiming two thousand million elements.
+  // Every element takes at least four bytes, so a larger count is invalid. Otherwise a frame of a
+  // few bytes could claim two billion elements.
   if (count > reader.remaining / 4)
     throw new DecodeError(`vector of ${count} elements exceeds the input`);
   const elements: unknown[] = [];

@@ -36,7 +36,7 @@ describe('the text of an ensemble', () => {
     ]);
   });
 
-  it('lists servers as a HashMap of ZooKeeper’s holds them', () => {
+  it("lists servers in the order of ZooKeeper's HashMap", () => {
     const few = parse('server.2=a:1:2', 'server.17=b:1:2', 'server.16=c:1:2');
     expect(printEnsemble(few, 0).match(/server\.\d+/g)).toEqual([
       'server.16',

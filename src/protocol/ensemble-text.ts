@@ -1,11 +1,11 @@
 import { SERVER_IDS, SERVERS_MAX, type ServerIdRange } from './server-id.ts';
 import { parseServerLine, printServerLine, type ServerLine } from './server-line.ts';
 
-/** The servers that a configuration names, and who of them votes with what weight. */
+/** The servers of a configuration, with their roles and weights. */
 export interface EnsembleText {
   /** By id. */
   readonly servers: readonly NamedServer[];
-  /** There are groups or weights: they decide instead of a majority of the voters. */
+  /** Groups or weights define the quorums, instead of a majority of the voters. */
   readonly hierarchical: boolean;
 }
 
@@ -13,7 +13,7 @@ export interface NamedServer extends ServerLine {
   readonly id: number;
   /** 1 unless a `weight.N` says otherwise. */
   readonly weight: number;
-  /** 0: in none. */
+  /** 0 if it is in no group. */
   readonly group: number;
 }
 
@@ -21,15 +21,15 @@ export function isVoter(server: NamedServer): boolean {
   return server.role === 'participant';
 }
 
-/** What is wrong with which key. */
+/** An invalid key, and the reason. */
 export interface EnsembleFault {
   readonly key: string;
   readonly message: string;
-  /** Not even a number where one has to be: ZooKeeper answers a reconfig with another code. */
+  /** A number could not be parsed. ZooKeeper's reconfig has a separate error code for that. */
   readonly notANumber: boolean;
 }
 
-/** Reads `server.N`, `group.G` and `weight.N`; other keys are the caller's to judge. */
+/** Reads `server.N`, `group.G` and `weight.N`. The caller validates the other keys. */
 export function parseEnsemble(
   entries: readonly (readonly [key: string, value: string])[],
   ids: ServerIdRange = SERVER_IDS,
@@ -130,9 +130,8 @@ export function printEnsemble(ensemble: EnsembleText, version: number): string {
 }
 
 /**
- * The order in which a Java HashMap of these Long keys is walked: by the low
- * bits of the hash, as many as the table has, which doubles when it is three quarters full. Ids
- * below 16 come out sorted; 17 comes before 2.
+ * The iteration order of a Java HashMap with these Long keys: by the low bits of the hash, in a
+ * table that doubles when it is three quarters full. Ids below 16 are sorted; 17 comes before 2.
  */
 function javaOrder(keys: readonly number[], hash = (key: number): number => key): number[] {
   let capacity = 16;

@@ -35,7 +35,7 @@ export interface Reply {
   readonly body: Body;
 }
 
-/** Makes room for a frame's length; returns where it will stand. */
+/** Reserves the frame's length field, and returns its offset. */
 export function beginFrame(writer: Writer): number {
   const at = writer.at;
   writer.i32(0);

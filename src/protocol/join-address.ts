@@ -4,11 +4,11 @@ export interface JoinAddress {
   readonly port: number;
 }
 
-/** The first port of a server line, as every ZooKeeper's guide has it. */
+/** The quorum port that ZooKeeper's documentation uses. */
 const PORT_DEFAULT = 2_888;
 const FORM = 'must be HOST[:PORT], where PORT is the quorum port (default 2888)';
 
-/** `host`, `host:port`, `[ipv6]` or `[ipv6]:port`; a text is what is wrong with it. */
+/** Parses `host`, `host:port`, `[ipv6]` or `[ipv6]:port`. A string result is the error. */
 export function parseJoinAddress(text: string): JoinAddress | string {
   const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(text.trim());
   const host = match?.[1] ?? match?.[2];

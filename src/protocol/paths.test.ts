@@ -44,7 +44,7 @@ describe('a path', () => {
     for (const bytes of malformed) expect(isValid(Uint8Array.of(0x2f, ...bytes))).toBe(false);
   });
 
-  it('is judged as a plain reading of the rules on UTF-16 judges it', () => {
+  it('is valid exactly if a direct UTF-16 implementation of the rules accepts it', () => {
     const unit = fc.constantFrom('/', '.', 'a', '\0', '\u0085', 'é', '\u07ff', '\u0800', '\ud7ff');
     const other = fc.constantFrom('\uf900', '\uffef', '\ufff0', '\ue001', '\u{10000}', '/', '/');
     const text = fc.array(fc.oneof(unit, other), { maxLength: 8 }).map((units) => units.join(''));

@@ -39,7 +39,7 @@ function isValidName(bytes: Uint8Array, from: number, to: number): boolean {
   return !(bytes[from] === DOT && (to - from === 1 || bytes[from + 1] === DOT));
 }
 
-/** Surrogates stand in UTF-16 for all points beyond U+FFFF, so those are refused with them. */
+/** UTF-16 encodes all points above U+FFFF as surrogates, which ZooKeeper rejects. */
 function isAllowedPoint(point: number): boolean {
   return (point >= 0xa0 && point < 0xd800) || (point > 0xf8ff && point < 0xfff0);
 }

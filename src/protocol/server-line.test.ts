@@ -10,11 +10,11 @@ it('reads addresses, role and client address', () => {
   });
 });
 
-it('takes a server without role and client port for a voter', () => {
+it('defaults to a voter without a client port', () => {
   expect(parseServerLine('zk1:2888:3888')).toMatchObject({ role: 'participant', client: null });
 });
 
-it('takes a client port without a host for all addresses', () => {
+it('listens on all addresses if the client port has no host', () => {
   expect(parseServerLine('zk1:1:2;2181')).toMatchObject({
     client: { host: undefined, port: 2181 },
   });
@@ -33,7 +33,7 @@ it('reads several addresses that agree on the role', () => {
   expect(parseServerLine('a:1:2:observer|b:1:2:participant')).toMatch('same role');
 });
 
-it('takes the role of any address for all', () => {
+it('applies the role of one address to all', () => {
   expect(parseServerLine('a:1:2|b:1:2:observer')).toMatchObject({ role: 'observer' });
   expect(parseServerLine('a:1:2:observer|b:1:2')).toMatchObject({ role: 'observer' });
 });
@@ -49,7 +49,7 @@ it.each([
   expect(printServerLine(parseServerLine(printed) as ServerLine)).toBe(printed);
 });
 
-it('means the same when it has been printed and read again, if it is taken at all', () => {
+it('survives printing and parsing, if it is valid', () => {
   const prng = new Prng(1);
   const pieces = [
     '[',
@@ -81,7 +81,7 @@ it('means the same when it has been printed and read again, if it is taken at al
   expect(taken).toBeGreaterThan(100);
 });
 
-it('knows hosts that name no machine', () => {
+it('recognizes hosts that identify no machine', () => {
   for (const host of ['localhost', '127.0.0.1', '127.9.9.9', '0.0.0.0', '::', '::1', undefined]) {
     expect(isSpecialHost(host), host).toBe(true);
   }

@@ -25,12 +25,12 @@ export interface ClientAddress {
 const FORM = 'must be host:port:port[:participant|:observer][;[clientHost:]clientPort]';
 const ALL_ADDRESSES = '0.0.0.0';
 /**
- * A line is printed and read again wherever the membership goes, snapshots included: no host may
- * hold what stands between the parts of a line, or between lines.
+ * Lines are printed and parsed again wherever the membership goes, snapshots included. A host must
+ * therefore contain no separator of fields or lines.
  */
 const NOT_IN_HOSTS = /[\s\p{Cc}\p{Cs}[\]|;,=]/u;
 
-/** A text is what is wrong with the line. */
+/** A string result is the error. */
 export function parseServerLine(text: string): ServerLine | string {
   const halves = text.split(';');
   if (halves.length > 2) return `more than one ";": ${FORM}`;
@@ -83,13 +83,13 @@ function parseClientAddress(text: string): ClientAddress | string {
   return { host: host === ALL_ADDRESSES ? undefined : host, port };
 }
 
-/** Splits at colons; null if what comes first can be no host. */
+/** Splits at colons. Null if the first part is not a valid host. */
 function splitHost(text: string): string[] | null {
   const parts = text.startsWith('[') ? splitBracketed(text) : text.split(':');
   return NOT_IN_HOSTS.test(parts?.[0] ?? '') ? null : parts;
 }
 
-/** An IPv6 host stands in brackets, which go. */
+/** Removes the brackets around an IPv6 host. */
 function splitBracketed(text: string): string[] | null {
   const end = text.indexOf(']');
   if (end === -1) return null;
@@ -108,8 +108,8 @@ function parsePort(text: string): number | null {
 }
 
 /**
- * Whether an address says nothing about which machine it is on. ZooKeeper leaves these out when it
- * looks for two servers with one address.
+ * True if an address does not identify a machine. ZooKeeper ignores these when it checks for
+ * duplicate addresses.
  */
 export function isSpecialHost(host: string | undefined): boolean {
   if (host === undefined) return true;

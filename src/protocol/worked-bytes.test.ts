@@ -58,7 +58,7 @@ function opcodeOf(example: number): number {
 }
 
 describe('every worked frame', () => {
-  it('is there: 32 examples, each with its length in front', () => {
+  it('is present: 32 examples, each with its length prefix', () => {
     expect(new Set(frames.map((frame) => frame.example)).size).toBe(32);
     for (const { bytes } of frames) {
       expect(new DataView(bytes.buffer).getInt32(0)).toBe(bytes.length - 4);
@@ -157,7 +157,7 @@ describe('replies', () => {
     expect(repliesOf(6, Op.exists)).toEqual([{ xid: 4, zxid: 5, err: Err.noNode, body: null }]);
   });
 
-  it('a notification is known by its xid, whatever was asked', () => {
+  it('a notification is recognized by its xid, whatever the request', () => {
     const [event, answer] = repliesOf(8, Op.setData);
     expect(event).toEqual({
       xid: Xid.notification,
