@@ -20,7 +20,7 @@ export function whoAmI(caller: Caller): number {
 
 /**
  * An auth packet is answered at once; its reply may overtake those of earlier requests. Most
- * clients number it -4, but not all: Go's counts it like any request, and waits for that number.
+ * clients send xid -4, but Go's numbers it like any request and expects that xid back.
  */
 export function authenticate(caller: Caller, reader: Reader, xid: number): void {
   const { context } = caller;

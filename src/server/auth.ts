@@ -3,7 +3,7 @@ import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { Identities, Identity } from '../state/identities.ts';
 
-/** In no ACL: no provider of ZooKeeper's has this scheme. */
+/** Appears in no ACL, because no ZooKeeper provider has this scheme. */
 const LOCAL: Identity = { scheme: 'local', id: 'operator' };
 
 export interface AuthOptions {
@@ -70,7 +70,7 @@ export class Authenticator {
     return credentials !== null && this.isSecret(credentials, this.options.localToken);
   }
 
-  /** Compared in constant time: the answer's delay must not tell how much of a guess was right. */
+  /** Compares in constant time, so that timing does not reveal how much of a guess was right. */
   private isSecret(guess: Uint8Array, secret: string | null): boolean {
     if (secret === null) return false;
     const a = this.secrets.sha256(guess);
@@ -79,7 +79,9 @@ export class Authenticator {
   }
 }
 
-/** What whoAmI shows of an identity: never a hash, nothing of a scheme without a provider. */
+/**
+ * The part of an identity that whoAmI shows: no hash, and nothing if the scheme has no provider.
+ */
 export function visibleUser(identity: Identity): string {
   if (identity.scheme === 'digest') return identity.id.split(':', 1)[0] ?? '';
   return identity.scheme === 'super' ? '' : identity.id;

@@ -23,7 +23,7 @@ const get = (xid: number): Uint8Array => request(xid, Op.getData, pathBody('/a',
 const xids = (peer: InstantPeer): number[] => replies(peer).map((reply) => reply.xid);
 const lengthOf = (bytes: Uint8Array): number => bytes.length - 4;
 
-/** A server with a node `/a` and clients with sessions, whose log now waits for the test. */
+/** A server with the znode `/a` and clients with sessions. The test completes its log writes. */
 function serverWith(
   limits: ConstructorParameters<typeof TestServer>[0],
   clients: number,
@@ -66,7 +66,7 @@ describe('the limit of requests in flight', () => {
     expect([first.paused, second.paused]).toEqual([false, false]);
   });
 
-  it('forgets what a connection waited for once it is gone', () => {
+  it('releases the pending requests of a closed connection', () => {
     const { server, peers } = serverWith({ outstandingMax: 3 }, 2);
     const [first, second] = peers as [InstantPeer, InstantPeer];
     server.exchange(first, set(2), set(3), get(4));
@@ -83,7 +83,7 @@ describe('the limit of requests in flight', () => {
 describe('a client that reads slowly', () => {
   const big = 700_000;
 
-  /** It has asked more than the server may keep for it, and has read nothing yet. */
+  /** A client that has requested more output than the server buffers, and has read none yet. */
   function slowClient(timeoutMs: number): { server: TestServer; peer: InstantPeer } {
     const server = new TestServer({ frameBytesMax: 2 * big });
     const peer = server.client(timeoutMs);
@@ -105,7 +105,7 @@ describe('a client that reads slowly', () => {
     return { server, peer };
   }
 
-  /** It takes about as much as two answers have; returns how many it has got by now. */
+  /** Reads about two replies' worth of bytes, and returns the number of replies so far. */
   function readOn({ server, peer }: { server: TestServer; peer: InstantPeer }): number {
     for (let bytes = 0; bytes < 2 * big; bytes += OUTPUT_PART_BYTES) {
       peer.resumeReading();
@@ -115,7 +115,7 @@ describe('a client that reads slowly', () => {
     return replies(peer).length;
   }
 
-  it('keeps its session while it takes the answers to what it sent at once', () => {
+  it('keeps its session while it reads the replies to pipelined requests', () => {
     const slow = slowClient(4_000);
     for (let seconds = 0; seconds < 8; seconds += 2) {
       slow.server.clock.advance(2_000);
@@ -124,7 +124,7 @@ describe('a client that reads slowly', () => {
     }
   });
 
-  it('keeps it, too, while it takes what had to wait for a write, and its pings wait', () => {
+  it('keeps its session while it reads deferred replies and its pings are not read', () => {
     const { server, peer } = clientWithReadsBehindWrite();
     finishAll(server);
     peer.send(request(Xid.ping, Op.ping));
@@ -137,7 +137,7 @@ describe('a client that reads slowly', () => {
     expect(peer.closed).toBe(true);
   });
 
-  it('gets all that it had asked for before it closed its session', () => {
+  it('gets every reply to the requests before its closeSession', () => {
     const slow = clientWithReadsBehindWrite({ handshakeTimeoutMs: 5_000 });
     slow.peer.send(request(15, Op.closeSession));
     finishAll(slow.server);
@@ -151,7 +151,7 @@ describe('a client that reads slowly', () => {
   it('gets no answer once its session may have expired elsewhere', () => {
     const slow = slowClient(12_000);
     const { clock, replica } = slow.server;
-    // As on a follower to which the leader says nothing from now on.
+    // Like a follower that no longer hears from the leader.
     replica.freshness.notAlways(attachmentsAt(slow.server), clock.monotonicMs());
     clock.advance(2_000);
     expect(readOn(slow)).toBe(3);
@@ -162,7 +162,7 @@ describe('a client that reads slowly', () => {
     expect(readOn(slow)).toBe(5);
   });
 
-  it('is silent, as far as a read-only server knows, whatever events it is sent', () => {
+  it('times out on a read-only server, even while it is sent events', () => {
     const { server, peers } = serverWith({ frameBytesMax: 2 * big }, 1);
     const [writer] = peers as [InstantPeer];
     server.log.automatic = true;
@@ -210,7 +210,7 @@ describe('large requests', () => {
     expect(second.closed).toBe(true);
   });
 
-  it('make room with their outcome, an error in its place, and the end of their connection', () => {
+  it('are released on their outcome, on an error, and when their connection closes', () => {
     const { server, peers } = serverWith({ ...limits, largeRequestsBytesMax: 3 * large }, 3);
     const [first, second, third] = peers as [InstantPeer, InstantPeer, InstantPeer];
     server.exchange(first, set(2, 1_000), set(3, 1_000));
@@ -230,7 +230,7 @@ describe('large requests', () => {
     expect([xids(third), server.context.inFlight.largeBytes]).toEqual([[1, 2], 0]);
   });
 
-  it('that are answered at once hold nothing', () => {
+  it('that are answered at once hold no memory', () => {
     const { server, peers } = serverWith(limits, 1);
     const [first] = peers as [InstantPeer];
     const padded = request(2, Op.exists, (writer) => {
@@ -285,7 +285,7 @@ describe('the throttle of new connections', () => {
 });
 
 describe('a connection that ends', () => {
-  it('has got the answers to all that came before its closeSession, in order', () => {
+  it('gets the replies to all requests before its closeSession, in order', () => {
     const { server, peers } = serverWith({}, 1);
     const [first] = peers as [InstantPeer];
     server.exchange(first, set(2), get(3), get(4), set(5), get(6), request(7, Op.closeSession));
@@ -310,7 +310,7 @@ describe('a connection that ends', () => {
     expect([first.closed, server.context.inFlight.requests]).toEqual([true, 0]);
   });
 
-  it('has as long to take its last answer as others have for their handshake', () => {
+  it('has the handshake timeout to read its last reply', () => {
     const server = new TestServer({ handshakeTimeoutMs: 5_000 });
     const peer = server.client(20_000);
     server.clock.advance(6_000);
@@ -324,7 +324,7 @@ describe('a connection that ends', () => {
   });
 });
 
-it('a client whose session has expired has as long to take that answer', () => {
+it('a client whose session has expired has the same time to read that reply', () => {
   const server = new TestServer({ handshakeTimeoutMs: 5_000 });
   server.clock.advance(60_500);
   const peer = server.network.dial();
@@ -355,7 +355,7 @@ it('identities may not make commands longer than a record of the log', () => {
   expect(peer.closed).toBe(true);
 });
 
-it('a client hears no outcome and no event that could make it trust a session that is gone', () => {
+it('a client gets no outcome or event while its session may have expired', () => {
   const { server, peers } = serverWith({}, 2);
   const [writer, watcher] = peers as [InstantPeer, InstantPeer];
   server.exchange(watcher, request(1, Op.getData, pathBody('/a', true)));
@@ -374,7 +374,7 @@ it('a client hears no outcome and no event that could make it trust a session th
   ]);
 });
 
-it('a client that reads slowly hears none either, once it has read what was there', () => {
+it('a slow client gets none either, after it has read the earlier output', () => {
   const { server, peers } = serverWith({}, 1);
   const [peer] = peers as [InstantPeer];
   peer.reading = false;

@@ -9,9 +9,9 @@ import { operationOf } from './opcodes.ts';
 import type { Services } from './services.ts';
 
 /**
- * True while no further request of the connection may be executed: too much waits, here or in the
- * kernel. The limits that all connections share stop only those that have something outstanding:
- * an answer will come for them, and with it the occasion to look again.
+ * True while the connection must not execute another request, because too much is queued here or in
+ * the kernel. The shared limits stop only connections with outstanding requests: their next reply
+ * triggers another check.
  */
 export function isStalled(caller: Caller, nowMs: number): boolean {
   if (caller.phase === 'opening' || caller.sasl?.isBusy === true) return true;
@@ -44,7 +44,7 @@ export function recordReadProgress(caller: Caller, nowMs: number): void {
   }
 }
 
-/** True while the client may hear nothing, for its session may have expired elsewhere. */
+/** True while the client must get no output, because its session may have expired elsewhere. */
 export function isMute({ attachment, context, phase }: Caller): boolean {
   if (attachment === null || phase === 'leaving') return false;
   const { freshness, turn } = context.replica;
@@ -54,10 +54,10 @@ export function isMute({ attachment, context, phase }: Caller): boolean {
 const OPCODE_AT = 4;
 
 /**
- * A write after a request that waits for a barrier may not be submitted yet. Its outcome could
- * come before the leader has named the slot that the barrier waits for: then the reply would take
- * the place of the one ahead, and reads in between would see what the session wrote after them.
- * The same applies after requests that wait for the client to read.
+ * A write must not be submitted while an earlier request waits for a barrier. Its outcome could
+ * arrive before the leader reports the barrier's slot. Its reply would then overtake the earlier
+ * one, and the reads in between would see a later write of the session. The same applies after
+ * requests that wait for the client to read.
  */
 export function waitsForBarrier(
   { pending }: Caller,

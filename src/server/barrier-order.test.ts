@@ -12,19 +12,19 @@ import {
 } from './server.test-helper.ts';
 import { concat, TestServer } from './test-server.test-helper.ts';
 
-/** A server whose barriers are passed when the test says so, as where a leader has to be asked. */
+/** A server whose barriers the test completes, as if a remote leader had to be asked. */
 function serverWithBarriers() {
   const server = new TestServer();
   const peer = server.client();
   const barriers: Client[] = [];
-  // From now on: as long as it knows that it is alone it leads without asking.
+  // Set only now, because a standalone server becomes leader without an election.
   Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
   server.replica.requestBarrier = (client) => barriers.push(client);
   return { server, peer, barriers };
 }
 
 describe('requests after a sync', () => {
-  it('are answered in order, each as of its place, though the leader takes its time', () => {
+  it('are answered in order, each from the state at its position, if the leader is slow', () => {
     const { server, peer, barriers } = serverWithBarriers();
     server.exchange(peer, request(1, Op.create, createBody('/a', 'old')));
     peer.send(

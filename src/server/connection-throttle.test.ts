@@ -3,7 +3,7 @@ import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import { THROTTLE_OFF } from './test-context.test-helper.ts';
 
-/** A throttle and the dice that its test loads. */
+/** A throttle whose random numbers the test controls. */
 class Bench {
   readonly dice = { next: 0.999 };
   readonly throttle: ConnectionThrottle;
@@ -28,13 +28,13 @@ describe('the bucket', () => {
     expect(bench.throttle.deficit).toBe(0);
   });
 
-  it('lets in as many at once as it has tokens', () => {
+  it('admits as many connections at once as it has tokens', () => {
     const bench = new Bench({ tokens: 3 });
     expect(bench.admitted(5, 0)).toBe(3);
     expect(bench.throttle.deficit).toBe(3);
   });
 
-  it('is filled with so many tokens at each interval, and only at whole ones', () => {
+  it('refills after each whole interval', () => {
     const bench = new Bench({ tokens: 10, fillTimeMs: 100, fillCount: 2 }, 1_000);
     bench.admitted(10, 1_000);
     expect(bench.admitted(5, 1_099)).toBe(0);
@@ -44,19 +44,19 @@ describe('the bucket', () => {
     expect(bench.admitted(5, 1_400)).toBe(2);
   });
 
-  it('never holds more than it has room for', () => {
+  it('never exceeds its capacity', () => {
     const bench = new Bench({ tokens: 3 });
     expect(bench.admitted(10, 1_000_000)).toBe(3);
   });
 
-  it('weighs sessions that are new and those that come back, if weights are on', () => {
+  it('weighs new and resumed sessions, if weights are on', () => {
     const weights = { tokens: 12, globalSessionWeight: 4, renewSessionWeight: 3 };
     expect(new Bench({ ...weights, weightEnabled: true }).admitted(20, 0, true)).toBe(3);
     expect(new Bench({ ...weights, weightEnabled: true }).admitted(20, 0, false)).toBe(4);
     expect(new Bench({ ...weights, weightEnabled: false }).admitted(20, 0, true)).toBe(12);
   });
 
-  it('keeps the tokens of whom it turns away', () => {
+  it('takes no tokens for a rejected connection', () => {
     const bench = new Bench({ tokens: 4, weightEnabled: true });
     expect(bench.admitted(2, 0, true)).toBe(1);
     expect(bench.throttle.deficit).toBe(3);
@@ -88,14 +88,14 @@ describe('dropping at random', () => {
     expect(likely).toEqual([0, 0.25, 0.25, 0.25, 0.5]);
   });
 
-  it('never passes 1', () => {
+  it('never exceeds a probability of 1', () => {
     const bench = new Bench({ ...options, fillTimeMs: 1e9, dropIncrease: 0.75 });
     bench.admitted(2, 0);
     for (const nowMs of [50, 100, 150]) bench.admitted(1, nowMs);
     expect(bench.throttle.dropProbability).toBe(1);
   });
 
-  it('becomes less likely while tokens suffice, down to never', () => {
+  it('becomes less likely while tokens suffice, down to zero', () => {
     const bench = new Bench({ ...options, fillTimeMs: 10 });
     bench.admitted(3, 0);
     bench.throttle.dropProbability = 0.25;

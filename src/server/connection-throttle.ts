@@ -1,9 +1,8 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 
 /**
- * A bucket of tokens that ConnectRequests draw from. After an outage all clients come back at once:
- * the bucket bounds how many are served per second, and dropping some at random before it is empty
- * spreads their next tries.
+ * A token bucket for ConnectRequests. After an outage all clients reconnect at once. The bucket
+ * limits the rate, and dropping some at random before it is empty spreads out their retries.
  */
 export class ConnectionThrottle {
   /** The share of connections that is refused at random. */
@@ -23,12 +22,12 @@ export class ConnectionThrottle {
     this.adaptedMs = nowMs;
   }
 
-  /** Tokens that a full bucket would have beyond those that are there. */
+  /** The number of tokens missing from a full bucket. */
   get deficit(): number {
     return this.options.tokens - this.tokens;
   }
 
-  /** Whether a client may open a session (`isNew`) or take its own up again, at `nowMs`. */
+  /** Whether a client may open (`isNew`) or resume a session at `nowMs`. */
   admits(isNew: boolean, nowMs: number): boolean {
     if (this.options.tokens === 0) return true;
     this.fill(nowMs);
@@ -42,7 +41,7 @@ export class ConnectionThrottle {
     return true;
   }
 
-  /** Only whole intervals count, and what is left of one counts for the next. */
+  /** Only whole intervals add tokens. The remainder carries over. */
   private fill(nowMs: number): void {
     const { tokens, fillTimeMs, fillCount } = this.options;
     const intervals = Math.floor((nowMs - this.filledMs) / fillTimeMs);

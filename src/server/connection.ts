@@ -29,7 +29,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly watched: Set<PathWatch> = new Set();
   readonly establishedMs: number;
   readonly acceptedMs: number;
-  /** When the phase became `leaving`, or its client last took a part of what is left for it. */
+  /** When the phase became `leaving`, or the client last read some of its remaining output. */
   leftMs = 0;
   lastTrigger = 0;
   opening = 0;
@@ -96,7 +96,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   onDrain(): void {
     this.recordProgress();
     this.output.drained();
-    // What has gathered meanwhile may have to wait, as at the end of any turn.
+    // Output that has accumulated meanwhile goes through the usual end-of-turn checks.
     this.markDirty();
   }
 
@@ -118,7 +118,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase !== 'opening') return;
     this.attachment = attachment;
     const { clock, freshness } = this.context.replica;
-    // Told by `onFresh` when it may be.
+    // `onFresh` answers once the session is confirmed.
     if (attachment !== null && !freshness.mayAnswer(attachment, clock.monotonicMs())) return;
     this.handshake.answer(attachment);
     if (attachment === null) this.leave();
@@ -158,7 +158,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.close();
   }
 
-  /** Under which its reads are answered. */
+  /** The command flags that apply to this connection's reads. */
   get flags(): number {
     return this.context.replica.flags;
   }

@@ -25,7 +25,7 @@ const COUNT = fuzzCount(20_000);
 const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const FRAMES_PER_CONNECTION = 20;
 
-/** A small generator whose whole history is its seed. */
+/** A small seeded random generator. */
 class Dice {
   private state: number;
 

@@ -49,7 +49,7 @@ export class FrameReader {
       return;
     }
     const { reader } = this;
-    // Streams may hand out one object again and again.
+    // A stream may pass the same object repeatedly.
     if (reader.bytes !== bytes) reader.reset(bytes, sharedViewOf(bytes), 0, 0);
     const at = this.parse(bytes, reader.view, 0, bytes.length);
     if (at >= bytes.length || this.isClosing()) return;
@@ -59,8 +59,8 @@ export class FrameReader {
 
   resume(): void {
     if (!this.paused || this.stopped || this.isClosing()) return;
-    // What was read long ago is judged by the present: who asked may have expired meanwhile. As
-    // long as nothing goes on, the client is no less silent for events that are sent to it.
+    // Buffered requests are checked at the current time, because the session may have expired
+    // meanwhile. While the connection stays stalled, events sent to it do not count as activity.
     const nowMs = this.caller.context.replica.clock.monotonicMs();
     if (isStalled(this.caller, nowMs)) return;
     this.caller.nowMs = nowMs;
@@ -69,7 +69,7 @@ export class FrameReader {
     if (!this.paused && this.caller.phase === 'ready') this.stream.resume();
   }
 
-  /** For a shutdown: what was read gets its answer, nothing more is read. */
+  /** For a shutdown: answers the requests already read, and reads no more. */
   stop(): void {
     this.pause();
     this.stopped = true;
@@ -160,7 +160,7 @@ export class FrameReader {
     this.caller.close();
   }
 
-  /** What was answered at once holds no memory. */
+  /** A request that was answered at once holds no memory. */
   private trackLarge(pushedBefore: number, bytes: number): void {
     const { pending } = this.caller;
     if (pending.pushed > pushedBefore && pending.count > 0) pending.markLarge(bytes);
@@ -196,7 +196,7 @@ export class FrameReader {
     return this.input.length >= 4 ? this.expectedBytes(this.input.bytes, this.input.from) : 0;
   }
 
-  /** Room for the frame at `at`, never more than a frame may have. */
+  /** The buffer size for the frame at `at`, capped at the frame limit. */
   private expectedBytes(bytes: Uint8Array, at: number): number {
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
     return Math.max(0, Math.min(length, this.caller.context.limits.frameBytesMax)) + 4;

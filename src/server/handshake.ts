@@ -18,7 +18,7 @@ const AHEAD =
 /** `PortServices.fourLetterWord`, bound to one connection. */
 export type WordHandler = (word: string, traceMask?: bigint) => string | null | undefined;
 
-/** The answer to the four-letter word at `at`; null: it is none; undefined: bytes are missing. */
+/** The reply to the four-letter word at `at`. Null: not a word. Undefined: incomplete. */
 export function readWord(
   view: DataView,
   at: number,
@@ -80,7 +80,7 @@ export class Handshake {
     if (caller.phase !== 'greeting') return;
     const writer = caller.replies.raw();
     writer.ustring(text);
-    // The text goes out as it is, without the length that a jute string has in front.
+    // Removes the length prefix of the jute string.
     writer.bytes.copyWithin(0, 4, writer.at);
     writer.at -= 4;
     caller.leave();
@@ -130,12 +130,12 @@ export class Handshake {
       return;
     }
     const readOnly = caller.context.readOnly();
-    // A session that is in the log can't be taken up again without the others.
+    // A logged session cannot be resumed without a quorum.
     const isRefused = readOnly ? !acceptsReadOnly || !isNew : !caller.context.attachable();
     // A second restore of one backup repeats the epochs of the first. The log then decides: it
     // either expires the session, or brings this server up to date before it answers.
     const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));
-    // One of several is about to hear of the rest; a server alone never will.
+    // A member will catch up soon, but a standalone server never will.
     if (isAhead && replica.paxos.isAlone) {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
       caller.context.refusals.log(AHEAD, caller.remoteAddress, seen);

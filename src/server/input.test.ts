@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Input } from './input.ts';
 
-describe('bytes not handled yet', () => {
-  it('stay in order, whatever is appended and consumed in between', () => {
+describe('unhandled input', () => {
+  it('stays in order across appends and reads', () => {
     const step = fc.tuple(
       fc.uint8Array({ maxLength: 300 }),
       fc.double({ min: 0, max: 1, noNaN: true }),
@@ -24,7 +24,7 @@ describe('bytes not handled yet', () => {
     );
   });
 
-  it('make room for the whole frame at once when its length is known', () => {
+  it('allocates the whole frame at once when its length is known', () => {
     const input = new Input();
     input.append(new Uint8Array(10), 0, 10, 1_000_004);
     const buffer = input.bytes;
@@ -32,7 +32,7 @@ describe('bytes not handled yet', () => {
     expect(input.bytes).toBe(buffer);
   });
 
-  it('hold no memory when there are none', () => {
+  it('holds no memory when it is empty', () => {
     const input = new Input();
     input.append(new Uint8Array(5000), 0, 5000, 0);
     input.consume(input.to);

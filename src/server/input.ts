@@ -1,7 +1,7 @@
 import { writeBuffers } from '../base/buffer-pool.ts';
 import { Writer } from '../base/writer.ts';
 
-/** The rest of what a connection has sent: half a frame, or frames that are not wanted yet. */
+/** A connection's unhandled input: a partial frame, or frames that are paused. */
 export class Input {
   private buffer = EMPTY;
   from = 0;

@@ -18,8 +18,8 @@ function say({ output }: { output: Output }, bytes: number): void {
   output.flush();
 }
 
-describe('what clients do not read', () => {
-  it('is too much once all of them together leave too much, for those that leave most', () => {
+describe('unread output', () => {
+  it('disconnects the clients with the most, once the total exceeds its limit', () => {
     const pool = new OutputPool(4 * MIB);
     const clients = Array.from({ length: 4 }, () => outputOf(pool));
     const [first, second, little, reader] = clients as [Client, Client, Client, Client];

@@ -15,7 +15,7 @@ export class Output {
   private leaving = new OutputBatch();
   /** The current part in one piece, for a stream without `writev`. */
   private joined: Writer | null = null;
-  /** How much of `leaving` the kernel has, and where the part ends that it has yet to take. */
+  /** The bytes of `leaving` that the kernel has accepted, and the end of the part being written. */
   private taken = 0;
   private given = 0;
   /** `bytes` at the last flush. */
@@ -44,7 +44,7 @@ export class Output {
     return this.taken === this.given && this.bytes > 0;
   }
 
-  /** The client does not read, and others need the memory. */
+  /** True if the client must be disconnected to free its unread output. */
   get isTooMuch(): boolean {
     const { bytes } = this;
     if (bytes <= OUTPUT_HIGH_WATER_BYTES) return false;

@@ -14,8 +14,8 @@ function headOf(pending: Pending): Model {
   return { kind, xid, bytes: isRequest ? [...pending.bytes.subarray(detail, extra)] : [] };
 }
 
-describe('requests without a reply yet', () => {
-  it('come out in the order in which they went in, with their bytes', () => {
+describe('pending requests', () => {
+  it('leave in the order of arrival, with their bytes', () => {
     const step = fc.oneof(
       fc.record({ push: fc.constant('write'), bytes: fc.constant(new Uint8Array(0)) }),
       fc.record({ push: fc.constant('request'), bytes: fc.uint8Array({ maxLength: 600 }) }),
@@ -59,8 +59,8 @@ describe('requests without a reply yet', () => {
   });
 });
 
-describe('what is in flight', () => {
-  it('is the sum of what the connections hold, whatever comes and goes in whatever order', () => {
+describe('the in-flight total', () => {
+  it('equals the sum over all connections, in any order of operations', () => {
     const step = fc.record({
       of: fc.nat(2),
       what: fc.constantFrom('write', 'large', 'request', 'pop', 'clear'),
@@ -107,7 +107,7 @@ describe('the time since an arrival', () => {
     );
   });
 
-  it('is nothing if the clock has not moved', () => {
+  it('is zero if the clock has not moved', () => {
     expect(elapsedMs(5, 6_000)).toBe(0);
   });
 });

@@ -5,9 +5,9 @@ export const PendingKind = {
   write: 1,
   /** Waits for the writes ahead of it, then is executed from the bytes kept here. */
   request: 2,
-  /** Was refused before it reached the log; the reply waits for its place. */
+  /** Rejected before it reached the log. The reply waits for its turn. */
   error: 3,
-  /** As `request`, but first a barrier has to be passed; then it becomes one. */
+  /** Waits for a barrier, and then becomes a `request`. */
   barrier: 4,
 } as const;
 
@@ -15,12 +15,12 @@ const FIELDS = 5;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
-/** Since `arrivedUs`, which is a time in µs modulo 2^32: what waits half an hour is long gone. */
+/** The time since `arrivedUs`, in µs modulo 2^32. No request waits for half an hour. */
 export function elapsedMs(nowMs: number, arrivedUs: number): number {
   return Math.max((((nowMs * 1000) | 0) - arrivedUs) | 0, 0) / 1000;
 }
 
-/** What waits for its answer, all connections together: numbers only, so that counting is free. */
+/** The unanswered requests of all connections. Only numbers, so that counting is cheap. */
 export class InFlight {
   requests = 0;
   /** Bytes of the large requests among them. */
@@ -49,7 +49,7 @@ export class Pending {
   private bytesFrom = 0;
   private bytesTo = 0;
   private popped = 0;
-  /** Of each large request its place in the whole history of this connection, and its bytes. */
+  /** For each large request: its sequence number on this connection, and its size. */
   private readonly large: number[] = [];
   private readonly inFlight: InFlight;
 
@@ -73,7 +73,9 @@ export class Pending {
     return this.kind === PendingKind.request;
   }
 
-  /** The client's xid; of a request, which carries its own: arrival, as `extra` has it. */
+  /**
+   * The client's xid. A deferred request has that in its bytes, and keeps its arrival time here.
+   */
   get xid(): number {
     return this.ring[this.head + 1] as number;
   }

@@ -44,7 +44,7 @@ export function readWatchable(caller: Caller, reader: Reader, opcode: number): n
   if (watch && exceedsWatchLimit(caller, 1)) return Err.throttledOp;
   const code = queryWatchable(caller, reader.bytes, from, from + length, opcode);
   if (!watch) return code;
-  // exists watches for a creation, too; the others need a node that may be read.
+  // exists also watches for a creation. The other reads need a readable znode.
   const registers = code === Err.ok || (opcode === Op.exists && code === Err.noNode);
   if (!registers) return code;
   const path = utf8Decode(reader.bytes, from, from + length);
@@ -92,7 +92,7 @@ export function readPath(caller: Caller, reader: Reader, opcode: number): number
   switch (opcode) {
     case Op.getEphemerals:
       if (caller.readOnlySession !== null) {
-        // It can't have created any.
+        // A read-only session cannot have created any.
         out.i32(0);
         return Err.ok;
       }

@@ -8,7 +8,7 @@ import { Refusals } from './refusals.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
-/** A server, and what it says of clients that it turns away. */
+/** A server, and its log lines about rejected clients. */
 function talkative(limits: Partial<ServerLimits> = {}): { server: TestServer; said: LogFields[] } {
   const server = new TestServer(limits);
   const said: LogFields[] = [];
@@ -18,7 +18,7 @@ function talkative(limits: Partial<ServerLimits> = {}): { server: TestServer; sa
   return { server, said };
 }
 
-it('a client of an address that has too many is named, with the key that allows more', () => {
+it('logs a client over the per-address limit, with the key that raises it', () => {
   const { server, said } = talkative({ connectionsPerAddressMax: 1, connectionsMax: 2 });
   for (const address of ['10.0.0.1', '10.0.0.1', '10.0.0.2', '10.0.0.3']) {
     server.network.dial(address);
@@ -29,7 +29,7 @@ it('a client of an address that has too many is named, with the key that allows 
   ]);
 });
 
-it('clients that come again and again get a line a minute for each reason', () => {
+it('logs repeated rejections once a minute for each reason', () => {
   const { server, said } = talkative({ connectionsPerAddressMax: 1, handshakeTimeoutMs: 1e9 });
   server.network.dial();
   for (let seconds = 0; seconds < 120; seconds++) {
@@ -40,7 +40,7 @@ it('clients that come again and again get a line a minute for each reason', () =
   expect(said.map(({ unsaid }) => unsaid)).toEqual([0, 0, 59]);
 });
 
-it('requests that are too long, TLS and HTTP are told apart', () => {
+it('distinguishes oversized requests, TLS and HTTP', () => {
   const { server, said } = talkative({ frameBytesMax: 1_000 });
   server.exchange(server.client(), request(1, Op.create, createBody('/a', 'x'.repeat(2_000))));
   const clientHello = Uint8Array.of(0x16, 3, 1, 2, 0, 1, 0, 1);
@@ -57,7 +57,7 @@ it('requests that are too long, TLS and HTTP are told apart', () => {
   );
 });
 
-it('a client that does not read is named when it is disconnected', () => {
+it('logs a client that is disconnected for not reading', () => {
   const { server, said } = talkative({ frameBytesMax: 2_000_000 });
   Object.assign(server.context, { pool: new OutputPool(1) });
   const writer = server.client();

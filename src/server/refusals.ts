@@ -2,7 +2,7 @@ import type { Clock } from '../io/clock.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { Seldom } from '../io/seldom.ts';
 
-/** Clients that come again and again must not fill the disk with lines. */
+/** Clients that keep reconnecting must not fill the disk with log lines. */
 const LOG_EVERY_MS = 60_000;
 
 const TOO_LONG =
@@ -61,7 +61,7 @@ export class Refusals {
   }
 }
 
-/** What speaks another protocol, by what would be the length of its first frame. */
+/** Recognizes another protocol by the four bytes in place of the first frame's length. */
 function detectProtocol(length: number): string | null {
   if (length >>> 16 === TLS_HANDSHAKE) return TLS;
   const letters = [24, 16, 8, 0].map((shift) => (length >>> shift) & 255);

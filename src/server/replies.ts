@@ -17,7 +17,7 @@ import { Traffic } from './stats.ts';
 const REPLY_HEADER_BYTES = 20;
 const SLOW =
   'connection closed: output buffer limit exceeded because the client is not reading its replies';
-/** The length itself is not counted into the length of a frame. */
+/** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** Fewer children are encoded faster than a cache entry is allocated. */
 const CACHED_CHILDREN_MIN = 32;
@@ -69,7 +69,7 @@ export class Replies implements BodyWriter {
     this.headerBytes = REPLY_HEADER_BYTES + framing.xidHighBytes;
   }
 
-  /** Where the body of the reply begun goes. */
+  /** The writer for the body of the current reply. */
   get writer(): Writer {
     return this.output.writer;
   }
@@ -112,7 +112,7 @@ export class Replies implements BodyWriter {
     this.isBulk = true;
   }
 
-  /** Ends the reply; with an error the body, if any was written, is taken back. */
+  /** Ends the reply. An error discards any body that was written. */
   end(xid: number, zxid: number, error: number): void {
     this.untimed++;
     this.closeReply(xid, zxid, error);

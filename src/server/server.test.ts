@@ -90,7 +90,7 @@ describe('sessions', () => {
     expect(reply?.xid).toBe(1);
   });
 
-  it('expire when silent, with their ephemerals, and without a word to the client', () => {
+  it('expire when silent, with their ephemerals, and without a message to the client', () => {
     const server = new TestServer();
     const [silent, other] = [server.client(4_000), server.client(20_000)];
     server.exchange(silent, request(1, Op.create, createBody('/e', 'x', 1)));
@@ -103,7 +103,7 @@ describe('sessions', () => {
     expect(replies(other).at(-1)?.xid).toBe(Xid.notification);
   });
 
-  it('live as long as pings come', () => {
+  it('stay alive as long as pings arrive', () => {
     const server = new TestServer();
     const peer = server.client(4_000);
     for (let i = 0; i < 20; i++) {
@@ -128,7 +128,7 @@ describe('sessions', () => {
     expect(server.state.sessions.size).toBe(0);
   });
 
-  it('are waited for only as long as this server can give them', () => {
+  it('disconnect their clients after a wait without a leader', () => {
     const server = new TestServer();
     const ready = server.client();
     server.log.automatic = false;
@@ -222,7 +222,7 @@ describe('order', () => {
     expect(xids(peer)).toEqual([1]);
   });
 
-  it('gathers what comes while the disk is busy into one slot', () => {
+  it('batches the writes that arrive while the disk is busy into one slot', () => {
     const server = new TestServer();
     const peers = [server.client(), server.client(), server.client()];
     server.log.automatic = false;
@@ -318,7 +318,7 @@ describe('bad input', () => {
     ]);
   });
 
-  it('understands frames however they are cut', () => {
+  it('parses frames under any chunking', () => {
     const bytes = concat([
       connectRequest(),
       request(1, Op.create, createBody('/a', 'hello')),
@@ -372,7 +372,7 @@ describe('bad input', () => {
     expect(server.context.counters.connectionsRejected).toBe(2);
   });
 
-  it('gives the place of a closed connection to another', () => {
+  it('admits a new connection after another has closed', () => {
     const server = new TestServer({ connectionsPerAddressMax: 1 });
     const first = server.network.dial();
     expect(server.network.dial().closed).toBe(true);
@@ -385,7 +385,7 @@ it('setWatches leaves no watch for a client that one of its events has disconnec
   const server = new TestServer();
   const peer = server.client();
   for (const connection of server.context.connections) {
-    // As for one that does not read.
+    // As happens to a client that does not read.
     Object.assign(connection, { notify: () => connection.close() });
   }
   const paths = (writer: Writer, ...some: string[]): void => {
@@ -423,7 +423,7 @@ describe('full', () => {
     ]);
   });
 
-  it('disk: lets sessions in that only want to read, as long as the log can note them', () => {
+  it('disk: admits new sessions for reading, as long as the log can record them', () => {
     const server = new TestServer();
     server.writable = false;
     const peer = server.client();
@@ -434,7 +434,7 @@ describe('full', () => {
     expect(peer.closed).toBe(false);
   });
 
-  it('disk: lets sessions end, and their ephemerals with them, as long as that can be noted', () => {
+  it('disk: ends sessions and their ephemerals, as long as the log can record that', () => {
     const server = new TestServer();
     const [first, second] = [server.client(), server.client()];
     for (const [path, peer] of [
@@ -453,7 +453,7 @@ describe('full', () => {
     expect([refused?.err, second.closed]).toEqual([Err.systemError, false]);
   });
 
-  it('memory: refuses what takes more, accepts what frees some', () => {
+  it('memory: rejects writes that take more, and accepts those that free some', () => {
     const server = new TestServer();
     const peer = server.client();
     server.exchange(peer, request(1, Op.create, createBody('/a', '1')));
@@ -504,7 +504,7 @@ describe('four-letter words and authentication', () => {
     expect(peer.closed).toBe(true);
   });
 
-  it('answers an auth packet under the number that the client gave it', () => {
+  it('answers an auth packet with the xid that the client sent', () => {
     const server = new TestServer();
     const peer = server.client();
     const auth = (xid: number, scheme: string): Uint8Array =>
@@ -520,7 +520,7 @@ describe('four-letter words and authentication', () => {
     ]);
   });
 
-  it('lets a request that waits ask as who the client was when it sent it', () => {
+  it('authorizes a deferred request with the identities that it arrived with', () => {
     const server = new TestServer();
     const peer = server.client();
     const carol = request(Xid.auth, Op.auth, (writer) => {
@@ -546,7 +546,7 @@ describe('four-letter words and authentication', () => {
     expect(peer.closed).toBe(true);
   });
 
-  it('asks who is on this machine for no other scheme', () => {
+  it('exempts a local user from enforced authentication schemes', () => {
     const server = new TestServer({ enforceAuthSchemes: ['digest'] });
     const peer = server.client();
     const token = request(Xid.auth, Op.auth, (writer) => {

@@ -7,7 +7,7 @@ const FULL = 'connection rejected: too many connections; raise maxCnxns or ulimi
 const ADDRESS_FULL =
   'connection rejected: too many connections from this address; raise maxClientCnxns';
 
-/** How often connections without a session are looked at. */
+/** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = 1_000;
 
 /** The client connections of one replica instance, within limits. */
@@ -29,7 +29,9 @@ export class ClientPort {
     });
   }
 
-  /** Ends clients that have to look for another server, or for this one in its other role. */
+  /**
+   * Disconnects clients that must find another server, or reconnect to this one in its new mode.
+   */
   drop(which: 'read-only' | 'leaderless' | 'all'): void {
     for (const connection of [...this.context.connections]) {
       const { mustFailOver, readOnlySession } = connection;
@@ -38,7 +40,7 @@ export class ClientPort {
     }
   }
 
-  /** No new connections and no new requests from now on; what was accepted gets its answer. */
+  /** Accepts no new connections or requests. Accepted requests are still answered. */
   quiesce(): void {
     this.accepting = false;
     this.stopSweep();
@@ -86,8 +88,8 @@ export class ClientPort {
   }
 
   /**
-   * A connection that never completes its handshake, or never takes its last answer, holds a place
-   * that others could use.
+   * A connection that never completes its handshake, or never reads its last reply, counts against
+   * the connection limits.
    */
   private sweepHandshakes(): void {
     const { connections, counters, limits, replica } = this.context;
@@ -107,7 +109,9 @@ export class ClientPort {
   }
 }
 
-/** Session expiry does not end these: a read-only session is local, and a moved one lives on. */
+/**
+ * Session expiry does not end these: a read-only session is local, and a moved one is still alive.
+ */
 function hasTimedOut(connection: Connection, nowMs: number): boolean {
   const { attachment, readOnlySession, nowMs: heardMs } = connection;
   const session = attachment?.hasMoved === true ? attachment : readOnlySession;

@@ -31,7 +31,7 @@ export interface ServerLimits {
   readonly handshakeTimeoutMs: number;
   /** With one of these schemes a connection must have authenticated; null: not enforced. */
   readonly enforceAuthSchemes: readonly string[] | null;
-  /** Requests in flight from which on connections that have some outstanding are not read. */
+  /** Above this many requests in flight, connections with outstanding requests are not read. */
   readonly outstandingMax: number;
   /** Longer requests are large; Infinity: none is. */
   readonly largeRequestBytes: number;
@@ -79,11 +79,11 @@ export interface Services {
   attachable(): boolean;
   /** True while there is no leader, and only clients that accept read-only mode are served. */
   readOnly(): boolean;
-  /** True for a leader that leaves clients to the others. */
+  /** True for a leader that leaves clients to its followers. */
   refusesClients(): boolean;
   /** How long the server has been without a leader; 0 while it has one. */
   leaderlessMs(): number;
-  /** True while the znodes take more memory than allowed: only what frees some is accepted. */
+  /** True while the znodes exceed their memory limit. Only writes that free memory are accepted. */
   memoryFull(): boolean;
   /** A snapshot of everything applied so far, for the client at this address. */
   openBackup(client: string): Promise<BackupFile>;
@@ -95,8 +95,8 @@ export interface Services {
 export interface PortServices<C> extends Services {
   readonly connections: Set<C>;
   /**
-   * The answer to a four-letter word; null if these four bytes are none; undefined if the word is
-   * `stmk` and lacks the mask that follows it.
+   * The reply to a four-letter word. Null if the four bytes are not a word; undefined if the mask
+   * that follows `stmk` is incomplete.
    */
   fourLetterWord(word: string, connection: C, traceMask?: bigint): string | null | undefined;
 }

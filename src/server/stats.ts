@@ -1,6 +1,6 @@
 import { Histogram, Summary } from '../base/summary.ts';
 
-/** What one connection or the whole server has done; numbers only, so that counting is free. */
+/** The traffic of one connection or the whole server. Only numbers, so that counting is cheap. */
 export class Traffic {
   packetsReceived = 0;
   packetsSent = 0;
@@ -34,7 +34,7 @@ export class Traffic {
   }
 }
 
-/** Latencies are told in steps of a microsecond. */
+/** Latencies have a resolution of one microsecond. */
 const LATENCY_RESOLUTION_MS = 0.001;
 
 /** What the whole server counts beyond its traffic; `metrics/series.ts` has the names. */
@@ -54,14 +54,14 @@ export class Counters {
   slowConsumersDropped = 0;
   authFailed = 0;
   bytesReceived = 0;
-  /** Notifications, in bytes, their lengths in front left out. */
+  /** Bytes of notifications, without their length prefixes. */
   watchBytes = 0;
   sessionlessExpired = 0;
   requestsRefusedNoSpace = 0;
   largeRequestsRejected = 0;
-  /** Tokens that the throttle lacked of a full bucket, at each ConnectRequest. */
+  /** Tokens missing from the throttle's bucket, at each ConnectRequest. */
   readonly tokenDeficit: Summary = new Summary();
-  /** Replies, counted in the same way. */
+  /** Bytes of replies, without their length prefixes. */
   readonly responseBytes: Summary = new Summary();
   /** The part of them that answered pings and auth packets. */
   controlBytes = 0;

@@ -19,7 +19,7 @@ import { createServerContext } from './test-context.test-helper.ts';
 
 type Done = (error: Error | null) => void;
 
-/** A log whose syncs end when the test says so. */
+/** A log whose syncs the test completes. */
 export class ManualLog {
   readonly entries: Entry[] = [];
   private waiting: Done[] = [];

@@ -91,7 +91,7 @@ export function setWatches(caller: Caller, reader: Reader, opcode: number): numb
   const { watches } = caller.context.replica;
   for (const path of persistent) watches.add(caller, path, WatchMode.persistent);
   for (const path of recursive) watches.add(caller, path, WatchMode.recursive);
-  // One of the events may have been too much for a client that does not read.
+  // One of the events may have closed the connection of a client that does not read.
   if (caller.phase === 'closed') watches.drop(caller);
   return Err.ok;
 }
