@@ -25,7 +25,7 @@ function options(maxCnxns = 0) {
   };
 }
 
-it('a hash that this Node.js lacks ends the start, not the first sign-in', () => {
+it('an unsupported hash fails the start, not the first authentication', () => {
   const usual = options();
   expect(createContext(usual).limits.outstandingMax).toBe(65_536);
   const lacking = { ...usual.config, digestAlg: 'SHA3-999' };

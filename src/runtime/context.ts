@@ -33,9 +33,9 @@ interface ContextOptions {
   /** The limit of open files; -1 if it is unknown. */
   descriptorsMax: number;
   memory?: ProcessMemory | undefined;
-  /** False while a write would find no space where it is decided, or here. */
+  /** False while the disk of the leader or of this server has no space for a write. */
   hasRoom: () => boolean;
-  /** True while not even the reserve can hold what is appended. */
+  /** True while the log's reserve is used up too. */
   isExhausted: () => boolean;
   openBackup: ServerContext['openBackup'];
   fourLetterWord: ServerContext['fourLetterWord'];
@@ -115,7 +115,7 @@ function connectionsMaxOf(configured: number, descriptorsMax: number): number {
   return configured > 0 ? Math.min(configured, left) : left;
 }
 
-/** Asked for each write, and counted anew for each slot: nothing else changes the state. */
+/** Called for each write, but recomputed only once per slot, since only apply changes the state. */
 function memoryGauge(state: State, aclBytesMax: number): () => boolean {
   let slot = -1;
   let isFull = false;
@@ -128,7 +128,7 @@ function memoryGauge(state: State, aclBytesMax: number): () => boolean {
   };
 }
 
-/** A hash that this build of Node.js lacks is found at the start, not by the first who signs in. */
+/** Detects at startup, not at the first authentication, that Node.js lacks the hash. */
 function refuseMissingHash(algorithm: string, secrets: Secrets): void {
   if (secrets.digest(algorithm, new Uint8Array(0)) !== null) return;
   throw new Error(
@@ -142,7 +142,7 @@ export function randomFraction(secrets: Secrets): number {
   return new DataView(bytes.buffer, bytes.byteOffset, 4).getUint32(0) / 2 ** 32;
 }
 
-/** In thousandths of what the limits allow: requests in flight, connections. */
+/** The use of the limits on requests in flight and on connections, in thousandths. */
 export function loadOf({ inFlight, connections, limits }: ServerContext): number {
   const { outstandingMax, connectionsMax } = limits;
   const requests = inFlight.requests / Math.max(1, outstandingMax);

@@ -3,7 +3,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
 
-/** Whether the server that is left writes once all others are gone. */
+/** Whether the remaining server can write after all others have stopped. */
 async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolean> {
   for (const id of ensemble.ids) if (id !== left) await ensemble.stopServer(id);
   const run = ensemble.run(left);
@@ -12,7 +12,7 @@ async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolea
   return opened !== null && (await client.create('/alone')) === Err.ok;
 }
 
-/** How long the others take to have another leader when theirs can't be heard any more. */
+/** How long the followers take to elect a new leader after theirs is partitioned. */
 async function electionMs(lines: readonly string[]): Promise<number> {
   const ensemble = await ensembleOf(lines);
   const leader = await ensemble.leader();
@@ -107,7 +107,7 @@ describe('an ensemble honours', () => {
     const ensemble = await ensembleOf(sizes);
     const leader = await ensemble.leader();
     expect(await writesAlone(ensemble, leader)).toBe(true);
-    // Writes take one, and so a leader takes all of them.
+    // A write quorum of one needs an election quorum of all.
     const other = await ensembleOf(sizes);
     const [gone = 0] = await other.followers();
     await other.stopServer(gone);
@@ -131,12 +131,12 @@ describe('an ensemble honours', () => {
       const first = await Promise.race([answer, patience]);
       network.isDown = false;
       expect(await answer).toBe(Err.ok);
-      // On a machine that stood still meanwhile another one leads, who answers.
+      // If the machine stalled meanwhile, a new leader may have answered, so try again.
       return (await ensemble.leader()) === leader ? first : behind(lines);
     };
     const linearizable = ['quoll.linearizableReads=true'];
     expect(await behind(linearizable)).toBe('waits');
-    // Its own acceptance chooses an entry, and yet it does not know what the leader has chosen.
+    // The follower alone is a write quorum, but it does not know what the leader has decided.
     const sizes = ['quoll.writeQuorumSize=1', 'quoll.electionQuorumSize=3'];
     expect(await behind([...linearizable, ...sizes])).toBe('waits');
     expect(await behind([])).toBe(Err.ok);

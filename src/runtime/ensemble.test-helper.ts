@@ -11,7 +11,7 @@ import type {
 import { NodeNetwork } from '../io/node/network.ts';
 import { freePorts, newDirectory, TestRun } from './running-server.test-helper.ts';
 
-/** A network that can be told to lose everything, and says how much it has carried. */
+/** A network that can drop all traffic, and counts what it has carried. */
 export class TestNetwork implements Network {
   isDown = false;
   bytesSent = 0;
@@ -67,9 +67,9 @@ export class TestNetwork implements Network {
 
 interface Layout {
   readonly size?: number;
-  /** Lines of one server's file alone. */
+  /** Extra lines for one server's file. */
   readonly linesOf?: (id: number) => readonly string[];
-  /** What stands behind the second port, such as `:observer`. */
+  /** The suffix after the second port, such as `:observer`. */
   readonly role?: (id: number) => string;
   readonly host?: string;
 }
@@ -88,7 +88,7 @@ async function newServerLines(
 const EVERY_MS = 20;
 const PATIENCE_MS = 20_000;
 
-/** Servers of one ensemble in this process, on free ports and directories of their own. */
+/** An ensemble in this process. Each server has free ports and its own directory. */
 export class TestEnsemble {
   readonly networks: Map<number, TestNetwork> = new Map();
   private readonly runs = new Map<number, TestRun>();
@@ -105,7 +105,7 @@ export class TestEnsemble {
     for (const id of ids) this.directories.set(id, newDirectory());
   }
 
-  /** All of them, serving. */
+  /** Starts all servers, and waits until they serve. */
   static async start(lines: readonly string[] = [], layout: Layout = {}): Promise<TestEnsemble> {
     const ids = Array.from({ length: layout.size ?? 3 }, (_, i) => i + 1);
     const servers = await newServerLines(ids, layout);
@@ -115,7 +115,7 @@ export class TestEnsemble {
     return ensemble;
   }
 
-  /** Null unless it runs. */
+  /** Null unless the server is running. */
   find(id: number): TestRun | null {
     return this.runs.get(id) ?? null;
   }
@@ -130,7 +130,7 @@ export class TestEnsemble {
     return this.directories.get(id) as string;
   }
 
-  /** On other ports than all files but its own say. */
+  /** Starts a server on new ports, which only its own file lists. */
   async startMoved(id: number): Promise<void> {
     const [quorum, election, client] = await freePorts(3);
     const line = `server.${id}=127.0.0.1:${quorum}:${election};127.0.0.1:${client}`;
@@ -138,7 +138,7 @@ export class TestEnsemble {
     await this.startServer(id, [...others, line]);
   }
 
-  /** All of them on other ports, as all of their files say. */
+  /** Moves all servers to new ports, which all files list. */
   async moveAll(): Promise<void> {
     await Promise.all(this.ids.map((id) => this.stopServer(id)));
     const others = this.lines.filter((line) => !line.startsWith('server.'));
@@ -156,7 +156,7 @@ export class TestEnsemble {
     this.runs.set(id, await TestRun.start(all, { directory, files, network }));
   }
 
-  /** Where server `id` listens for others, as `--join` wants it. */
+  /** The quorum address of server `id`, in the form of `--join`. */
   joinAddress(id: number): string {
     const line = this.lines.find((one) => one.startsWith(`server.${id}=`)) ?? '';
     return line
@@ -165,7 +165,7 @@ export class TestEnsemble {
       .join(':');
   }
 
-  /** An observer that no server line names. */
+  /** Starts a dynamic observer. */
   async join(lines: readonly string[] = [], directory?: string): Promise<TestRun> {
     const through = `gossip.join=${this.ids.map((id) => this.joinAddress(id)).join(',')}`;
     const isSaid = lines.some((line) => line.startsWith('gossip.join='));
@@ -175,7 +175,7 @@ export class TestEnsemble {
     return run;
   }
 
-  /** Ends an observer that has joined; its directory stays. */
+  /** Stops a dynamic observer, and keeps its directory. */
   async part(run: TestRun): Promise<string> {
     this.joined.delete(run);
     await run.end(true);
@@ -188,7 +188,7 @@ export class TestEnsemble {
     await run?.end(true);
   }
 
-  /** Who leads, once somebody does. */
+  /** Waits for a leader, and returns its id. */
   async leader(): Promise<number> {
     let found = 0;
     await this.until(async () => {
@@ -201,13 +201,13 @@ export class TestEnsemble {
     return found;
   }
 
-  /** Those that run and do not lead. */
+  /** The running servers other than the leader. */
   async followers(): Promise<number[]> {
     const leader = await this.leader();
     return [...this.runs.keys()].filter((id) => id !== leader);
   }
 
-  /** Asks again and again until it is so. */
+  /** Polls until the condition holds. */
   async until(isSo: () => Promise<boolean> | boolean): Promise<void> {
     const giveUpMs = Date.now() + PATIENCE_MS;
     while (!(await isSo())) {
@@ -224,7 +224,7 @@ export class TestEnsemble {
   }
 }
 
-/** An ensemble that ends with the test that asks for it. */
+/** An ensemble that is stopped when the calling test ends. */
 export async function ensembleOf(
   ...args: Parameters<typeof TestEnsemble.start>
 ): Promise<TestEnsemble> {

@@ -30,7 +30,7 @@ function reconfig(
 }
 
 describe('the servers of an ensemble', () => {
-  it('tell their roles as those of ZooKeeper do', async () => {
+  it('report their roles as ZooKeeper does', async () => {
     const observed = { size: 4, role: (id: number) => (id === 4 ? ':observer' : '') };
     const ensemble = await ensembleOf(['initLimit=10', 'syncLimit=5'], observed);
     const leader = await ensemble.leader();
@@ -52,7 +52,7 @@ describe('the servers of an ensemble', () => {
     ]);
   });
 
-  it('tell how the others follow, on the leader alone', async () => {
+  it('report follower metrics only on the leader', async () => {
     const ensemble = await ensembleOf();
     const leader = ensemble.run(await ensemble.leader());
     const [one = 0, two = 0] = await ensemble.followers();
@@ -73,7 +73,7 @@ describe('the servers of an ensemble', () => {
     await ensemble.until(async () => (await leader.figure(`${one}_quoll_lag_slots`)) === 0);
   });
 
-  it('tell their configuration behind that of a server alone', async () => {
+  it("report the ensemble's settings in conf, after the standalone ones", async () => {
     const ensemble = await ensembleOf(['initLimit=10', 'syncLimit=5']);
     // The first leader's first entry gives the configuration its version.
     await ensemble.until(async () => !(await ensemble.run(2).word('conf')).endsWith('=0'));
@@ -84,7 +84,7 @@ describe('the servers of an ensemble', () => {
     expect(members).toMatch(/\nversion=100000000$/);
   });
 
-  it('list sessions in dump: when they expire only the leader knows', async () => {
+  it('list sessions in dump, with expiry times only on the leader', async () => {
     const ensemble = await ensembleOf();
     const leader = await ensemble.leader();
     const [follower = 0] = await ensemble.followers();
@@ -94,7 +94,7 @@ describe('the servers of an ensemble', () => {
     expect(await ensemble.run(leader).word('dump')).toMatch(/^SessionTracker dump:\n/);
   });
 
-  it('say so when they have no leader, and end who waits for one too long', async () => {
+  it('report that they have no leader, and disconnect clients that wait too long', async () => {
     const lines = ['nio.sessionlessCnxnTimeout=1000'];
     const ensemble = await ensembleOf(lines);
     const [one = 0, two = 0] = await ensemble.followers();
@@ -129,7 +129,7 @@ describe('the servers of an ensemble', () => {
     expect(await leader.figure('quoll_state_digest_slot')).toBeGreaterThan(0);
   });
 
-  it('follow on without a vote when they are removed', async () => {
+  it('keep following as learners after they are removed', async () => {
     const ensemble = await ensembleOf(['reconfigEnabled=true', 'skipACL=yes']);
     const leader = ensemble.run(await ensemble.leader());
     const [removed = 0] = await ensemble.followers();
@@ -141,13 +141,13 @@ describe('the servers of an ensemble', () => {
     await ensemble.until(
       async () => (await watcher.call(Op.exists, pathBody('/after', false))) === Err.ok,
     );
-    // Its clients write, too, and its vote is not counted any more.
+    // Its clients can still write, but its vote no longer counts.
     expect(await watcher.create('/there')).toBe(Err.ok);
     await ensemble.until(async () => (await leader.figure('quorum_size')) === 2);
     expect(await lineOf(ensemble.run(removed), 'srvr', 'Mode: ')).toBe('Mode: observer');
   });
 
-  it('do not let one go while the one that would be left to vote has just died', async () => {
+  it('refuse a removal if a voter that the new quorum needs has just died', async () => {
     const ensemble = await ensembleOf(['reconfigEnabled=true', 'skipACL=yes']);
     const leader = ensemble.run(await ensemble.leader());
     const [one = 0, two = 0] = await ensemble.followers();
@@ -160,7 +160,7 @@ describe('the servers of an ensemble', () => {
     expect(await client.create('/b')).toBe(Err.ok);
   });
 
-  it('forget one that was removed when it was gone, though it once followed without a vote', async () => {
+  it('forget a server that was removed while it was down, even a former learner', async () => {
     const ensemble = await ensembleOf(['reconfigEnabled=true', 'skipACL=yes']);
     const leader = ensemble.run(await ensemble.leader());
     const [one = 0] = await ensemble.followers();
@@ -181,7 +181,7 @@ describe('the servers of an ensemble', () => {
     expect(await present.word('mntr')).not.toContain(lag);
   });
 
-  it('take a member back that was replaced, without being started anew themselves', async () => {
+  it('admit a replaced member without a restart', async () => {
     const ensemble = await ensembleOf(['reconfigEnabled=false', 'quoll.autoReplace=false']);
     const [one = 0] = await ensemble.followers();
     await ensemble.stopServer(one);
@@ -197,7 +197,7 @@ describe('the servers of an ensemble', () => {
         writer.i64(-1);
       });
     expect(await replace()).toBe(Err.noAuth);
-    // No super user is configured: to be on the machine of a member is leave enough.
+    // No super user is configured. Local access to a member is sufficient.
     const path = localAccessPath(`${leader.directory}/data`);
     const { token = '' } = parseLocalAccess(readFileSync(path, 'utf8')) ?? {};
     expect(await client.auth('local', token)).toBe(Err.ok);

@@ -36,7 +36,7 @@ function keyFile(): string {
 
 const newKey = (): string => `${randomBytes(32).toString('base64')}\n`;
 
-/** Status and server of everyone that a server knows, such as `alive 1`. */
+/** The status and server id of each member that a server knows, such as `alive 1`. */
 async function known(run: TestRun): Promise<string[]> {
   const [, ...lines] = (await run.word('mbrs')).trimEnd().split('\n');
   return lines.map((line) => {
@@ -72,14 +72,14 @@ describe('servers of an ensemble', () => {
       .toContain('not currently serving');
   });
 
-  it('find each other when all have moved at once, as their files say', async () => {
+  it('find each other by their files after all have moved at once', async () => {
     const ensemble = await ensembleOf();
     await ensemble.moveAll();
     await ensemble.leader();
     await untilKnown(ensemble, 1, ['alive 1/2', 'alive 2/2', 'alive 3/2']);
   });
 
-  it('do so without gossip, too', async () => {
+  it('find each other after a move without gossip too', async () => {
     const ensemble = await ensembleOf(['gossip.enabled=false']);
     await ensemble.moveAll();
     await ensemble.leader();
@@ -87,7 +87,7 @@ describe('servers of an ensemble', () => {
     expect(await client.create('/moved')).toBe(Err.ok);
   });
 
-  it('know each other, and who has left, and who is back', async () => {
+  it('know each other, and notice departures and returns', async () => {
     const ensemble = await ensembleOf();
     for (const id of ensemble.ids) await untilKnown(ensemble, id, ALL);
     await ensemble.stopServer(2);
@@ -105,13 +105,13 @@ describe('servers of an ensemble', () => {
     expect(leader?.split('\t')[2]).toBe(String(await ensemble.leader()));
   });
 
-  it('take no part with gossip.enabled=false, and write as well', async () => {
+  it('replicate writes with gossip.enabled=false', async () => {
     const ensemble = await ensembleOf(['gossip.enabled=false']);
     expect(await ensemble.run(1).word('mbrs')).toBe('This server takes no part in gossip.\n');
     expect(await (await ensemble.run(1).client()).create('/a')).toBe(0);
   });
 
-  it('keep out one that has another key, until it has theirs', async () => {
+  it('exclude a server with a different key until it has theirs', async () => {
     const [ours, theirs] = [keyFile(), keyFile()];
     writeFileSync(theirs, readFileSync(ours));
     const linesOf = (id: number) => [`gossip.keyFile=${id === 3 ? theirs : ours}`];
@@ -132,14 +132,14 @@ describe('servers of an ensemble', () => {
     expect(await (await third.client()).create('/b')).toBe(0);
   });
 
-  it('seal what they decide, in gossip or not', async () => {
+  it('replicate with a cluster key when gossip is disabled', async () => {
     const ensemble = await ensembleOf([`gossip.keyFile=${keyFile()}`, 'gossip.enabled=false']);
     for (const id of ensemble.ids) {
       expect(await (await ensemble.run(id).client()).create(`/${id}`)).toBe(0);
     }
   });
 
-  it('write while another program has the port of one of them, which is told', async () => {
+  it('keep writing while a gossip port is taken, which its server logs', async () => {
     const taken = createSocket('udp4');
     ends.push(() => new Promise((resolve) => taken.close(() => resolve())));
     const ensemble = await ensembleOf();
@@ -157,8 +157,8 @@ describe('servers of an ensemble', () => {
   });
 });
 
-describe('a server alone', () => {
-  it('takes no part without gossip.port', async () => {
+describe('a standalone server', () => {
+  it('does not gossip without gossip.port', async () => {
     expect(await (await alone()).word('mbrs')).toBe('This server takes no part in gossip.\n');
   });
 
@@ -169,7 +169,7 @@ describe('a server alone', () => {
     expect(await known(run)).toEqual(['alive 1/1']);
   });
 
-  it('goes beyond this machine with gossip.insecure only', async () => {
+  it('gossips beyond loopback only with gossip.insecure', async () => {
     const port = await freePort();
     const lines = [`gossip.port=${port}`, 'gossip.address=0.0.0.0'];
     await expect(alone(...lines)).rejects.toThrow('gossip.insecure=true');

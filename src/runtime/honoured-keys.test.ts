@@ -17,7 +17,7 @@ import {
 
 type Outcome = unknown;
 
-/** What one looks at to see whether the server does what a key says. */
+/** Observes whether the server honours a key. */
 type Probe = (run: TestRun) => Promise<Outcome> | Outcome;
 
 interface Case {
@@ -26,7 +26,7 @@ interface Case {
   readonly lines: readonly string[];
   readonly probe: Probe;
   readonly expected: Outcome;
-  /** The same probe without the keys; absent where one could only wait for nothing to happen. */
+  /** The same probe without the keys. Absent if it could only wait for nothing to happen. */
   readonly otherwise?: { readonly lines?: readonly string[]; readonly expected: Outcome };
 }
 
@@ -78,7 +78,7 @@ function withVersion(path: string): (w: Writer) => void {
   };
 }
 
-/** What a client is granted that asks for these time-outs. */
+/** The session timeouts that clients are granted when they request these. */
 function granted(...timeoutsMs: number[]): Probe {
   return async (run) => {
     const all: unknown[] = [];
@@ -87,7 +87,7 @@ function granted(...timeoutsMs: number[]): Probe {
   };
 }
 
-/** Which of so many connections, one after the other, get a session. */
+/** Which of `count` consecutive connections get a session. */
 function admitted(count: number, renewing = false): Probe {
   return async (run) => {
     const all: boolean[] = [];
@@ -100,7 +100,7 @@ function admitted(count: number, renewing = false): Probe {
   };
 }
 
-/** Whether one who signed in like this may read what is closed to everybody. */
+/** Whether these credentials may read a znode whose ACL denies all reads. */
 function mayReadAll(credentials: string): Probe {
   return async (run) => {
     const client = await run.client();
@@ -110,7 +110,7 @@ function mayReadAll(credentials: string): Probe {
   };
 }
 
-/** Writes until so many snapshots have been written, and tells how many are there in the end. */
+/** Writes until `written` snapshots have been taken, and returns how many remain. */
 function snapshotsLeft(written: number): Probe {
   return async (run) => {
     const client = await run.client();
@@ -123,7 +123,7 @@ function snapshotsLeft(written: number): Probe {
   };
 }
 
-/** The event that tells of the node's end, however it comes. */
+/** Waits for the watch event of the znode's deletion. */
 async function untilDeleted(client: Client, path: string): Promise<Outcome> {
   await client.call(Op.exists, pathBody(path, true));
   return (await client.reply())?.xid;
@@ -138,7 +138,7 @@ async function emptiedContainer(run: TestRun): Promise<Outcome> {
   return [(await client.reply())?.xid, (await client.reply())?.xid];
 }
 
-/** Flags of the descriptor that the log is written by. */
+/** Checks the flags of the log's file descriptor. */
 function logIsDurable(run: TestRun): boolean {
   const open = readdirSync('/proc/self/fd').flatMap((fd) => {
     try {
@@ -251,7 +251,7 @@ const CASES: readonly Case[] = [
       );
       client.send(...creates);
       for (const _ of creates) await client.reply();
-      // One command at a time can't share a write to the log with another.
+      // Commands that are sent one at a time cannot share a log write.
       return (await run.figure('cnt_fsynctime')) > creates.length;
     },
     expected: true,
@@ -529,7 +529,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** Keys that only several servers together can show. */
+/** Keys whose effect needs an ensemble. */
 const ENSEMBLE_KEYS = [
   'quoll.leaderPriority',
   'group.<id>',
@@ -546,7 +546,7 @@ const ENSEMBLE_KEYS = [
   'quoll.writeQuorumSize',
 ];
 
-/** Keys that take a test of another form, below or elsewhere. */
+/** Keys that have their own tests, below or in another file. */
 const GOSSIP_KEYS = [
   'gossip.enabled',
   'gossip.keyFile',
@@ -613,7 +613,7 @@ describe('the running server honours', () => {
     expect(await outcomeOf(otherwise.lines ?? [], probe)).toEqual(otherwise.expected);
   });
 
-  it('every key that says so', () => {
+  it('every key that is marked as honoured', () => {
     const honoured = CONFIG_KEYS.filter((key) => key.status === 'honoured').map((key) => key.name);
     const proven = [...CASES.flatMap((one) => one.keys), ...Object.keys(ELSEWHERE)];
     expect(new Set(proven)).toEqual(new Set(honoured));
@@ -662,7 +662,7 @@ describe('the running server honours', () => {
   });
 });
 
-it('the longest request that can be configured is written, kept and read again', async () => {
+it('the longest configurable request is written, stored and read back', async () => {
   const lines = ['jute.maxbuffer=63963136'];
   const run = await TestRun.start(lines);
   const client = await run.client();

@@ -25,17 +25,17 @@ import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
-/** All that a replica has of the world. The simulator puts its own in the place of Node.js. */
+/** A replica's access to the outside world. The simulator replaces the Node.js implementation. */
 export interface Io {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly network: Network;
-  /** Absent: nobody gossips. */
+  /** Absent: gossip is off. */
   readonly datagrams?: Datagrams;
   /** Absent: nothing can be encrypted. */
   readonly ciphers?: Ciphers;
   readonly secrets: Secrets;
-  /** Keys that servers share, once they are read; absent: nothing between them is sealed. */
+  /** The cluster keys, once they are read. Absent: they do not encrypt traffic between servers. */
   readonly keyFile?: KeyFile;
   /** Absent: the archive can only be a directory. */
   readonly openS3?: (location: S3Location) => ObjectStore;
@@ -62,7 +62,7 @@ export interface Io {
   readonly http?: HttpControl;
   readonly checksums: Checksums;
   readonly logger: Logger;
-  /** What the process tells of itself; absent: nothing. */
+  /** Process statistics for monitoring. Absent: none are reported. */
   readonly process?: ProcessProbe;
   /** Absent: unlimited. */
   readonly memory?: ProcessMemory;
@@ -70,27 +70,27 @@ export interface Io {
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still loads its data or waits for other servers. */
   readonly stopped?: AbortSignal;
-  /** Who shows it is on this machine (`local-access.ts`); absent: nobody can. */
+  /** The token that proves local access (`local-access.ts`). Absent: local access is off. */
   readonly localToken?: string;
   /** Atomically edits a configuration file; absent: files are never rewritten. */
   readonly rewriteFile?: (path: string, edit: (bytes: Uint8Array) => Uint8Array) => Promise<void>;
   /** The server lines that a configuration file has now; absent: files are read only at startup. */
   readonly readServerLines?: (path: string) => Promise<readonly NamedServer[]>;
   readonly hooks?: ReplicaHooks;
-  /** Sizes of files; absent: the usual ones. Small ones make rolls and trims frequent. */
+  /** File sizes; absent: the defaults. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;
-  /** Sizes of messages between replicas; absent: the usual ones. */
+  /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
-  /** The behaviour level that this server can follow; absent: all that this version can. */
+  /** The highest feature level that this server supports; absent: this version's highest. */
   readonly levelSupported?: number;
-  /** What a blank state begins with, on all replicas alike; absent: nothing. */
+  /** Initializes an empty state. It must be the same on all replicas. */
   readonly prepare?: (blank: State) => void;
 }
 
 export interface MessageSizes {
-  /** Entries that a leader keeps in memory for those that are behind. */
+  /** Bytes of entries that a leader keeps in memory for lagging followers. */
   readonly retainBytes: number;
-  /** Entries in one message; a longer one goes alone. */
+  /** Bytes of entries in one message. A longer entry is sent alone. */
   readonly chunkBytes: number;
 }
 

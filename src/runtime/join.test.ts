@@ -17,8 +17,8 @@ afterEach(async () => {
   for (const ensemble of running.splice(0)) await ensemble.end();
 });
 
-describe('an observer that nobody has configured', () => {
-  it('serves what was there before, and takes writes', async () => {
+describe('a dynamic observer', () => {
+  it('serves existing data, and accepts writes', async () => {
     const ensemble = await ensembleOf();
     const before = await ensemble.run(1).client();
     expect(await before.create('/before', 'x')).toBe(Err.ok);
@@ -33,7 +33,7 @@ describe('an observer that nobody has configured', () => {
     expect(await observer.word('srvr')).toContain('Mode: observer');
   });
 
-  it('is known to everyone by gossip, without being told where it is, and says goodbye', async () => {
+  it('appears in gossip without a configured address, and announces its departure', async () => {
     const ensemble = await ensembleOf();
     const observer = await ensemble.join();
     await observer.server.serving();
@@ -78,12 +78,12 @@ describe('an observer that nobody has configured', () => {
     }
   });
 
-  it('goes on through another voter when its own is gone', async () => {
+  it('switches to another voter when its upstream stops', async () => {
     const ensemble = await ensembleOf();
     const observer = await ensemble.join();
     await observer.server.serving();
     const client = await observer.client();
-    // Whichever it hangs on, each is gone once.
+    // Stop each voter once, since any may be the upstream.
     for (const id of ensemble.ids) {
       await ensemble.stopServer(id);
       expect(await client.create(`/without-${id}`)).toBe(Err.ok);
@@ -92,7 +92,7 @@ describe('an observer that nobody has configured', () => {
     }
   });
 
-  it('comes back with its data, and knows by itself where it belongs', async () => {
+  it('restarts with its data, and remembers its ensemble', async () => {
     const ensemble = await ensembleOf();
     const observer = await ensemble.join();
     await observer.server.serving();
@@ -120,7 +120,7 @@ describe('an observer that nobody has configured', () => {
     expect(ids.size).toBe(4);
   });
 
-  it('is kept out without the key that the others have, and welcome with it', async () => {
+  it('is rejected without the cluster key, and admitted with it', async () => {
     const directory = newDirectory();
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const keyFile = `${directory}/keys`;
@@ -138,7 +138,7 @@ describe('an observer that nobody has configured', () => {
     expect(await (await observer.client()).create('/a')).toBe(Err.ok);
   });
 
-  it('refuses a directory that is a server’s which joined nobody', async () => {
+  it('refuses the data directory of a configured server', async () => {
     const ensemble = await ensembleOf();
     await ensemble.stopServer(3);
     await expect(ensemble.join([], ensemble.directory(3))).rejects.toThrow(
@@ -146,7 +146,7 @@ describe('an observer that nobody has configured', () => {
     );
   });
 
-  it('never serves what it has of another ensemble', async () => {
+  it('never serves data from another ensemble', async () => {
     const [first, second] = [await TestEnsemble.start(), await ensembleOf()];
     const observer = await first.join();
     await observer.server.serving();
@@ -158,8 +158,8 @@ describe('an observer that nobody has configured', () => {
   });
 });
 
-describe('a server alone', () => {
-  it('can be joined, once it is told where, with all that it had before', async () => {
+describe('a standalone server', () => {
+  it('can be joined once it has an address, and keeps its data', async () => {
     const alone = await TestRun.start([]);
     expect(await (await alone.client()).create('/before')).toBe(Err.ok);
     await alone.end(true);

@@ -8,7 +8,7 @@ function accessIn(directory: string) {
   return parseLocalAccess(readFileSync(localAccessPath(`${directory}/data`), 'utf8'));
 }
 
-it('a server tells whoever may read its data where it is, and by what to be known', async () => {
+it('a server writes its address and local token to a file that only its user can read', async () => {
   const run = await TestRun.start([]);
   const access = accessIn(run.directory);
   expect(access?.server).toBe(`127.0.0.1:${run.server.port}`);
@@ -26,15 +26,15 @@ it('a server tells whoever may read its data where it is, and by what to be know
   await again.end();
 });
 
-it('a server that listens everywhere is found on its own machine by its name', async () => {
+it('a server that listens on all addresses writes localhost', async () => {
   const run = await TestRun.start(['clientPortAddress=']);
   expect(accessIn(run.directory)?.server).toBe(`localhost:${run.server.port}`);
   await run.end();
 });
 
-it('a server serves although the file could not be made, and says what goes without it', async () => {
+it('a server that cannot write the file still serves, and logs the consequence', async () => {
   const directory = newDirectory();
-  // No file can be renamed to where a directory with something in it stands.
+  // A file cannot be renamed over a non-empty directory.
   mkdirSync(`${localAccessPath(`${directory}/data`)}/taken`, { recursive: true });
   const run = await TestRun.start([], { directory });
   await run.said.times(

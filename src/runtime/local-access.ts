@@ -8,11 +8,11 @@ const NAME = 'local-access';
 const TOKEN_BYTES = 32;
 
 /**
- * What proves that somebody is on a server's own machine, and may read its data: then a password
- * that keeps strangers on the network away has nothing to add. It is drawn anew at each start.
+ * Proves that a caller is on the server's machine and may read its data. A password, which keeps
+ * out remote users, would add nothing to that. Each start generates a new token.
  */
 export interface LocalAccess {
-  /** host:port, as it is reached on this machine. */
+  /** The server's host:port, as reached from this machine. */
   readonly server: string;
   readonly token: string;
 }
@@ -26,14 +26,16 @@ export function generateToken(secrets: Secrets): string {
   return Array.from(secrets.randomBytes(TOKEN_BYTES), hex).join('');
 }
 
-/** Null if the text is none that `writeLocalAccess` has written. */
+/** Null if the text is not in the format of `writeLocalAccess`. */
 export function parseLocalAccess(text: string): LocalAccess | null {
   const [server, token, ...more] = text.trimEnd().split('\n');
   if (server === undefined || token === undefined || more.length > 0) return null;
   return { server, token };
 }
 
-/** Puts the token where only the user of this process may read it. Nothing else depends on it. */
+/**
+ * Writes the token to a file that only this process's user can read. The server runs without it.
+ */
 export async function writeLocalAccess(
   disk: Disk,
   dataDir: string,

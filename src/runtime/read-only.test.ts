@@ -9,7 +9,7 @@ let ensemble: TestEnsemble;
 
 afterEach(() => ensemble.end());
 
-/** The one server that is left of three, and how it was told to behave without a leader. */
+/** The last running server of three, with or without read-only mode. */
 async function lastOfThree(readOnlyMode: boolean): Promise<TestRun> {
   ensemble = await TestEnsemble.start([`readonlymode.enabled=${readOnlyMode}`, 'tickTime=500']);
   const leader = await ensemble.leader();
@@ -40,7 +40,7 @@ function withVersion(path: string): (writer: Writer) => void {
 }
 
 describe('a server without a leader', () => {
-  it('serves reads to clients that ask for that, and nothing else, until there is a leader', async () => {
+  it('serves only reads, and only to clients that accept read-only mode, until there is a leader', async () => {
     const run = await lastOfThree(true);
     await ensemble.until(async () => (await run.word('isro')) === 'ro');
     expect(await run.word('srvr')).toContain(
@@ -63,7 +63,7 @@ describe('a server without a leader', () => {
     expect(new Set(refused)).toEqual(new Set([Err.notReadOnly]));
     expect(await (await run.connect()).openSession({ readOnly: false })).toBeNull();
     expect(await (await run.connect()).openSession({ readOnlyByte: false })).toBeNull();
-    // A session that is in the log can't be taken up without the others.
+    // A logged session cannot be resumed without a quorum.
     expect(await (await run.connect()).openSession({ readOnly: true, low: 7 })).toBeNull();
     const other = ensemble.ids.find((id) => ensemble.find(id) === null) as number;
     await ensemble.startServer(other);
@@ -75,7 +75,7 @@ describe('a server without a leader', () => {
     expect(await run.figure('global_sessions')).toBeLessThanOrEqual(3);
   });
 
-  it('ends a read-only session in answer to its client, or when that falls silent', async () => {
+  it('ends a read-only session on request, or when its client is silent', async () => {
     const run = await lastOfThree(true);
     await ensemble.until(async () => (await run.word('isro')) === 'ro');
     const client = await readOnlyClient(run);
@@ -92,7 +92,7 @@ describe('a server without a leader', () => {
     expect(ids.size).toBe(3);
   });
 
-  it('serves nobody unless it is told to', async () => {
+  it('serves no client unless read-only mode is enabled', async () => {
     const run = await lastOfThree(false);
     await ensemble.until(async () => (await run.word('isro')) === 'null');
     const client = await run.connect();

@@ -26,13 +26,13 @@ export function newDirectory(): string {
 }
 
 /**
- * Below those that Linux takes for outgoing connections: one of these would get the port of a
- * server that is down for a moment.
+ * Below Linux's ephemeral range, where an outgoing connection could take the port of a server that
+ * is briefly down.
  */
 const FIRST_PORT = 10_000;
 const PORTS = 20_000;
 
-/** Ports that nobody had a moment ago, each another one. */
+/** Distinct ports that were free a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
   const held = new Map<number, Server>();
   while (held.size < count) {
@@ -52,7 +52,7 @@ export async function freePort(): Promise<number> {
   return (await freePorts(1))[0] ?? 0;
 }
 
-/** What the server has said: the messages of its log, and a way to wait for one. */
+/** The server's log messages, and a way to wait for one. */
 export class Said {
   readonly messages: string[] = [];
   private waiting: { readonly count: number; readonly text: string; resolve: () => void }[] = [];
@@ -70,14 +70,14 @@ export class Said {
     return this.messages.filter((message) => message === text).length;
   }
 
-  /** Until the server has said it so many times. */
+  /** Waits until the server has logged the text `count` times. */
   times(count: number, text: string): Promise<void> {
     if (this.count(text) >= count) return Promise.resolve();
     return new Promise((resolve) => this.waiting.push({ count, text, resolve }));
   }
 }
 
-/** A server on a directory of its own, from the lines of a zoo.cfg. */
+/** A server with its own directory, configured by the lines of a zoo.cfg. */
 export class TestRun {
   readonly server: RunningServer;
   readonly directory: string;
@@ -90,7 +90,7 @@ export class TestRun {
     this.said = said;
   }
 
-  /** `$DIR` in the lines is the directory; `key=` takes a usual line away. */
+  /** `$DIR` in the lines is the directory. `key=` removes a default line. */
   static async start(
     lines: readonly string[],
     {
@@ -108,7 +108,7 @@ export class TestRun {
     } = {},
   ): Promise<TestRun> {
     const usual = ['dataDir=$DIR/data', 'clientPort=0', 'clientPortAddress=127.0.0.1'];
-    // Two lines of one key would be a slip: what the test sets replaces what is usual.
+    // The test's lines replace the defaults, so that no key appears twice.
     const keys = lines.map((line) => line.split('=', 1)[0]);
     const all = [...usual.filter((line) => !keys.includes(line.split('=', 1)[0])), ...lines];
     const text = all.filter((line) => !/^[\w.]+=$/.test(line)).join('\n');
@@ -135,7 +135,7 @@ export class TestRun {
     return client;
   }
 
-  /** A client with a session; closed if the server would not have it. */
+  /** A client with a session, or a closed one if the server rejected it. */
   async client(timeoutMs = 10_000): Promise<Client> {
     const client = await this.connect();
     await client.open(timeoutMs);
@@ -158,7 +158,7 @@ export class TestRun {
     return Number(line?.split('\t')[1]);
   }
 
-  /** Ends the server, and its directory unless that is wanted once more. */
+  /** Stops the server, and removes its directory unless `keep` is set. */
   async end(keep = false): Promise<void> {
     for (const client of this.clients) client.destroy();
     await this.server.close();
@@ -175,7 +175,7 @@ export interface OpenedSession {
   readonly readOnly: boolean;
 }
 
-/** A connection that keeps what it gets. */
+/** A connection that records what it receives. */
 export class Client {
   isClosed = false;
   readonly closed: Promise<void>;
@@ -201,7 +201,7 @@ export class Client {
     });
   }
 
-  /** All that has come; valid until more comes. */
+  /** All received bytes; valid until more arrive. */
   get received(): Uint8Array {
     return this.arrived.written();
   }
@@ -216,12 +216,12 @@ export class Client {
     return client;
   }
 
-  /** The time-out that the server grants; null if it closes the connection instead. */
+  /** The timeout that the server grants; null if it closes the connection instead. */
   async open(timeoutMs = 10_000, high = 0, low = 0): Promise<number | null> {
     return (await this.openSession({ timeoutMs, high, low }))?.timeoutMs ?? null;
   }
 
-  /** What the server says of the session; null if it closes the connection instead. */
+  /** The server's ConnectResponse; null if it closes the connection instead. */
   async openSession(options: ConnectOptions): Promise<OpenedSession | null> {
     this.send(connectRequest(options));
     const frame = await this.frame();

@@ -8,11 +8,11 @@ interface SystemError extends Error {
 export interface Advice {
   /** What happened and what to do about it. */
   readonly message: string;
-  /** The data directory can't be used. */
+  /** True if the data directory is unusable. */
   readonly isOfDisk: boolean;
 }
 
-/** Puts what the operating system refused into words; null if it is nothing of that kind. */
+/** Explains an operating system error; null for any other error. */
 export function adviceOn(error: Error): Advice | null {
   const system: SystemError = error;
   if (system.syscall === 'listen' || system.syscall === 'getaddrinfo') {
@@ -22,7 +22,7 @@ export function adviceOn(error: Error): Advice | null {
   return { message: pathAdvice(system), isOfDisk: true };
 }
 
-/** The port for the other servers can't be had; the message says what to do. */
+/** The quorum port cannot be bound. The message says what to do. */
 export class QuorumPortError extends Error {
   override readonly name = 'QuorumPortError';
 
@@ -84,7 +84,7 @@ function pathAdvice(error: SystemError): string {
   }
 }
 
-/** A `DiskError` names only what its callers tell apart; what the system said is its cause. */
+/** A `DiskError` has only the codes that callers distinguish. The system's error is its cause. */
 function causeOf(error: SystemError): string | undefined {
   const { cause } = error;
   const isNamed = error.code !== 'OTHER' || !(cause instanceof Error);

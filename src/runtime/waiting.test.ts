@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePort, freePorts, newDirectory, Said, TestRun } from './running-server.test-helper.ts';
 
-/** A start that somebody ends once it has said what it waits for. */
+/** Starts a server, and stops it once it has logged what it waits for. */
 async function startAndStop(
   lines: readonly string[],
   waitsFor: string,
@@ -30,7 +30,7 @@ function isOpen(port: number): Promise<boolean> {
   });
 }
 
-it('a voter that waits for the others ends when it is told to, and frees its port', async () => {
+it('a voter that waits for its peers can be stopped, and frees its port', async () => {
   const [port = 0, ...rest] = await freePorts(6);
   const lines = [
     `server.1=127.0.0.1:${port}:${rest[0]};127.0.0.1:${rest[1]}`,
@@ -43,7 +43,7 @@ it('a voter that waits for the others ends when it is told to, and frees its por
   expect(await isOpen(port)).toBe(false);
 });
 
-it('so does an observer that finds no ensemble', async () => {
+it('an observer that finds no ensemble can be stopped too', async () => {
   const lines = [`gossip.join=127.0.0.1:${await freePort()}`];
   await startAndStop(lines, 'empty data directory: contacting the join addresses');
 });

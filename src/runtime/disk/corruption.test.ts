@@ -7,7 +7,7 @@ import type { ScrubbedDamage } from '../../storage/types.ts';
 import { TestRun } from '../running-server.test-helper.ts';
 import { handleCorruption } from './corruption.ts';
 
-/** What is done about damage. */
+/** The actions that a corruption report triggers. */
 function done(damage: Partial<ScrubbedDamage>): string[] {
   const all: string[] = [];
   handleCorruption(
@@ -21,18 +21,18 @@ function done(damage: Partial<ScrubbedDamage>): string[] {
   return all;
 }
 
-describe('damage that a running server finds', () => {
-  it('is made up for by a snapshot of what is in memory', () => {
+describe('corruption that a running server finds', () => {
+  it('is repaired by a snapshot of the state in memory', () => {
     for (const damage of [{}, { slot: -1 }, { kind: 'snapshot', slot: 10 } as const]) {
       expect(done(damage)).toEqual(['said', 'snapshot']);
     }
   });
 
-  it('in the log before a snapshot takes nothing but a word', () => {
+  it('in the log before a snapshot is only logged', () => {
     expect(done({ slot: 10 })).toEqual(['said']);
   });
 
-  it('is looked for, and a damaged snapshot is written anew', async () => {
+  it('is found by scrubbing, and a corrupt snapshot is rewritten', async () => {
     const lines = ['snapSizeLimitInKb=1'];
     const run = await TestRun.start(lines);
     const client = await run.client();
@@ -54,11 +54,11 @@ describe('damage that a running server finds', () => {
     await again.end();
   });
 
-  it('in the first entry of all keeps nobody from starting who has a snapshot', async () => {
+  it('in the first log entry does not prevent a start from a snapshot', async () => {
     const run = await TestRun.start([]);
     const client = await run.client();
     expect(await client.create('/a')).toBe(Err.ok);
-    // So many that the snapshot is of another segment.
+    // Enough data to put the snapshot in a later segment.
     const body = setBody('/a', 'x'.repeat(100_000));
     for (let i = 0; i < 4; i++) await client.call(Op.setData, body);
     await run.end(true);

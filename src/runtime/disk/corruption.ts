@@ -3,16 +3,16 @@ import type { ScrubbedDamage } from '../../storage/types.ts';
 
 export interface CorruptionOptions {
   readonly logger: Logger;
-  /** Slot of the newest good snapshot: what is before is needed by nobody here. */
+  /** The slot of the newest valid snapshot. This server does not need the log before it. */
   readonly snapshotSlot: () => number;
   readonly writeSnapshot: () => void;
 }
 
 /**
- * What becomes of damage that was found while everything still runs. Memory is whole, so that a
- * snapshot makes up for what the disk has lost, and others who ask for it get the snapshot, too. A
- * member must not recover instead, and have its log repaired by the others: with one of three away
- * nobody could lead any more, because a damaged log has no vote.
+ * Handles corruption that a running server finds. The state in memory is intact, so a new snapshot
+ * replaces the lost data, also for peers that request it. A member must not restart and repair its
+ * log from peers instead: a corrupt log cannot vote, so with one of three servers down no leader
+ * could be elected.
  */
 export function handleCorruption(damage: ScrubbedDamage, options: CorruptionOptions): void {
   const { logger, snapshotSlot, writeSnapshot } = options;

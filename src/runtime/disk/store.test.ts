@@ -14,7 +14,7 @@ const adoption = { fromSlot: 2, entries: [], decidedSlot: 1, state, clearsDamage
 
 type Done = (error: Error | null) => void;
 
-/** Storage that gives one answer after the other. */
+/** Storage that returns a scripted sequence of results. */
 class Bench {
   readonly clock: SimClock = new SimClock();
   readonly answers: (Error | null)[] = [];
@@ -48,7 +48,7 @@ class Bench {
 const full = new DiskError('ENOSPC', '/d', 'full');
 
 describe('the store of a replica', () => {
-  it('waits for space to adopt a log or to save a state, and says so once', () => {
+  it('waits for disk space to adopt a log or save its state, and logs that once', () => {
     for (const what of ['adopt', 'saveState'] as const) {
       const bench = new Bench();
       bench.answers.push(full, full, null);

@@ -19,9 +19,9 @@ export interface StoreOptions {
 }
 
 /**
- * Storage as the loop sees it: it knows of ballots, storage of bytes. A full disk is waited for:
- * appends wait in the log, what else there is waits here. Were it an error, a voter without space
- * would end at the next election, and its clients could not even read.
+ * Adapts storage, which holds bytes, to the replica loop, which deals in ballots. On a full disk,
+ * appends wait in the log and other operations wait here. If they failed instead, a voter with a
+ * full disk would exit at the next election, and its clients could not even read.
  */
 export class ReplicaStore implements DurableStore {
   private readonly options: StoreOptions;
@@ -55,7 +55,7 @@ export class ReplicaStore implements DurableStore {
     this.retryWhileFull(run, done);
   }
 
-  /** For what leaves everything as it was when it fails for want of space. */
+  /** For operations that change nothing when they fail on a full disk. */
   private retryWhileFull(run: (tried: Done) => void, done: Done): void {
     const { clock, logger } = this.options;
     let hasWaited = false;

@@ -85,7 +85,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
   return agent;
 }
 
-/** The role of an observer that has joined these. */
+/** The role of a dynamic observer that has joined these servers. */
 function outside(servers: readonly unknown[]): AgentOptions['role'] {
   const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
   return {
@@ -121,8 +121,8 @@ beforeEach(async () => {
   [logged, faults, lastError] = [[], [], null];
 });
 
-describe("a server's part in gossip", () => {
-  it('begins, counts its incarnations, and leaves its port free', async () => {
+describe('the gossip agent', () => {
+  it('starts, counts its incarnations, and frees its port', async () => {
     for (const expected of [1, 2, 3]) {
       const agent = newAgent();
       agent.start();
@@ -134,7 +134,7 @@ describe("a server's part in gossip", () => {
     expect(logged).toEqual([]);
   });
 
-  it('that hears nobody although there are others says so, once', async () => {
+  it('logs once that it hears from none of its peers', async () => {
     const agent = newAgent(configOf(), outside([]));
     agent.start();
     await run(25_000);
@@ -144,7 +144,7 @@ describe("a server's part in gossip", () => {
     await agent.stop();
   });
 
-  it('that can not begin is told once, and begins later', async () => {
+  it('logs a failed start once, and starts later', async () => {
     lastError = new Error('EADDRINUSE');
     const agent = newAgent();
     agent.start();
@@ -156,12 +156,12 @@ describe("a server's part in gossip", () => {
     expect(agent.driver?.members()).toHaveLength(1);
   });
 
-  it('that fails begins anew under a higher incarnation, and a disk is no fault of its own', async () => {
+  it('restarts with a higher incarnation after a disk error, which is not reported as a bug', async () => {
     const agent = newAgent();
     agent.start();
     await run(1_500);
     const { driver } = agent;
-    // As it does when it can't keep an incarnation.
+    // The driver does this when it cannot save an incarnation.
     await driver?.stop();
     Reflect.get(driver as object, 'options').onFailed(new DiskError('EIO', '/d', 'EIO'));
     expect(faults).toEqual([]);
@@ -169,7 +169,7 @@ describe("a server's part in gossip", () => {
     expect(incarnationOf(agent)).toBe(2);
   });
 
-  it('tells of servers that come and go, and quietly of those that only read', async () => {
+  it('logs servers that join and leave, and dynamic observers at a lower level', async () => {
     const agent = newAgent();
     agent.start();
     await run(1_500);
@@ -190,7 +190,7 @@ describe("a server's part in gossip", () => {
     ]);
   });
 
-  it('of one that joins is at a free port of the address that it has towards a voter', async () => {
+  it('of a dynamic observer binds a free port on its address towards a voter', async () => {
     const line = { id: 1, role: 'participant', weight: 1, group: 0, client: null } as const;
     const addresses = [{ host: 'localhost', quorumPort: 2, electionPort: 3 }];
     const servers: (typeof line & { addresses: typeof addresses })[] = [];
@@ -208,7 +208,7 @@ describe("a server's part in gossip", () => {
     });
   });
 
-  it('of one that joins needs no name but that of a voter which is there', async () => {
+  it("of a dynamic observer needs only one voter's name to resolve", async () => {
     const line = { role: 'participant', weight: 1, group: 0, client: null } as const;
     const servers = ['is-down', 'localhost'].map((name, id) => {
       return { ...line, id, addresses: [{ host: name, quorumPort: 2, electionPort: 3 }] };
@@ -220,7 +220,7 @@ describe("a server's part in gossip", () => {
     expect(logged).toEqual([]);
   });
 
-  it('that can not say where it is leaves nothing open, however often it tries', async () => {
+  it('leaks no socket when it repeatedly fails to find its address', async () => {
     const { config } = load({
       file: 'dataDir=/d\ngossip.join=127.0.0.1\ngossip.insecure=true\ngossip.address=zürich',
     });
@@ -231,7 +231,7 @@ describe("a server's part in gossip", () => {
     expect([host.sockets.size, host.ports.size]).toEqual([0, 0]);
   });
 
-  it('that is over while it begins leaves nothing open', async () => {
+  it('leaks no socket when it is stopped while starting', async () => {
     const agent = newAgent();
     agent.start();
     await agent.stop();
@@ -239,7 +239,7 @@ describe("a server's part in gossip", () => {
     expect([host.sockets.size, host.ports.size]).toEqual([0, 0]);
   });
 
-  it('believes no incarnation that time has not come to', async () => {
+  it('ignores an incarnation that is too high for the current time', async () => {
     const agent = newAgent();
     agent.start();
     await run(1_500);
@@ -252,7 +252,7 @@ describe("a server's part in gossip", () => {
     await agent.stop();
   });
 
-  it('takes a high incarnation where the last one can not be read', async () => {
+  it('derives an incarnation from the clock if the saved one is unreadable', async () => {
     await put('/d/quoll/incarnation', 'damaged');
     const agent = newAgent();
     agent.start();

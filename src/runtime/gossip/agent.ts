@@ -26,16 +26,17 @@ import {
   voterAddresses,
 } from './meta.ts';
 
-/** How often this server looks at what it says of itself. */
+/** How often this server checks whether its metadata has changed. */
 const CHECK_INTERVAL_MS = 1_000;
-/** Whoever has heard nobody after so many looks is kept apart, and should know it. */
+/** After this many checks without a known peer, the server logs that it is isolated. */
 const CHECKS_BEFORE_ISOLATED = 30;
-/** Gossip that could not begin, or that failed, begins anew after so long. */
+/** The wait before gossip is restarted after a failure. */
 const RETRY_MS = 10_000;
 
 /**
- * No member counts as fast as this: from 1, or from the seconds since 1970 where its disk has lost
- * the count. At this pace the highest incarnation fits the 40 bits of a seal until 2318.
+ * Bounds plausible incarnations to one per this interval since 1970. No member counts that fast,
+ * whether it started from 1 or, after losing the count, from the seconds since 1970. The bound fits
+ * the 40 bits in an encrypted packet until 2318.
  */
 const INCARNATION_MS = 10;
 
@@ -47,7 +48,7 @@ const CHANGE_MESSAGES: Readonly<Partial<Record<ChangeKind, string>>> = {
   left: 'gossip: member left',
 };
 
-/** Until it has looked where it is. */
+/** The endpoint until the server has found its address. */
 const UNRESOLVED: GossipEndpoint = { listenHost: undefined, host: '', port: 0, bulkAddress: '' };
 
 export interface AgentOptions {
@@ -60,7 +61,7 @@ export interface AgentOptions {
   /** Everything up to here has been applied. */
   readonly applied: () => Anchor;
   readonly clientPort: () => number;
-  /** In thousandths of what this server bears. */
+  /** The server's load, in thousandths of its capacity. */
   readonly load: () => number;
 }
 
@@ -68,9 +69,9 @@ export interface AgentOptions {
 export class GossipAgent {
   /** The next slots, each once and in order, for a replica that reads by gossip. */
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
-  /** Nobody near has the next slot any more. */
+  /** Called when no neighbour has the next slot any more. */
   onFetchFrom: (member: Member) => void = () => {};
-  /** Null until it has begun, and after a failure. */
+  /** Null until gossip has started, and after a failure. */
   driver: GossipDriver | null = null;
   private readonly options: AgentOptions;
   private readonly gossip: GossipConfig;
@@ -91,7 +92,7 @@ export class GossipAgent {
     this.turn = options.role.turn();
   }
 
-  /** Null for a server that takes no part. */
+  /** Null if the server does not gossip. */
   static for(options: AgentOptions): GossipAgent | null {
     const { config, role, io } = options;
     const isEnabled = usesGossip(config, role) && io.datagrams !== undefined;
@@ -112,7 +113,7 @@ export class GossipAgent {
     });
   }
 
-  /** Begins in the background. */
+  /** Starts gossip in the background. */
   start(): void {
     const { clock, keyFile, peerSecurity } = this.options.io;
     this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => this.refresh());
@@ -135,13 +136,13 @@ export class GossipAgent {
     this.driver?.announce(entry);
   }
 
-  /** The configuration is another one, or it is read for the first time. */
+  /** Call when the membership changes, or is first read. */
   membersChanged(): void {
     this.driver?.keepAsking(this.voters);
     this.refresh();
   }
 
-  /** Tells what has changed. */
+  /** Publishes this server's metadata if it has changed. */
   refresh(): void {
     const { driver } = this;
     if (driver === null) return;
@@ -155,7 +156,7 @@ export class GossipAgent {
     driver.setMeta(meta);
   }
 
-  /** Everything else works without gossip, so nobody would notice. */
+  /** Everything else works without gossip, so isolation would otherwise go unnoticed. */
   private checkIsolation(driver: GossipDriver): void {
     const { replica, role, io } = this.options;
     const isIsolated = driver.gossip?.size === 1 && role.hasPeers && replica.hasLeader;
@@ -166,7 +167,7 @@ export class GossipAgent {
     io.logger.warn({ asked: this.voters }, message);
   }
 
-  /** Says goodbye, a second at most, and ends. */
+  /** Announces the departure, waits at most a second, and stops. */
   async leave(): Promise<void> {
     this.end();
     await this.driver?.leave();
@@ -220,7 +221,7 @@ export class GossipAgent {
     return voterAddresses(role, membership());
   }
 
-  /** The one that packets to a voter leave from. Where one is down its name may mean nothing. */
+  /** The source address of packets to a voter. Tries each voter, since a name may not resolve. */
   private async ownAddress(): Promise<string> {
     const { datagrams } = this.options.io;
     let lastError: unknown = new Error('no voter is known yet');
@@ -243,7 +244,7 @@ export class GossipAgent {
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const driver = new GossipDriver({
-      // Gossip seals by itself, packets and streams alike.
+      // Gossip encrypts its own packets and streams.
       io: { network, checksums, turn: this.turn, logger, nowMs },
       ...{ clock, datagrams, secrets, ciphers, keys, clusterId },
       chain: chainHash(checksums),
@@ -265,7 +266,7 @@ export class GossipAgent {
     return driver;
   }
 
-  /** What an operator looks for; of those that only read there may be thousands. */
+  /** Operators watch the configured servers. There may be thousands of dynamic observers. */
   private logChange({ kind, id, incarnation, member }: Change, driver: GossipDriver): void {
     const message = CHANGE_MESSAGES[kind];
     if (message === undefined) return;
@@ -287,7 +288,7 @@ export class GossipAgent {
         const last = await loadIncarnation(disk, checksums, config.dataDir);
         if (last === null)
           logger.warn({}, 'gossip: cannot read the saved incarnation; deriving one from the clock');
-        // Seconds grow faster than anybody starts: higher than what was counted from 1 before.
+        // Restarts take more than a second, so this exceeds any earlier count from 1.
         const incarnation = (last ?? Math.floor(clock.wallMs() / 1_000)) + 1;
         await save(incarnation);
         return incarnation;

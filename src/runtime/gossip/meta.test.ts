@@ -30,7 +30,7 @@ function configOf(...lines: string[]): ServerConfig {
   return config;
 }
 
-/** As far as gossip looks at a replica. */
+/** The part of a replica that gossip reads. */
 function replicaOf(voters: readonly number[], role: 'leader' | 'follower' = 'follower'): Replica {
   const quorums = { voters: voters.map((id) => ({ id, weight: 1, group: 0 })) };
   const paxos = {
@@ -53,7 +53,7 @@ function located(...lines: string[]) {
 
 const found = (): Promise<string> => Promise.resolve('10.0.0.9');
 
-describe('where gossip is', () => {
+describe('the gossip endpoint', () => {
   it('comes from the second port of the own line', async () => {
     const { gossip, role } = located(...SERVERS);
     expect(await role.gossipEndpoint(gossip, found)).toEqual({
@@ -65,14 +65,14 @@ describe('where gossip is', () => {
     });
   });
 
-  it('comes from gossip.port and gossip.address for a server alone', async () => {
+  it('comes from gossip.port and gossip.address for a standalone server', async () => {
     const { gossip } = located('gossip.port=7', 'gossip.address=localhost');
     expect(await located().role.gossipEndpoint(gossip, found)).toEqual({
       ...{ listenHost: 'localhost', host: 'localhost', port: 7, bulkAddress: '' },
     });
   });
 
-  it('is found out by one that joins, unless it is told', async () => {
+  it('is detected by a dynamic observer unless it is configured', async () => {
     const openPort = () => Promise.resolve(77);
     const { gossip } = located('gossip.join=127.0.0.1');
     expect(await observerEndpoint(gossip, found, openPort)).toEqual({
@@ -84,7 +84,7 @@ describe('where gossip is', () => {
     });
   });
 
-  it('is nowhere for a server alone that has no port, and where it is switched off', () => {
+  it('is absent for a standalone server without a port, and when gossip is disabled', () => {
     const part = (...lines: string[]): boolean => {
       const { config, role } = located(...lines);
       return usesGossip(config, role);
@@ -95,7 +95,7 @@ describe('where gossip is', () => {
     expect(part(...SERVERS, 'gossip.enabled=false')).toBe(false);
   });
 
-  it('is known of all voters: from the files, until the log knows better, and where all have moved to', () => {
+  it('of each voter comes from the log once that has it, and from the files', () => {
     const { role } = located(...SERVERS);
     expect(voterAddresses(role, null)).toEqual(['zk1:3888', '[::2]:3888', 'zk4:3888']);
     const members = role.servers
@@ -114,7 +114,7 @@ describe('where gossip is', () => {
   });
 });
 
-describe('what a server says of itself', () => {
+describe("a server's metadata", () => {
   const endpoint = { listenHost: 'a', host: 'a', port: 1, bulkAddress: 'a:2' };
   const say = (serverId: number, isDynamic = false): Meta =>
     metaOf({
@@ -126,7 +126,7 @@ describe('what a server says of itself', () => {
       isDynamic,
     });
 
-  it('is its role, where it is, how far it is, and who leads', () => {
+  it('has its role, addresses, progress and leader', () => {
     expect(say(2)).toMatchObject({
       ...{ role: 'voter', serverId: 2, address: 'a:1', bulkAddress: 'a:2', clientPort: 2181 },
       ...{ leader: 1, leaderRound: 7, load: 3, appliedSlot: 9, appliedZxid: 5 },
@@ -134,12 +134,12 @@ describe('what a server says of itself', () => {
     expect(say(3)).toMatchObject({ role: 'observer', serverId: 3 });
   });
 
-  it('names no server for one that no configuration can name', () => {
+  it('has no server id for a dynamic observer', () => {
     expect([say(0).serverId, say(1001).serverId]).toEqual([2 ** 31, 1001]);
     expect(say(1001, true)).toMatchObject({ role: 'observer', serverId: 0 });
   });
 
-  it('is told again when anything of it has changed', () => {
+  it('is published again after any change', () => {
     const meta = say(2);
     expect(isSameMeta(meta, { ...meta })).toBe(true);
     for (const name of Object.keys(meta) as (keyof Meta)[]) {
@@ -148,7 +148,7 @@ describe('what a server says of itself', () => {
     }
   });
 
-  it('goes to nobody in bulk from a leader that has other voters', () => {
+  it('has fanout 0 on a leader with other voters', () => {
     expect(fanoutOf(replicaOf([1, 2, 3], 'leader'), 1)).toBe(0);
     expect(fanoutOf(replicaOf([1, 2, 3]), 1)).toBe(8);
     expect(fanoutOf(replicaOf([1], 'leader'), 1)).toBe(4);

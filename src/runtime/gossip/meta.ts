@@ -10,13 +10,13 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
 
-/** Where gossip of this server is, here and for others. */
+/** Where this server listens for gossip, and the addresses that it advertises. */
 export interface GossipEndpoint {
   /** Undefined: all addresses. */
   readonly listenHost: string | undefined;
   readonly host: string;
   readonly port: number;
-  /** Where others fetch log and snapshots; empty: nowhere. */
+  /** Where peers fetch the log and snapshots; empty if they cannot. */
   readonly bulkAddress: string;
 }
 
@@ -89,8 +89,8 @@ export function advertised(
 }
 
 /**
- * Gossip addresses of the configured voters: from the log where it knows them, and then from the
- * files, too, which alone know where they are when all have moved at once.
+ * The gossip addresses of the voters: first from the log, then from the files. Only the files are
+ * right after all voters have moved at once.
  */
 export function voterAddresses(
   role: Pick<GossipRole, 'servers' | 'trustsLog'>,
@@ -116,14 +116,14 @@ export interface MetaOptions {
   readonly load: number;
 }
 
-/** What this server says of itself. */
+/** This server's gossip metadata. */
 export function metaOf(options: MetaOptions): Meta {
   const { endpoint, replica, serverId, clientPort, load } = options;
   const { paxos, state } = replica;
   const isMember = isVoter(paxos.configuration, serverId);
   return {
     role: isMember ? 'voter' : 'observer',
-    // Whoever joined by itself has an id that no configuration knows, and reads by gossip.
+    // A dynamic observer's id is in no configuration, so it is not advertised.
     serverId: serverTag(options.isDynamic ? null : serverId),
     address: addressText(endpoint),
     bulkAddress: endpoint.bulkAddress,
@@ -146,10 +146,10 @@ export function isSameMeta(a: Meta, b: Meta): boolean {
   );
 }
 
-/** Nobody else is a root: all that read hang on this one. */
+/** A single voter is the only root of the broadcast tree, so it must push although it leads. */
 const SINGLE_VOTER_FANOUT = 4;
 
-/** How many this server pushes the log to: a leader's uplink is for the other voters. */
+/** How many members this server pushes the log to. A leader saves its uplink for the voters. */
 export function fanoutOf({ paxos }: Replica, serverId: number): number {
   const { configuration, role } = paxos;
   if (!isVoter(configuration, serverId)) return TUNING.degreeMax;

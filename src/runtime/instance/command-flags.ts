@@ -1,7 +1,7 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { CommandFlag } from '../../state/command.ts';
 
-/** What of a server's configuration goes into every command that it proposes as the leader. */
+/** The settings that a leader puts into every command that it proposes. */
 export function flagsOf(config: ServerConfig): number {
   return (
     (config.clientTls !== null || config.hasX509Provider ? CommandFlag.x509Enabled : 0) |

@@ -71,7 +71,7 @@ export function createReplica(
     firstNumber: firstNumberOf(secrets),
     clock,
     turn: role.turn(),
-    // The top byte has no room for the number of one who joined.
+    // A dynamic observer's id does not fit in the top byte.
     sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
     heartbeatMs: timing.heartbeatIntervalMs,
@@ -86,7 +86,7 @@ export function createReplica(
     audit: io.audit,
     onFatal: events.onFatal,
     onDispute: (slot) => logDigestMismatch(logger, slot),
-    // One server says it, as with ZooKeeper.
+    // Only the leader logs it, as in ZooKeeper.
     onSoftQuota: (quota) => {
       if (replica.isLeading) quotaWarnings.exceeded(quota);
     },

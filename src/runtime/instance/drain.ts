@@ -2,7 +2,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Io } from '../io.ts';
 
-/** How long a server that is told to stop waits for writes under way. */
+/** How long a shutdown waits for writes in flight. */
 const DRAIN_MS_MAX = 10_000;
 const DRAIN_MS_MAX_WITHOUT_LEADER = 500;
 const CHECK_MS = 250;
@@ -64,7 +64,7 @@ export class Drain {
   }
 }
 
-/** False if `task` has not called back after so long. */
+/** False if `task` does not call back in time. */
 function isDoneWithin(
   clock: Clock,
   limitMs: number,

@@ -6,7 +6,7 @@ import { ExceededQuota } from '../../state/outcome.ts';
 import { TestRun } from '../running-server.test-helper.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
-it('a soft quota that is exceeded is said once in ten seconds, and how often it was not', () => {
+it('an exceeded soft quota is logged once in ten seconds, with the suppressed count', () => {
   const clock = new SimClock();
   const said: LogFields[] = [];
   const warn = (fields: LogFields): void => void said.push(fields);
@@ -25,7 +25,7 @@ it('a soft quota that is exceeded is said once in ten seconds, and how often it 
   ]);
 });
 
-it('a server says so, where quotas are enforced', async () => {
+it('a server logs it when quotas are enforced', async () => {
   for (const isEnforced of [true, false]) {
     const run = await TestRun.start([`enforceQuota=${isEnforced}`]);
     const client = await run.client();

@@ -4,10 +4,10 @@ import type { Logger } from '../../io/logger.ts';
 import { Seldom } from '../../io/seldom.ts';
 import type { ExceededQuota } from '../../state/outcome.ts';
 
-/** A client that goes on and on would fill the log. */
+/** A client that keeps exceeding a quota would otherwise fill the log. */
 const LOG_INTERVAL_MS = 10_000;
 
-/** Says which soft quota is exceeded, as ZooKeeper's log does, but not at every write. */
+/** Logs exceeded soft quotas as ZooKeeper does, but rate-limited. */
 export class QuotaWarnings {
   private readonly logger: Logger;
   private readonly seldom: Seldom;

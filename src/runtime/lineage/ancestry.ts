@@ -77,7 +77,7 @@ export class Ancestry {
     this.advance([ancestor], Succession.contested);
   }
 
-  /** Takes over what a member of `own` or of an ancestor says at a configured address. */
+  /** Records what a member of `own` or of an ancestor reports at a configured address. */
   noteAnswer(note: LineageNote, own: Uint8Array | null): void {
     const ancestor = findAncestor(this.ancestors, note.clusterId);
     if (isOfEnsemble(note, own)) this.learn(note.ancestors);

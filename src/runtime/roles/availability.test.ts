@@ -6,7 +6,7 @@ import { EnsembleAvailability } from './availability.ts';
 
 const LOGGER = { info: () => {}, warn: () => {}, error: () => {} };
 
-/** A member whose disk may hang, and who it has asked to lead. */
+/** A member whose disk may hang, and the servers that it has asked to lead. */
 function roleOf(
   replica: {
     isLeading: boolean;
@@ -61,12 +61,12 @@ function roleOf(
   return { role, clock, asked, dropped, paxos };
 }
 
-it('a leader whose disk does not answer, while others have for a second, asks one of them to lead', () => {
+it("a leader transfers leadership when its disk has lagged its followers' for a second", () => {
   const replica = { isLeading: true, heldUpMs: 900 };
   const { clock, asked, dropped } = roleOf(replica);
   clock.advance(1_000);
   expect(asked).toEqual([]);
-  // It may have stood still itself, or all disks may be slow and its own the slowest this time.
+  // The process itself may have stalled, or its disk may only be the slowest of several.
   replica.heldUpMs = 1_100;
   clock.advance(900);
   replica.heldUpMs = 0;
@@ -78,7 +78,7 @@ it('a leader whose disk does not answer, while others have for a second, asks on
   expect(dropped).toEqual([]);
 });
 
-it('a server that can no longer follow leaves its clients to the others, until its disk answers', () => {
+it('a server that cannot apply drops its clients until its disk responds', () => {
   const replica = { isLeading: false, heldUpMs: 1_100 };
   const { role, clock, dropped } = roleOf(replica);
   clock.advance(3_900);
@@ -114,10 +114,10 @@ it('a stalled leader keeps leading if the election would need its promise', () =
   expect(asked).toEqual([]);
 });
 
-it('a server that hears the leader and does not reach it leaves its clients to the others', () => {
+it('a server that hears the leader but cannot reach it drops its clients', () => {
   const replica = { isLeading: false, heldUpMs: 0, reachesLeader: false };
   const { role, clock, dropped } = roleOf(replica);
-  // As long as it takes to find out that one of the leader's addresses is dead, and try the next.
+  // Long enough to detect that one of the leader's addresses is dead, and try the next.
   clock.advance(2_500);
   expect([dropped, role.refusesClients]).toEqual([[], false]);
   clock.advance(1_000);
@@ -127,7 +127,7 @@ it('a server that hears the leader and does not reach it leaves its clients to t
   expect(role.refusesClients).toBe(false);
 });
 
-it('a server that begins to serve reads only keeps nobody waiting for a session', () => {
+it('a server that turns read-only drops the clients that wait for a session', () => {
   const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0 }, null);
   clock.advance(1_900);
   expect([role.isReadOnly, role.leaderlessMs]).toEqual([false, 1_900]);
@@ -153,13 +153,13 @@ it('a leader with a full disk tries to transfer leadership once per tick', () =>
   expect(asked).toHaveLength(3);
 });
 
-it('a full disk is no reason to send anybody away, as long as the server can follow', () => {
+it('a server with a full disk keeps its clients as long as it can apply', () => {
   const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0, hasRoom: false });
   clock.advance(60_000);
   expect([dropped, role.refusesClients]).toEqual([[], false]);
 });
 
-it('a server that can no longer follow for want of space keeps no clients with what is ever older', () => {
+it('a server that cannot apply on a full disk drops its clients before their reads go stale', () => {
   const replica = { isLeading: false, heldUpMs: 1_100, hasRoom: false };
   const { role, clock, dropped } = roleOf(replica);
   clock.advance(5_000);
@@ -169,7 +169,7 @@ it('a server that can no longer follow for want of space keeps no clients with w
   expect(role.refusesClients).toBe(false);
 });
 
-it('a full disk can be read as long as nobody leads, by clients that ask for no more', () => {
+it('a server with a full disk serves read-only clients while there is no leader', () => {
   const full = { isLeading: false, heldUpMs: 60_000, hasRoom: false };
   const { role, clock } = roleOf(full, null);
   clock.advance(60_000);

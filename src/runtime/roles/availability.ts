@@ -8,12 +8,12 @@ import type { Replica } from '../../replica/replica.ts';
 import { LEADERLESS_MS_MAX } from '../../server/leaderless.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 
-/** As in ZooKeeper: a server looks for a leader for so long before it serves reads without one. */
+/** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
 const CHECK_INTERVAL_MS = 100;
 /**
- * The way to the leader may break for a moment; without one no session is confirmed. Where the
- * leader has two addresses, and the first is dead, it takes two seconds to come to the other one.
+ * No session is confirmed without a connection to the leader, but it may break briefly. If the
+ * first of the leader's two addresses is dead, reaching the second takes two seconds.
  */
 const CHECKS_BEFORE_UNREACHABLE = 30;
 
@@ -28,7 +28,7 @@ export interface AvailabilityOptions {
   readonly logger: Logger;
   readonly replica: Replica;
   readonly disk: DiskPolicy;
-  /** False while the leader is heard here, and hears nothing from here. */
+  /** False while this server hears the leader, but its own messages do not arrive there. */
   readonly reachesLeader: () => boolean;
   /** True while another ensemble disputes this one's place (`Lineage`). */
   readonly isSplit?: () => boolean;
@@ -55,7 +55,7 @@ export class EnsembleAvailability implements Availability {
   private lostLeaderMs: number | null;
   private readOnly = false;
   private refusing = false;
-  /** How often in a row the leader could not be reached. */
+  /** Consecutive checks in which the leader was unreachable. */
   private unreachableChecks = 0;
   private stopChecking: () => void = () => {};
 
@@ -71,12 +71,14 @@ export class EnsembleAvailability implements Availability {
     return isVoter(replica.paxos.configuration, ensemble.serverId) ? 'follower' : 'observer';
   }
 
-  /** It serves reads without a leader, to clients that ask for that. */
+  /** True while the server has no leader and serves clients that accept read-only mode. */
   get isReadOnly(): boolean {
     return this.readOnly;
   }
 
-  /** It leads and is told to leave clients to the others, or can't follow them any more. */
+  /**
+   * True for a leader that is configured not to serve, or a server that cannot serve its clients.
+   */
   get refusesClients(): boolean {
     const { ensemble, replica } = this.options;
     if (this.options.disk.refusesClients || this.options.isSplit?.()) return true;
@@ -128,7 +130,7 @@ export class EnsembleAvailability implements Availability {
     logger.info({ leaderlessMs }, 'no leader: disconnecting clients so that they fail over');
   }
 
-  /** Where connections pass one way only, this server hears everything and can answer nobody. */
+  /** Under a one-way partition, this server receives everything but cannot answer its clients. */
   private checkLeaderReachable(): void {
     const { logger, replica, reachesLeader } = this.options;
     this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;

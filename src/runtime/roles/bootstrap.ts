@@ -34,9 +34,9 @@ export async function persistBootstrap(
   { genesis, configuration }: BootstrapResult,
 ): Promise<Recovered> {
   if (configuration === null) return recovered;
-  // What it has saved stays. One that lost its log and its snapshots, and had accepted slot 448
-  // in configuration 3, would else begin in 1, learn of 3 anew, believe that it has accepted
-  // nothing there, and be elected without the entry that its acceptance had made chosen.
+  // Keep the saved state. Suppose a server accepted slot 448 in configuration 3, and then lost its
+  // log and snapshots. If it restarted in configuration 1, it would learn of 3 again, believe that
+  // it had accepted nothing there, and could be elected without an entry that its vote had decided.
   const hardState = stateIn(configuration, recovered.hardState);
   if (recovered.undecided.length > 0) return { ...recovered, hardState };
   await completed((done) => storage.saveState(encodeHardState(hardState), done));
@@ -46,8 +46,8 @@ export async function persistBootstrap(
 }
 
 /**
- * Slot 1, for replicas that are to enter; null once the log no longer reaches back to it, and where
- * it was a server's alone in the beginning.
+ * Slot 1, for joining replicas. Null once it is trimmed, or if the log began on a standalone
+ * server.
  */
 export async function genesisOf(storage: Storage): Promise<Entry | null> {
   const [first] = (await storage.readLog(1, 1)) ?? [];

@@ -4,7 +4,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { PeeringOptions } from './peering.ts';
 
-/** What others may fetch from this replica. */
+/** The log and snapshots that peers may fetch from this replica. */
 export function fetchSource(
   replica: Replica,
   options: PeeringOptions,

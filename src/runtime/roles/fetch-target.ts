@@ -5,7 +5,7 @@ import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeeringOptions } from './peering.ts';
 
-/** Where what a peer sends in bulk goes: entries to the replica, a snapshot to the disk. */
+/** Receives a peer's bulk transfer: entries go to the replica, and a snapshot to the disk. */
 export class ReplicaTarget implements FetchTarget {
   replica: Replica | null = null;
   private readonly options: PeeringOptions;
@@ -33,18 +33,19 @@ export class ReplicaTarget implements FetchTarget {
     if (!mayRestart()) return null;
     const { slot, hash } = announced;
     if (slot <= (this.replica?.paxos.decidedSlot ?? 0)) return null;
-    // Where the log here agrees, what stands behind it may have been acknowledged: it stays.
+    // If the local log matches, keep it: entries after this slot may have been acknowledged.
     if (this.replica?.learn({ slot, hash }, [], hash) === true) return null;
     const install = await storage.beginInstall(announced);
     return {
       write: (bytes) => install.write(bytes),
       finish: async () => {
         try {
-          // First: a damaged one is no reason to end this instance, and others may have a good one.
+          // Verify first: a corrupt snapshot must not end this instance, and another peer may have
+          // a good one.
           await install.verify();
           await restartFromSnapshot(() => install.finish());
         } catch (error) {
-          // Else no other could ever begin.
+          // Otherwise no later install could begin.
           await install.abort();
           throw error;
         }

@@ -40,12 +40,12 @@ import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
-/** How long a leader that is told to stop waits for another one. */
+/** How long a leader that shuts down waits for a successor. */
 const TRANSFER_MS_MAX = 1_000;
 const TRANSFER_EVERY_TICKS = 5;
 const QUORUM_CHECK_INTERVAL_MS = 1_000;
 const ANY_PEER = NO_SERVER;
-/** An election takes about one: after so many looks in vain it needs a person. */
+/** An election takes about one check. After this many without a leader, an operator must act. */
 const CHECKS_BEFORE_WARNING = 10;
 
 export interface MemberPeeringOptions extends PeeringOptions {
@@ -59,7 +59,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
   };
 }
 
-/** Everything that a member has to do with the others. */
+/** A member's connections to its peers, and the tasks that use them. */
 export class MemberPeering implements Peering {
   readonly peers: Peers;
   readonly admission: MemberAdmission;
@@ -76,7 +76,7 @@ export class MemberPeering implements Peering {
   private checksWithoutLeader = 0;
   private checksWithoutSync = 0;
   private readonly learners = new Map<number, PeerAddress>();
-  /** Everyone who holds a connection to this replica. */
+  /** The servers that are connected to this replica. */
   private readonly connected = new Map<number, Hello>();
 
   constructor(options: MemberPeeringOptions) {
@@ -221,7 +221,7 @@ export class MemberPeering implements Peering {
     if (isStranded || this.checksWithoutSync > 1) this.fetcher.start(paxos.leaderId ?? ANY_PEER);
   }
 
-  /** Whoever waits for a leader in vain has to hear whom this server misses, and where it looks. */
+  /** While there is no leader, logs the unreachable voters and the addresses that were tried. */
   private logUnreachableVoters(replica: Replica): void {
     this.checksWithoutLeader = replica.hasLeader ? 0 : this.checksWithoutLeader + 1;
     const { diagnosis } = this;
@@ -294,16 +294,16 @@ export class MemberPeering implements Peering {
     this.admission.membersChanged();
     const members = this.members();
     for (const { serverId } of members) {
-      // As a member it is followed anyway; a learner it would stay when it is removed and gone.
+      // Members get the log anyway. A learner entry would outlast the server's removal.
       if (this.learners.delete(serverId)) this.replica?.paxos.removeLearner(serverId);
     }
     this.replica?.paxos.replaced(this.isReplaced(members));
     this.dialMembers();
-    // Whoever was removed runs on and follows without a vote, as a server of ZooKeeper does.
+    // A removed server that keeps running follows as a learner, as in ZooKeeper.
     const ids = new Set(members.map(({ serverId }) => serverId));
     for (const [id, hello] of this.connected) {
-      // Whoever was replaced, and runs on, must not speak for the member that it was; and it hears
-      // why when it comes again.
+      // A replaced server that keeps running must not act as the member. It is given the reason
+      // when it reconnects.
       if (this.hasCurrentMembership && this.refuse(hello) !== null) this.peers.letGo(id);
       else if (!ids.has(id) && !this.learners.has(id)) this.addLearner(hello);
     }
@@ -318,7 +318,7 @@ export class MemberPeering implements Peering {
     this.peers.setMembers([...members, ...learners.filter(({ serverId }) => !isMember(serverId))]);
   }
 
-  /** False while the log of old is applied: those of today may be strangers there. */
+  /** False while old entries are applied, whose membership may lack the current members. */
   private get hasCurrentMembership(): boolean {
     const reached = this.options.membership()?.number ?? 0;
     return reached >= (this.replica?.paxos.configuration.id ?? 0);
@@ -332,7 +332,7 @@ export class MemberPeering implements Peering {
 
   identityOf(serverId: number): Uint8Array | undefined {
     const member = this.members().find((each) => each.serverId === serverId);
-    // Who has lost its vote on the connection that it still has was no stranger when it came.
+    // A server that lost its vote while connected was never recorded as a non-member.
     const present = this.connected.get(serverId)?.identity;
     if (present !== undefined && member?.identity == null) return present;
     const waiting = this.options.role.nonMembers.identityOf(serverId, member?.identity ?? null);
@@ -429,14 +429,14 @@ export class MemberPeering implements Peering {
     if (isHere) this.connected.set(serverId, hello);
     else this.connected.delete(serverId);
     const member = this.members().find((each) => each.serverId === serverId);
-    // An observer may be whichever replica; should it get a vote, it has to be this one.
+    // An observer is not tied to a replica id. Record this one, in case it becomes a voter.
     if (member?.identity === null) this.options.role.nonMembers.note(hello);
     if (member !== undefined || this.replica === null) return;
     if (isHere) {
       this.addLearner(hello);
       return;
     }
-    // It may be switched off for good. If not it comes by itself, and is dialled from then on.
+    // It may have shut down permanently. If not, it reconnects and is dialled again from then on.
     this.replica.paxos.removeLearner(serverId);
     this.learners.delete(serverId);
     this.membersChanged();

@@ -9,7 +9,7 @@ import type { Io } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
 import { MemberRole } from './member.ts';
 
-it('a member that can not have its port for the others says so, and names its own line', async () => {
+it('a member that cannot bind its quorum port fails with an error that names its server line', async () => {
   const lines = ['dataDir=/d', 'server.2=192.0.2.1:2888:3888', 'server.3=b:2888:3888'];
   const { config } = load({ file: lines.join('\n'), files: { '/d/myid': '2' } });
   const disk = new SimDisk();

@@ -11,7 +11,7 @@ import type { Membership } from '../../state/membership.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { ObserverPeering } from './observer-peering.ts';
 
-/** An observer that reaches nobody but by gossip, and what its replica is handed. */
+/** An observer that is connected only by gossip, and the entries that its replica receives. */
 function observer(
   found: Promise<unknown> = new Promise(() => {}),
   membership: Membership | null = null,
@@ -63,7 +63,7 @@ function observer(
   return { peering, replica, deliver, clock, network, errors };
 }
 
-it('an observer whose disk is behind takes nothing by gossip until its voter has filled the gap', () => {
+it('an observer with a disk backlog ignores gossip entries until its voter has filled the gap', () => {
   const { peering, replica, deliver } = observer();
   deliver();
   expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, true]);
@@ -76,7 +76,7 @@ it('an observer whose disk is behind takes nothing by gossip until its voter has
   expect(peering.hasTree).toBe(true);
 });
 
-it('an observer that finds another ensemble at its join addresses says so once, not every second', async () => {
+it('an observer logs once that its join addresses lead to another ensemble', async () => {
   const clusterId = new Uint8Array(16).fill(1);
   const { clock, errors } = observer(Promise.resolve({ servers: [], clusterId }));
   for (let seconds = 0; seconds < 60; seconds++) {
@@ -86,12 +86,12 @@ it('an observer that finds another ensemble at its join addresses says so once, 
   expect(errors).toEqual([expect.stringContaining('belong to another ensemble')]);
 });
 
-it('an observer goes on to look where its log has the voters, whoever is at its join addresses', async () => {
+it('an observer keeps dialling the voters in its log, whichever server is at its join addresses', async () => {
   const serverAt = (id: number, host: string) => ({
     ...{ id, role: 'participant', weight: 1, group: 0, client: null },
     addresses: [{ host, quorumPort: 2888, electionPort: 3888 }],
   });
-  // One that was removed long ago, and that reaches nobody.
+  // A server that was removed long ago, and reaches no member.
   const found = { servers: [serverAt(1, 'old')], clusterId: new Uint8Array(16) };
   const membership = { members: [serverAt(1, 'new'), serverAt(2, 'newer')] };
   const { clock, network } = observer(Promise.resolve(found), membership as never);

@@ -22,11 +22,11 @@ import { ReplicaTarget } from './fetch-target.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
-/** How long an observer that lacks something waits for gossip to find others. */
+/** How long an observer that must catch up waits for gossip to find other observers. */
 const FIND_MS_MAX = 1_000;
-/** Observers that are asked for log and snapshot, before members are. */
+/** The number of observers that are asked for the log and snapshot before the members. */
 const NEIGHBOURS_MAX = 3;
-/** To begin with the first that there is. */
+/** No preferred source: start with the first. */
 const ANY = NO_SERVER;
 const SWEEP_MS = 500;
 
@@ -34,7 +34,7 @@ export interface ObserverPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble>; trustLog(): void };
 }
 
-/** What an observer that nobody has configured has to do with the members: one link, and bulk. */
+/** A dynamic observer's connections: one upstream link to a member, and bulk transfers. */
 export class ObserverPeering implements Peering {
   readonly peers: Upstream;
   private readonly options: ObserverPeeringOptions;
@@ -44,9 +44,9 @@ export class ObserverPeering implements Peering {
   private stops: (() => void)[] = [];
   private startedMs = 0;
   private isDiscovering = false;
-  /** It was said that they are another ensemble's: they are asked again every second. */
+  /** The join addresses are retried every second, but another ensemble there is logged once. */
   private hasLoggedMismatch = false;
-  /** What the join addresses said last; nothing as long as the log leads to somebody. */
+  /** The members that the join addresses last reported. Empty while the log's addresses work. */
   private discovered: readonly PeerAddress[] = [];
 
   constructor(options: ObserverPeeringOptions) {
@@ -86,7 +86,7 @@ export class ObserverPeering implements Peering {
     });
   }
 
-  /** There are others from whom the log may come, and nothing that did is missing here. */
+  /** True if gossip has peers that can deliver the log, and the replica has all it delivered. */
   get hasTree(): boolean {
     const gossip = this.gossip?.driver?.gossip ?? null;
     return gossip !== null && gossip.size > 1 && gossip.anchor.slot <= this.target.learnFrom.slot;
@@ -96,12 +96,12 @@ export class ObserverPeering implements Peering {
     return this.peers.isConnected(serverId);
   }
 
-  /** Its voter sees to that, or lets it go. */
+  /** The upstream voter checks this, and disconnects the observer otherwise. */
   get reachesLeader(): boolean {
     return true;
   }
 
-  /** Nobody tells one that joined: with a full disk it refuses writes. */
+  /** A dynamic observer is not notified of this, so it refuses writes when its disk is full. */
   get leaderHasRoom(): boolean {
     return false;
   }
@@ -161,7 +161,7 @@ export class ObserverPeering implements Peering {
     this.gossip?.membersChanged();
   }
 
-  /** Nobody hangs on an observer. */
+  /** An observer has no downstream observers. */
   decided(): void {}
 
   others(): readonly PeerAddress[] {
@@ -173,9 +173,9 @@ export class ObserverPeering implements Peering {
   }
 
   /**
-   * `from` has what is missing here. Other observers are asked first, so that a thousand that join
-   * at once don't all take a snapshot from a few voters. Who they are gossip says, which needs a
-   * moment at the start: this is called again as long as something is missing.
+   * `from` has the missing entries. Other observers are asked first, so that a thousand that join
+   * at once do not all fetch a snapshot from a few voters. Gossip needs a moment after the start to
+   * find them; this is called repeatedly while entries are missing.
    */
   private fetch(from: number): void {
     const { clock } = this.options.io;
@@ -203,7 +203,7 @@ export class ObserverPeering implements Peering {
     this.gossip = gossip;
     gossip.onDeliveries = (entries, after) => {
       const hash = entries[entries.length - 1]?.hash;
-      // The tree can't be told to wait. The voter can, and feeds this one until nothing is missing.
+      // The broadcast tree has no flow control here. The voter has, and fills the gap later.
       if (hash !== undefined && !this.target.hasDiskBacklog)
         this.target.learn(after, entries, hash);
     };
@@ -214,7 +214,7 @@ export class ObserverPeering implements Peering {
     const { role, membership } = this.options;
     const servers = (role.trustsLog ? membership()?.members : undefined) ?? role.config.servers;
     const chosen = votersOnly ? servers.filter(isVoter) : servers;
-    // Who answered there may have been removed long ago, and know nobody that still is.
+    // The server at a join address may have been removed long ago, and know no current member.
     return byId([...this.discovered, ...peerAddresses(chosen, null)]);
   }
 

@@ -4,7 +4,7 @@ import type { Network } from '../../io/network.ts';
 import { Turn } from '../../replica/turn.ts';
 import type { Io } from '../io.ts';
 
-/** What connections to other replicas are made of: sealed, where servers share a key. */
+/** The I/O for peer connections, which are encrypted if the servers share a key. */
 export function createPeerIo(io: Io, alwaysSecure = false): PeerIo {
   const { checksums, logger, clock, levelSupported } = io;
   const nowMs = (): number => clock.monotonicMs();

@@ -22,14 +22,14 @@ export interface PeeringOptions {
   /** What has been applied at the start. */
   readonly applied: Anchor;
   /**
-   * A peer's snapshot is about to take the place of this replica's data, by `install`: nobody may
-   * be served any more from what goes, and the next instance begins from disk.
+   * Replaces this replica's data with a peer's snapshot, by `install`. Clients are no longer served
+   * from the old state, and the next instance starts from disk.
    */
   readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
   readonly startOver: StartOver;
   /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
-  /** Others need a newer snapshot than there is. */
+  /** Writes a snapshot, because a peer needs a newer one. */
   readonly writeSnapshot: () => void;
 }
 
@@ -47,23 +47,23 @@ export interface Peering {
   others?(): readonly PeerAddress[];
   /** The same, at the addresses in the log and the files. */
   configuredOthers?(): readonly PeerAddress[];
-  /** False: what the leader says comes here, and nothing from here gets there. */
+  /** False if the leader's messages arrive here, but this server's do not arrive there. */
   readonly reachesLeader: boolean;
   /** The server lines control the membership and differ from it. Absent: not a member. */
   readonly hasMembershipMismatch?: boolean;
-  /** Another one leads, and its log has room. */
+  /** True if another server leads and has disk space. */
   readonly leaderHasRoom: boolean;
-  /** Whoever is no member may have the log by gossip; null: it takes no part. */
+  /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
   /** Closes the peer connections, except for a transfer in progress. */
   disconnect(): void;
   stop(): void;
   /** Before a shutdown: resolves when the replica no longer leads, or after a timeout. */
   transferLeadership(replica: Replica): Promise<void>;
-  /** The log has changed who belongs to the ensemble, or it is read for the first time. */
+  /** Call when the log changes the membership, or when that is first read. */
   membersChanged(): void;
   /** Entries are decided, and about to be applied. */
   decided(entries: readonly Entry[]): void;
-  /** Which replica bears an id and is no member: for whoever is about to become one. */
+  /** The replica id of a non-member with this server id, for the reconfig that will add it. */
   identityOf(serverId: number): Uint8Array | undefined;
 }
