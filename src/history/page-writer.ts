@@ -58,17 +58,12 @@ export class PageWriter {
   }
 
   existing(tree: Znodes, row: Row): void {
-    const { path } = this;
-    const writer = this.begin();
-    const { at } = writer;
-    writer.i32(ChangeCode.existing);
-    writer.i64(tree.mzxid(row));
-    writer.i32(NO_CHECK);
-    writer.i64(tree.mtime(row));
-    path.clear();
-    tree.writePath(row, path);
-    writeZnode(writer, tree, row, path.bytes, 0, path.at, this.withData);
-    this.bytes += writer.at - at;
+    this.znode(ChangeCode.existing, tree, row, this.withData);
+  }
+
+  /** Without the data, or a large parent with busy children could keep a listing from ending. */
+  newStat(tree: Znodes, row: Row): void {
+    this.znode(ChangeCode.newStat, tree, row, false);
   }
 
   /** Sends the last page. With a position, everything up to it has been sent. */
@@ -76,6 +71,20 @@ export class PageWriter {
     if (end !== null && this.writer === null) this.begin();
     this.endPage(end ?? MORE_FOLLOWS);
     this.output = null;
+  }
+
+  private znode(code: number, tree: Znodes, row: Row, withData: boolean): void {
+    const { path } = this;
+    const writer = this.begin();
+    const { at } = writer;
+    writer.i32(code);
+    writer.i64(tree.mzxid(row));
+    writer.i32(NO_CHECK);
+    writer.i64(tree.mtime(row));
+    path.clear();
+    tree.writePath(row, path);
+    writeZnode(writer, tree, row, path.bytes, 0, path.at, withData);
+    this.bytes += writer.at - at;
   }
 
   private begin(): Writer {

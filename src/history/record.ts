@@ -27,6 +27,7 @@ export const PATH_AT = 108;
 /** The size of a record without its path, data and ACLs. */
 export const FIXED_BYTES = 112;
 const AVERSION_AT = STAT_AT + 40;
+const NUM_CHILDREN_AT = STAT_AT + 56;
 const TWO_32 = 4_294_967_296;
 
 /** Reads one record at a time, in place. */
@@ -66,6 +67,10 @@ export class RecordView {
 
   get aversion(): number {
     return this.int(AVERSION_AT);
+  }
+
+  get numChildren(): number {
+    return this.int(NUM_CHILDREN_AT);
   }
 
   get pathFrom(): number {

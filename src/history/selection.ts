@@ -1,6 +1,8 @@
 import { equalBytes } from '../base/bytes.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Scope } from '../protocol/changes.ts';
+import type { Row } from '../state/tree/layout.ts';
+import type { Tree } from '../state/tree/tree.ts';
 
 const SLASH = 0x2f;
 
@@ -14,6 +16,11 @@ export class Selection {
     this.path = path;
     this.bytes = utf8Encode(path);
     this.scope = scope;
+  }
+
+  /** The znode at its path; 0 if there is none. */
+  topIn(tree: Tree): Row {
+    return tree.find(this.bytes, 0, this.bytes.length);
   }
 
   includes(path: Uint8Array, from: number, to: number): boolean {

@@ -65,6 +65,12 @@ export class Subscription implements AclReader {
     this.walk = walk;
   }
 
+  /** It has a listing to finish, and may not read the top znode. */
+  get isDenied(): boolean {
+    const top = this.walk === null ? 0 : this.selection.topIn(this.shared.history.state.tree);
+    return top !== 0 && !this.isReadable(top);
+  }
+
   /** Sends the new records that it selects, while it is live. Returns the work done, in bytes. */
   deliver(addresses: readonly number[], budgetBytes: number): number {
     const { history, record, pages } = this.shared;
@@ -89,6 +95,7 @@ export class Subscription implements AclReader {
       this.budgetBytes -= VISIT_COST_BYTES;
       if (record.code === NO_EFFECT) continue;
       if (this.selection.includes(record.bytes, record.pathFrom, record.pathTo)) this.send(record);
+      if (this.walk !== null) this.listParent(record);
     }
     if (this.walk !== null) this.list(this.walk);
     if (this.cursor >= history.end && this.walk === null) this.cursor = LIVE;
@@ -130,22 +137,40 @@ export class Subscription implements AclReader {
   }
 
   private send(record: RecordView): void {
-    const { visibility, pages } = this.shared;
+    const { history, visibility, pages } = this.shared;
     const sight = visibility.of(record, this);
     // The path may have been looked up in the tree, even if the change is hidden.
     this.budgetBytes -= VISIT_COST_BYTES + record.pathTo - record.pathFrom;
     if (sight === 'whole') pages.change(record);
     else if (sight === 'revoked') pages.revocation(record);
-    if (this.walk !== null) this.listParent(record);
+    if (this.walk !== null && sight === 'whole' && this.revealsChildren(record)) {
+      this.walk.restart(this.selection.topIn(history.state.tree));
+    }
   }
 
-  /** A create or delete changes the parent's stat, which the listing may have sent already. */
-  private listParent({ code, bytes, pathFrom, pathTo }: RecordView): void {
+  /** A setACL has made a znode readable whose children the walk may have passed over. */
+  private revealsChildren(record: RecordView): boolean {
+    if (record.code !== ChangeCode.aclChanged || this.selection.scope !== Scope.subtree)
+      return false;
+    return record.numChildren > 0 && !this.shared.visibility.allowedBefore(record, this);
+  }
+
+  /**
+   * A create or delete changes the parent's stat, which the listing may have sent already. The
+   * child itself may be hidden, or outside the selection.
+   */
+  private listParent({ code, zxid, bytes, pathFrom, pathTo }: RecordView): void {
     if (code !== ChangeCode.created && code !== ChangeCode.deleted) return;
-    if (pathTo - pathFrom === this.selection.bytes.length) return;
+    const parentTo = Math.max(lastSlash(bytes, pathFrom, pathTo), pathFrom + 1);
+    if (!this.selection.includes(bytes, pathFrom, parentTo)) return;
     const { tree } = this.shared.history.state;
-    const row = tree.find(bytes, pathFrom, lastSlash(bytes, pathFrom, pathTo));
-    if (row !== 0 && this.isReadable(row)) this.shared.pages.existing(tree, row);
+    this.budgetBytes -= VISIT_COST_BYTES + parentTo - pathFrom;
+    const row = tree.find(bytes, pathFrom, parentTo);
+    // After a later change of its children, that change's record sends the stat.
+    if (row === 0 || tree.pzxid(row) > zxid) return;
+    const top = this.selection.topIn(tree);
+    for (let at = row; at !== top; at = tree.parent(at)) if (!this.isReadable(at)) return;
+    this.shared.pages.newStat(tree, row);
   }
 
   /** Like getChildren, it does not show the names below a znode that may not be read. */

@@ -30,12 +30,14 @@ class Tap {
   readonly batches: WireBatch[] = [];
   pageRoomBytes = Number.POSITIVE_INFINITY;
   pages = 0;
+  /** All that the server has sent, as text. */
+  wire = '';
   error = 0;
   private readonly writer = new Writer();
   private readonly assembler: PageAssembler;
 
-  constructor(lists: boolean) {
-    this.assembler = new PageAssembler((reader) => decodeRecord(reader, 'Stat'), lists);
+  constructor(listedPath: string | null) {
+    this.assembler = new PageAssembler((reader) => decodeRecord(reader, 'Stat'), listedPath);
   }
 
   get changes() {
@@ -58,6 +60,7 @@ class Tap {
   endPage(_id: number, error: number) {
     this.pages++;
     this.error = error;
+    this.wire += Buffer.from(this.writer.written()).toString('latin1');
     if (error === 0) this.batches.push(...this.assembler.add(new Reader(this.writer.written())));
   }
 }
@@ -72,7 +75,7 @@ function setUp(capacity = 1_048_576, harness = new Harness()) {
   });
   const now = (): Position => ({ zxid: history.zxid, check: history.check });
   const subscribe = (path: string, from: Position | null, credit = 1e9, scope = 2) => {
-    const tap = new Tap(from === null);
+    const tap = new Tap(from === null ? path : null);
     const selection = new Selection(path, scope);
     hub.subscribe({ id: 1, subscriber: tap, selection, withData: true, credit }, from);
     clock.settle();
@@ -285,34 +288,96 @@ describe('ACLs', () => {
   });
 });
 
-it('a listing in many pages is the tree at its zxid, whatever is written meanwhile', () => {
-  for (let seed = 0; seed < sampleOf(300); seed++) {
-    const prng = new Prng(seed);
-    const { zk, subscribe, clock, hub, harness } = setUp();
-    const anyPath = () =>
-      `/t${Array.from({ length: prng.below(3) }, () => `/${prng.below(4)}`).join('')}`;
-    const anyWrite = () => {
-      const opcode = prng.pick([Op.create, Op.delete, Op.delete, Op.setData]);
-      return { opcode, path: anyPath(), data: `${prng.u32()}` };
+describe('a listing in many pages', () => {
+  /** Sends one item at a time, until the server has sent this text. */
+  function listUntil(path: string, scope: number, sent: string, given: ReturnType<typeof setUp>) {
+    const tap = given.subscribe(path, null, 1, scope);
+    const grant = (credit: number) => {
+      given.hub.adjust(tap, 1, credit, false);
+      given.clock.settle();
     };
-    for (let i = 0; i < 60; i++) zk.create(anyPath());
-    const tap = subscribe('/t', null, 1);
-    while (tap.batches.length === 0) {
-      for (let i = prng.below(6); i > 0; i--)
-        zk.multi(...Array.from({ length: prng.between(1, 2) }, anyWrite));
-      hub.adjust(tap, 1, prng.between(1, 600), false);
-      clock.settle();
-    }
-    const below = (path: string): string[] => [
-      path,
-      ...harness.children(path).flatMap((name) => below(`${path}/${name}`)),
-    ];
-    const paths = harness.stat('/t') === null ? [] : below('/t').sort();
-    expect(tap.batches[0]?.zxid).toBe(harness.state.zxid);
-    expect(tap.changes.map(({ path, data, stat }) => [path, text(data), stat])).toEqual(
-      paths.map((path) => [path, ` ${harness.data(path)}`, harness.stat(path)]),
-    );
+    while (!tap.wire.includes(sent)) grant(1);
+    expect(tap.batches).toEqual([]);
+    return { tap, grant };
   }
+
+  it.each(['/t', ''])("has a child's last stat when its own children change, in %s/", (top) => {
+    const given = setUp();
+    const { zk, harness } = given;
+    for (const path of ['/t', `${top}/last`, `${top}/p`, `${top}/p/old`]) zk.create(path);
+    const { tap, grant } = listUntil(top || '/', Scope.children, `${top}/p`, given);
+    zk.delete(`${top}/p/old`);
+    zk.create(`${top}/p/1`);
+    zk.create(`${top}/hidden`, '', 0, THEIRS);
+    const { zxid } = zk.create(`${top}/p/2`, '', 0, THEIRS);
+    grant(1e6);
+    const stats = new Map(tap.changes.map(({ path, stat }) => [path, stat]));
+    expect(stats.get(`${top}/p`)).toMatchObject({ cversion: 4, numChildren: 2, pzxid: zxid });
+    for (const [path, stat] of stats) expect(stat).toEqual(harness.stat(path));
+  });
+
+  it("sends a parent's data once, and no name from below a hidden znode", () => {
+    const given = setUp();
+    const { zk } = given;
+    zk.create('/t', 'large');
+    zk.create('/t/closed', '', 0, THEIRS);
+    zk.create('/t/closed/secret');
+    const { tap, grant } = listUntil('/t', Scope.subtree, 'large', given);
+    zk.create('/t/closed/secret/child', '', 0, THEIRS);
+    zk.create('/t/new');
+    grant(1e6);
+    expect(tap.lines).toEqual(['existing /t large', 'existing /t/new ']);
+    expect(tap.wire.match(/large|closed|secret/g)).toEqual(['large']);
+  });
+
+  it('ends with NoAuth when its top znode is hidden meanwhile', () => {
+    const given = setUp();
+    for (const path of ['/t', '/t/a']) given.zk.create(path);
+    const { tap, grant } = listUntil('/t', Scope.subtree, '/t', given);
+    given.zk.setACL('/t', THEIRS);
+    grant(1e6);
+    expect([tap.error, tap.batches, given.hub.count]).toEqual([Err.noAuth, [], 0]);
+    expect(given.history.bookmarks.size).toBe(0);
+  });
+
+  it.each([
+    [Scope.children, 1],
+    [Scope.subtree, 3],
+  ])('with scope %i is the readable tree at its zxid, whatever is written', (scope, depth) => {
+    for (let seed = 0; seed < sampleOf(400); seed++) {
+      const prng = new Prng(seed);
+      const { zk, subscribe, clock, hub, harness, history } = setUp();
+      const anyPath = () =>
+        `/t${Array.from({ length: prng.below(4) }, () => `/${prng.below(3)}`).join('')}`;
+      const anyWrite = () => {
+        const opcode = prng.pick([Op.create, Op.delete, Op.delete, Op.setData]);
+        return { opcode, path: anyPath(), data: `${prng.u32()}` };
+      };
+      const anyAcl = (path: string) => (path !== '/t' && prng.chance(0.3) ? THEIRS : MINE);
+      for (const path of Array.from({ length: 80 }, anyPath)) zk.create(path, '', 0, anyAcl(path));
+      const tap = subscribe('/t', null, 1, scope);
+      while (tap.batches.length === 0) {
+        for (const path of Array.from({ length: prng.below(6) }, anyPath)) {
+          if (prng.chance(0.2)) zk.setACL(path, anyAcl(path));
+          else zk.multi(...Array.from({ length: prng.between(1, 2) }, anyWrite));
+        }
+        hub.adjust(tap, 1, prng.between(1, 900), false);
+        clock.settle();
+      }
+      const { tree, acls } = harness.state;
+      const below = (path: string, levels: number): string[] => {
+        const row = new Selection(path, Scope.node).topIn(tree);
+        if (row === 0 || levels < 0 || !tap.mayRead(acls.get(tree.acl(row)))) return [];
+        const names = harness.children(path);
+        return [path, ...names.flatMap((name) => below(`${path}/${name}`, levels - 1))];
+      };
+      const paths = below('/t', depth).sort();
+      expect([tap.batches[0]?.zxid, history.bookmarks.size]).toEqual([harness.state.zxid, 0]);
+      expect(tap.changes.map(({ path, data, stat }) => [path, text(data), stat])).toEqual(
+        paths.map((path) => [path, ` ${harness.data(path)}`, harness.stat(path)]),
+      );
+    }
+  });
 });
 
 it("reads a znode's recent changes, newest first and within limits", async () => {
@@ -320,7 +385,7 @@ it("reads a znode's recent changes, newest first and within limits", async () =>
   zk.create('/a');
   for (let i = 100; i < 200; i++) for (const path of ['/a', '/']) zk.setData(path, `${i}`);
   const read = async (limit: number, bytesMax: number, pause = async () => {}) => {
-    const { changes, isTruncated } = await recentChanges(hub, '/a', new Tap(false), {
+    const { changes, isTruncated } = await recentChanges(hub, '/a', new Tap(null), {
       limit,
       bytesMax,
       pause,

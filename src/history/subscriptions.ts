@@ -70,15 +70,14 @@ export class Subscriptions {
   /** Starts after a position, or with a listing if that is null. A page reports any refusal. */
   subscribe(options: SubscriptionOptions, from: Position | null): void {
     const { history } = this;
-    const { tree, acls } = history.state;
+    const { tree } = history.state;
     const { subscriber, id, selection } = options;
     this.cancel(subscriber, id);
-    const top = from === null ? tree.find(selection.bytes, 0, selection.bytes.length) : 0;
-    const walk = from === null ? new Walk(tree, history.bookmarks, top) : null;
-    let at = from === null ? history.end : history.locate(from);
-    if (top !== 0 && !subscriber.mayRead(acls.get(tree.acl(top)))) at = Err.noAuth;
+    const walk = from === null ? new Walk(tree, history.bookmarks, selection.topIn(tree)) : null;
+    const at = from === null ? history.end : history.locate(from);
     const subscription = new Subscription(this.shared, options, at, walk);
     if (at < 0) subscription.fail(at);
+    else if (subscription.isDenied) subscription.fail(Err.noAuth);
     else this.add(subscription);
   }
 
@@ -116,6 +115,7 @@ export class Subscriptions {
       if (this.budgetBytes <= 0) break;
       this.ready.delete(subscription);
       if (subscription.cursor < this.history.start) this.endOverrun(subscription);
+      else if (subscription.isDenied) this.end(subscription, Err.noAuth);
       else if (this.maySend(subscription)) {
         this.budgetBytes -= subscription.catchUp(BULK_BYTES_PER_TURN / 4) + TURN_COST_BYTES;
         if (subscription.cursor !== LIVE) this.enqueue(subscription);
@@ -171,8 +171,12 @@ export class Subscriptions {
 
   private endOverrun(subscription: Subscription): void {
     this.overrun++;
+    this.end(subscription, PositionErr.tooOld);
+  }
+
+  private end(subscription: Subscription, code: number): void {
     this.remove(subscription);
-    subscription.fail(PositionErr.tooOld);
+    subscription.fail(code);
   }
 
   private add(subscription: Subscription): void {

@@ -30,8 +30,12 @@ export class Visibility {
   of(record: RecordView, reader: AclReader): Sight {
     if (this.allowedThen(record, reader) && this.allowedNow(record, reader)) return 'whole';
     if (record.code !== ChangeCode.aclChanged) return 'none';
-    const from = record.dataTo + record.aclBytes;
-    return this.allows(record.bytes, from, record.beforeBytes, reader) ? 'revoked' : 'none';
+    return this.allowedBefore(record, reader) ? 'revoked' : 'none';
+  }
+
+  /** Under the ACL that a setACL has replaced. */
+  allowedBefore(record: RecordView, reader: AclReader): boolean {
+    return this.allows(record.bytes, record.dataTo + record.aclBytes, record.beforeBytes, reader);
   }
 
   private allowedThen(record: RecordView, reader: AclReader): boolean {

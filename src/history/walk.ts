@@ -98,7 +98,7 @@ export class Walk {
   next: Row;
   private readonly tree: Znodes;
   private readonly bookmarks: Bookmarks;
-  private readonly top: Row;
+  private top: Row;
   private paused: { readonly next: Bookmark; readonly top: Bookmark } | null = null;
   private isAbandoned = false;
 
@@ -137,6 +137,13 @@ export class Walk {
     const key = bookmarks.release(paused.next);
     this.next = bookmarks.release(paused.top) === DELETED ? 0 : Math.floor(key / KINDS);
     if (this.next !== 0 && key % KINDS === Kind.after) this.advance(false);
+  }
+
+  /** Starts a paused walk again. The znode at its top path may be another one by now. */
+  restart(top: Row): void {
+    this.resume();
+    this.top = this.next = top;
+    this.pause();
   }
 
   /** Releases its bookmarks for good. It may be running: sending can close the connection. */

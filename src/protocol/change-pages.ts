@@ -53,11 +53,12 @@ export class PageAssembler {
   isAtEnd = false;
   private readonly readStat: (reader: Reader) => Stat;
   private open: WireChange[] = [];
-  private listing: Map<string, WireChange> | null;
+  private listing: Listing | null;
 
-  constructor(readStat: (reader: Reader) => Stat, startsWithListing: boolean) {
+  /** `listedPath` is the absolute path of a subscription that starts with a listing. */
+  constructor(readStat: (reader: Reader) => Stat, listedPath: string | null) {
     this.readStat = readStat;
-    this.listing = startsWithListing ? new Map() : null;
+    this.listing = listedPath === null ? null : new Listing(listedPath);
   }
 
   /** Returns the batches that this page completes. */
@@ -65,7 +66,7 @@ export class PageAssembler {
     const batches: WireBatch[] = [];
     const { changes, end } = readPage(reader, this.readStat);
     for (const change of changes) {
-      if (this.listing !== null) merge(this.listing, change);
+      if (this.listing !== null) this.listing.add(change);
       else {
         if (change.zxid !== this.open[0]?.zxid) this.endTransaction(batches);
         this.open.push(change);
@@ -76,9 +77,7 @@ export class PageAssembler {
     const { zxid, check } = end;
     this.endTransaction(batches);
     if (this.listing !== null) {
-      // A path sorts before the paths below it.
-      const znodes = [...this.listing.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
-      batches.push({ type: 'listing', changes: znodes, zxid, check });
+      batches.push({ type: 'listing', changes: this.listing.finish(), zxid, check });
       this.listing = null;
     } else if (batches.at(-1)?.zxid !== zxid) {
       batches.push({ type: 'progress', changes: [], zxid, check });
@@ -98,9 +97,34 @@ export class PageAssembler {
  * The server walks the tree while it changes, and sends those changes too. The last item for each
  * path is therefore its state at the end of the listing.
  */
-function merge(listing: Map<string, WireChange>, change: WireChange): void {
-  const { type, path, stat } = change;
-  if (stat === null || type === 'deleted') listing.delete(path);
-  else if (type === 'existing') listing.set(path, change);
-  else listing.set(path, { ...change, type: 'existing', zxid: stat.mzxid, timeMs: stat.mtime });
+class Listing {
+  private readonly top: string;
+  private readonly znodes = new Map<string, WireChange>();
+
+  constructor(top: string) {
+    this.top = top;
+  }
+
+  add(change: WireChange): void {
+    const { znodes } = this;
+    const { type, path, stat } = change;
+    if (stat === null || type === 'deleted') znodes.delete(path);
+    else if (type === 'existing') znodes.set(path, change);
+    else if (type === 'newStat') {
+      const known = znodes.get(path);
+      if (known !== undefined) znodes.set(path, { ...known, stat });
+    } else znodes.set(path, { ...change, type: 'existing', zxid: stat.mzxid, timeMs: stat.mtime });
+  }
+
+  /** Leaves out what is below an unreadable znode, where the server does not update stats. */
+  finish(): WireChange[] {
+    const { znodes, top } = this;
+    // A path sorts before the paths below it.
+    const sorted = [...znodes.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+    return sorted.filter(({ path }) => {
+      const isReached = path === top || znodes.has(path.slice(0, path.lastIndexOf('/')) || '/');
+      if (!isReached) znodes.delete(path);
+      return isReached;
+    });
+  }
 }

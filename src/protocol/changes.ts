@@ -23,6 +23,8 @@ export const ChangeCode = {
   aclChanged: 4,
   deleted: 5,
   revoked: 6,
+  /** Only within a listing: the stat of a znode whose children have changed. */
+  newStat: 7,
 } as const;
 
 /** A page's zxid while the server has more to send. */

@@ -208,16 +208,17 @@ export class Feed {
 
   private async subscribe(): Promise<void> {
     const { feeds, from } = this;
-    const { path, scope, withData } = this.options;
+    const { scope, withData } = this.options;
+    const path = absolutePath(feeds.engine.session.options.chroot, this.options.path);
     const isListing = typeof from === 'string';
     this.id = feeds.newId();
-    this.assembler = new PageAssembler(readStat, isListing);
+    this.assembler = new PageAssembler(readStat, isListing ? path : null);
     this.owedBytes = 0;
     feeds.byId.set(this.id, this);
     const writer = new Writer();
     encodeSubscribe(writer, {
       id: this.id,
-      path: absolutePath(feeds.engine.session.options.chroot, path),
+      path,
       scope,
       flags: (isListing ? SubscribeFlag.listing : 0) | (withData ? 0 : SubscribeFlag.withoutData),
       from: isListing ? NOWHERE : from,

@@ -40,8 +40,6 @@ interface Transaction {
   readonly changes: readonly { readonly path: string; readonly text: string }[];
 }
 
-/** They move without an event, so a listing has their values from when its page was read. */
-const CHILD_FIELDS = ['cversion', 'numChildren', 'pzxid'];
 const TYPES: Readonly<Record<string, string>> = { changed: 'dataChanged' };
 
 /** The workload must change a znode at most once in a transaction, and never change an ACL. */
@@ -85,10 +83,8 @@ function visible(model: Model, changes: string[], hidden: Set<string>): Transact
 
 function checkListing(stream: SeenStream, model: Model): string[] {
   const { changes, zxid } = stream.batches[0] as SeenBatch;
-  const line = (path: string, data: unknown, stat: Stat | null): string => {
-    const fields = Object.entries(stat ?? {}).filter(([name]) => !CHILD_FIELDS.includes(name));
-    return `${path} ${data} ${fields.sort()}`;
-  };
+  const line = (path: string, data: unknown, stat: Stat | null): string =>
+    `${path} ${data} ${Object.entries(stat ?? {}).sort()}`;
   const expected = [...model.nodes]
     .filter(([path]) => selects(stream, path) && isReadable(model, path))
     .map(([path, { data }]) => line(path, data, model.stat(path)));
