@@ -1,4 +1,5 @@
 import type { Client } from '../client/client.ts';
+import { isInTouch } from './freshness.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
 import { StreamMirror } from './stream-mirror.ts';
 import { acrossSessions, UNLIMITED } from './waiting.ts';
@@ -31,10 +32,7 @@ export class Follower {
   }
 
   get isCurrent(): boolean {
-    const { zk } = this;
-    // After a pause of the process, the state is `connected` until the client's timers have run.
-    const isInTouch = zk.state === 'connected' && !zk.isReadOnly && zk.sessionSafeMs > 0;
-    return isInTouch && this.mirror?.isCurrent === true;
+    return isInTouch(this.zk) && this.mirror?.isCurrent === true;
   }
 
   /** Resolves when every existing znode has been reported, or the follower has ended. */

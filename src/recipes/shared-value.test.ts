@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../client/client.ts';
 import { json } from '../client/data.ts';
+import { ClosedError, NoAuthError, OperationTimeoutError } from '../client/errors.ts';
 import { QUICK, Scene } from './recipes.test-helper.ts';
 import { SharedCount, SharedValue } from './shared-value.ts';
 
 let scene: Scene;
 let zk: Client;
 beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+  scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000']);
   zk = await scene.client();
 });
 afterAll(() => scene.end());
@@ -42,13 +43,59 @@ describe('a shared value', () => {
     await mine.close();
   });
 
+  it('includes every acknowledged write after sync', async () => {
+    await using count = await new SharedCount(await scene.client(), '/synced').start();
+    const theirs = new SharedCount(zk, '/synced');
+    for (let i = 1; i <= 30; i++) {
+      await (i % 10 === 0 ? zk.delete('/synced') : theirs.set(i));
+      await count.sync();
+      expect([count.value, count.isCurrent]).toEqual([i % 10 === 0 ? 0 : i, true]);
+    }
+  });
+
+  it('is not current while disconnected, and sync waits for the missed write', async () => {
+    const { zk: far, proxy } = await scene.cuttable();
+    await using count = await new SharedCount(far, '/missed').start();
+    const whenConnected: boolean[] = [];
+    far.onState(({ state }) => state === 'connected' && whenConnected.push(count.isCurrent));
+    proxy.refuse();
+    await expect.poll(() => far.state, { timeout: 10_000, interval: 5 }).not.toBe('connected');
+    expect(count.isCurrent).toBe(false);
+    await new SharedCount(zk, '/missed').set(1);
+    await expect(count.sync({ timeoutMs: 20 })).rejects.toBeInstanceOf(OperationTimeoutError);
+    const synced = count.sync();
+    proxy.accept();
+    await synced;
+    expect([count.value, count.isCurrent, whenConnected[0]]).toEqual([1, true, false]);
+  });
+
+  it('rejects sync before start, while the znode is unreadable, and after close', async () => {
+    const count = new SharedCount(zk, '/guarded');
+    await count.set(1);
+    await expect(count.sync()).rejects.toThrow('await start() first');
+    expect(count.isCurrent).toBe(false);
+    void count.start();
+    await count.sync();
+    await zk.setACL('/guarded', [{ scheme: 'world', id: 'anyone', perms: 30 }]);
+    await expect(count.sync()).rejects.toBeInstanceOf(NoAuthError);
+    expect([count.value, count.isCurrent]).toEqual([1, false]);
+    await zk.delete('/guarded');
+    await count.sync();
+    expect([count.value, count.isCurrent]).toEqual([0, true]);
+    const pending = expect(count.sync()).rejects.toBeInstanceOf(ClosedError);
+    await count.close();
+    await pending;
+    await expect(count.sync()).rejects.toBeInstanceOf(ClosedError);
+    expect(count.isCurrent).toBe(false);
+  });
+
   it('keeps the last good value after a write that it cannot decode', async () => {
     const count = await new SharedCount(zk, '/count', 5).start();
     await count.set(7);
     await becoming(count, 7);
     await zk.setData('/count', 'not a number');
-    await zk.sync();
-    expect(count.value).toBe(7);
+    await expect(count.sync()).rejects.toThrow();
+    expect([count.value, count.isCurrent]).toEqual([7, false]);
     await new SharedCount(zk, '/count').set(8);
     await becoming(count, 8);
     await count.close();

@@ -12,6 +12,7 @@ import { copyOf, Guarded } from './copies.ts';
 import { NUMBERS } from './counter.ts';
 import { awaitCleanup } from './deadline.ts';
 import type { OnNodeError } from './followed-map.ts';
+import { isInTouch, syncCopy } from './freshness.ts';
 import { notShownError, type RecipeState, warnUnlessStarted } from './lifecycle.ts';
 import { numberArgument, recipeOptions } from './options.ts';
 import { isSo } from './waiting.ts';
@@ -28,12 +29,14 @@ export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
   private readonly background = new Background(this.zk, this.path, () => this.follow());
   private latest: (Versioned<Guarded<T>> & { readonly data: Uint8Array | null }) | null = null;
-  /** Writers that wait for a read which starts after their write. */
-  private readonly writers = new Set<() => void>();
+  /** Calls that wait for a read which starts after them. */
+  private readonly waiters = new Set<() => void>();
   private wake: () => void = () => {};
   private readonly onError: OnNodeError | undefined;
-  /** The read is retried every second, but only its first failure is reported. */
-  private isFailing = false;
+  /** Why the last read failed. It is retried every second, but reported only once. */
+  private failure: { readonly error: unknown } | null = null;
+  /** Nothing has called for another read since `latest` was read. */
+  private isWatching = false;
 
   constructor(
     zk: Client,
@@ -45,7 +48,7 @@ export class SharedValue<T> extends AtomicValue<T> {
     const { onError, ...acl } = recipeOptions('SharedValue', options, ['onError', 'acl']);
     super(zk, path, codec, initial, acl);
     this.onError = onError;
-    this.background.stops.add(() => this.resume(this.writers));
+    this.background.stops.add(() => this.resume(this.waiters));
   }
 
   /** Reading `value` warns once unless this is `started`. */
@@ -64,10 +67,26 @@ export class SharedValue<T> extends AtomicValue<T> {
     return this.latest === null ? -1 : this.latest.version;
   }
 
+  /** Whether `value` is the last that a connected server has reported. */
+  get isCurrent(): boolean {
+    return this.state === 'started' && this.isWatching && isInTouch(this.zk);
+  }
+
   /** Resolves when `value` has been loaded. */
   async start(options?: CallOptions): Promise<this> {
     await this.background.start(options);
     return this;
+  }
+
+  /**
+   * Resolves when `value` includes every write, by any client, acknowledged before the call.
+   * Rejects if the znode cannot be read or decoded.
+   */
+  sync(options: CallOptions = {}): Promise<void> {
+    return syncCopy(this.zk, this.path, this, options, async (signal) => {
+      await unlessAborted(this.nextRead(), signal);
+      if (this.state === 'started' && this.failure !== null) throw this.failure.error;
+    });
   }
 
   override set(value: T, options?: CallOptions): Promise<void> {
@@ -112,8 +131,7 @@ export class SharedValue<T> extends AtomicValue<T> {
     const limits = withOneDeadline(zk, options);
     const result = await write(limits);
     if (this.state !== 'started') return result;
-    const shown = new Promise<void>((resolve) => this.writers.add(resolve));
-    this.wake();
+    const shown = this.nextRead();
     await within(
       zk,
       limits,
@@ -123,19 +141,30 @@ export class SharedValue<T> extends AtomicValue<T> {
     return result;
   }
 
-  private resume(writers: Iterable<() => void>): void {
-    for (const resolve of writers) {
-      this.writers.delete(resolve);
+  /** Resolves when a read that starts after the call has ended, or the recipe has closed. */
+  private async nextRead(): Promise<void> {
+    if (this.state !== 'started') return;
+    const read = new Promise<void>((resolve) => this.waiters.add(resolve));
+    this.wake();
+    await read;
+  }
+
+  private resume(waiters: Iterable<() => void>): void {
+    for (const resolve of waiters) {
+      this.waiters.delete(resolve);
       resolve();
     }
   }
 
   private async follow(): Promise<void> {
     const { path, background } = this;
-    const writers = [...this.writers];
+    const waiters = [...this.waiters];
     const listen = (wake: () => void): (() => void) => {
       this.wake = wake;
-      return () => {};
+      // After a reconnection, the watch reports a missed change only a round trip later.
+      return this.zk.onState(({ state }) => {
+        if (state === 'suspended') wake();
+      });
     };
     const ask = (how: ReadOptions): Promise<Stored> => this.read(how);
     const learn = ({ value: data, version }: Stored): boolean => {
@@ -145,22 +174,26 @@ export class SharedValue<T> extends AtomicValue<T> {
       if (!isSame)
         this.latest = { data: copyOf(data), value: new Guarded(this.decode(data)), version };
       const isNews = background.isUp && !isSame;
-      this.isFailing = false;
+      this.failure = null;
+      this.isWatching = true;
       background.up();
       if (isNews) this.listeners.tellEach(() => this.value);
-      this.resume(writers);
+      this.resume(waiters);
       return false;
     };
     try {
       await isSo(this.zk, { path, ask, listen }, learn, background.closing);
     } catch (error) {
-      this.resume(writers);
+      this.resume(waiters);
       const isClosed = background.closing.aborted || error instanceof ClosedError;
-      if (background.isUp && !isClosed && !this.isFailing) {
-        this.isFailing = true;
-        this.onError?.(error, path);
+      if (background.isUp && !isClosed) {
+        const isNews = this.failure === null;
+        this.failure = { error };
+        if (isNews) this.onError?.(error, path);
       }
       throw error;
+    } finally {
+      this.isWatching = false;
     }
   }
 

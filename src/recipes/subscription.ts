@@ -1,8 +1,9 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
-import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
+import { unlessAborted, within } from '../client/within.ts';
+import { awaitCleanup } from './deadline.ts';
 import { Follower } from './follower.ts';
+import { syncCopy } from './freshness.ts';
 import {
   closedError,
   Lifecycle,
@@ -11,7 +12,6 @@ import {
   warnUnlessStarted,
 } from './lifecycle.ts';
 import type { MirrorOwner, Reach } from './mirror.ts';
-import { acrossSessions } from './waiting.ts';
 
 export interface Subscriber extends MirrorOwner {
   /** The initial load has finished. Rejecting fails the start. */
@@ -51,18 +51,10 @@ export class Subscription {
    * Resolves when every write acknowledged before the call has been reported, and then `settle`
    * has resolved. It waits for a start in progress.
    */
-  async sync(options: CallOptions = {}, settle?: () => Promise<void>): Promise<void> {
-    const { zk, path } = this;
-    const limits = withOneDeadline(zk, options);
-    const late = (): Error => tooLate(zk, 'sync', path);
-    await withinLimits(zk, options, late, async (signal) => {
-      if (this.state === 'unstarted')
-        throw new Error(`${path} is not started; await start() first`);
-      if (this.state !== 'started') await this.start({ signal });
-      await acrossSessions(() => zk.sync('/', limits));
-      await unlessAborted(Promise.resolve(this.follower?.drained()).then(settle), signal);
-      if (this.state !== 'started') throw closedError('sync', path);
-    });
+  sync(options: CallOptions = {}, settle?: () => Promise<void>): Promise<void> {
+    return syncCopy(this.zk, this.path, this, options, (signal) =>
+      unlessAborted(Promise.resolve(this.follower?.drained()).then(settle), signal),
+    );
   }
 
   /** For a write. It only warns, because a program may close a map and then delete its keys. */

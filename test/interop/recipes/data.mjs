@@ -6,7 +6,7 @@ import { check, eventually, runAll } from '../lib/checks.mjs';
 import { Peer } from '../lib/peer.mjs';
 
 const quoll = await import(`${projectRoot}/dist/client.js`);
-const { Cache, connect, Group, LiveConfig, Service, SharedMap } = quoll;
+const { Cache, connect, Group, LiveConfig, Service, SharedCount, SharedMap } = quoll;
 const [server, classPath] = process.argv.slice(2);
 const kazooPeer = join(projectRoot, 'test/interop/kazoo/peer.py');
 const JAVA = [
@@ -128,6 +128,12 @@ check('sync shows the writes of others, and a configuration rolls back', async (
     await theirs.set('0', i);
     await map.sync();
     equal([map.size, map.get('0'), map.isCurrent], [100, i, true], 'the map after sync');
+  }
+  const count = await new SharedCount(zk, `${root}/count`).start();
+  for (let i = 1; i <= 20; i++) {
+    await new SharedCount(other, count.path).set(i);
+    await count.sync();
+    equal([count.value, count.isCurrent], [i, true], 'the count after sync');
   }
   const schema = { '~standard': { validate: (seconds) => ({ value: seconds * 1000 }) } };
   const open = (client) => new LiveConfig(client, `${root}/config`, schema, { history: 2 });
