@@ -11,6 +11,8 @@ export interface Difference {
   readonly right: Znode | null;
   /** What differs if both have it. ACLs are compared only if both sides include them. */
   readonly fields: readonly ('data' | 'acl' | 'ephemeral')[];
+  /** What the reader should know besides. */
+  readonly note?: string | undefined;
 }
 
 /** The znodes that differ, in natural order. Versions and times are not compared. */

@@ -5,7 +5,7 @@ import { byLevel, checkPath, checkWritable, parentOf, rebase, somePaths } from '
 import { findZnode, isSameData, type LiveZnode, type Subtree, type Znode } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
-import { type Change, type Data, requestBytes, type Tree } from './tree.ts';
+import { type Change, type Data, type Lifetime, requestBytes, type Tree } from './tree.ts';
 
 export interface PlanOptions extends StepOptions {
   /**
@@ -30,6 +30,8 @@ export interface Target {
   /** Null leaves an existing ACL as it is. */
   readonly acl: Acl | null;
   readonly current: LiveZnode | null;
+  /** Only for a create. */
+  readonly lifetime?: Lifetime | undefined;
 }
 
 export interface Plan {
@@ -72,8 +74,8 @@ export async function planWrite(
 }
 
 /** The create or setData of a target, if it needs one. */
-export function dataChanges({ path, action, data, acl, current }: Target): Change[] {
-  if (current === null) return [{ kind: 'create', path, data, acl: acl ?? OPEN_ACL }];
+export function dataChanges({ path, action, data, acl, current, lifetime }: Target): Change[] {
+  if (current === null) return [{ kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime }];
   if (action !== 'update' || isSameData(data, current.data)) return [];
   return [{ kind: 'set', path, data, version: current.stat.version }];
 }
@@ -125,7 +127,7 @@ async function missingAncestors(tree: Tree, root: Znode): Promise<Znode[]> {
   const missing: Znode[] = [];
   for (let path = parentOf(root.path); path !== '/'; path = parentOf(path)) {
     if (await exists(tree, path)) break;
-    missing.unshift({ ...root, path, data: new Uint8Array() });
+    missing.unshift({ ...root, path, data: new Uint8Array(), lifetime: undefined });
   }
   return missing;
 }
@@ -143,7 +145,7 @@ async function exists(tree: Tree, path: string): Promise<boolean> {
 function targetOf(znode: Znode, current: LiveZnode | null, { existing }: PlanOptions): Target {
   const { path, data, acl } = znode;
   const target = { path, data, acl, current };
-  if (current === null) return { ...target, action: 'create' };
+  if (current === null) return { ...target, action: 'create', lifetime: znode.lifetime };
   if (isSameData(data, current.data)) {
     if (!acl || !current.acl || isSameAcl(acl, current.acl)) {
       return { ...target, action: 'unchanged' };

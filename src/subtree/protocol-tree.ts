@@ -73,7 +73,14 @@ function aclRecords(acl: Acl): RecordOf<'ACL'>[] {
 function multiOp(change: Change): MultiOp {
   if (change.kind === 'delete') return { type: Op.delete, request: change };
   if (change.kind === 'set') return { type: Op.setData, request: change };
-  const { path, data, acl, isEphemeral } = change;
-  const flags = isEphemeral ? CreateMode.ephemeral : CreateMode.persistent;
-  return { type: Op.create, request: { path, data, acl: aclRecords(acl), flags } };
+  const { path, data, isEphemeral, lifetime } = change;
+  const request = { path, data, acl: aclRecords(change.acl) };
+  if (lifetime === undefined) {
+    const flags = isEphemeral ? CreateMode.ephemeral : CreateMode.persistent;
+    return { type: Op.create, request: { ...request, flags } };
+  }
+  if ('mode' in lifetime)
+    return { type: Op.createContainer, request: { ...request, flags: CreateMode.container } };
+  const flags = CreateMode.persistentWithTTL;
+  return { type: Op.createTTL, request: { ...request, flags, ttl: lifetime.ttlMs } };
 }

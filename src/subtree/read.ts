@@ -5,7 +5,7 @@ import { hasCode, RAISE_HEAP, SubtreeError, unless } from './errors.ts';
 import { compareNatural } from './order.ts';
 import { checkPath, childPath, isReserved } from './paths.ts';
 import { type StepOptions, Steps } from './steps.ts';
-import type { Data, Tree } from './tree.ts';
+import type { Data, Lifetime, Tree } from './tree.ts';
 
 /** Estimates for a znode, its counterpart and their plan. Data is off the heap. */
 export const ZNODE_HEAP_BYTES = 1_300;
@@ -20,6 +20,7 @@ export interface Znode {
   /** Null if ACLs are left out. */
   readonly acl: Acl | null;
   readonly isEphemeral: boolean;
+  readonly lifetime?: Lifetime | undefined;
 }
 
 export interface LiveZnode extends Znode {

@@ -3,6 +3,9 @@ import type { Acl } from './acl.ts';
 
 export type Data = Uint8Array | null;
 
+/** When the server deletes a znode by itself. No client can read this from a live znode. */
+export type Lifetime = { readonly mode: 'container' } | { readonly ttlMs: number };
+
 export type Change =
   | {
       readonly kind: 'create';
@@ -10,6 +13,7 @@ export type Change =
       readonly data: Data;
       readonly acl: Acl;
       readonly isEphemeral?: boolean;
+      readonly lifetime?: Lifetime | undefined;
     }
   | { readonly kind: 'set'; readonly path: string; readonly data: Data; readonly version: number }
   | { readonly kind: 'delete'; readonly path: string; readonly version: number };

@@ -1,7 +1,8 @@
 /** Returns a subtree of a running ensemble to an earlier state. */
+import { OPEN_ACL } from './acl.ts';
 import { COUNTER_STEPS_MAX, type Counter, counterOf, raiseCounter } from './counters.ts';
 import { type Difference, diffSubtrees } from './diff.ts';
-import { RaceError, unless } from './errors.ts';
+import { hasCode, RaceError, unless } from './errors.ts';
 import { checkWritable, isWithin, parentOf } from './paths.ts';
 import { type Plan, planWrite, type Target } from './plan.ts';
 import { findZnode, type LiveZnode, type ReadOptions, readSubtree, type Znode } from './read.ts';
@@ -11,6 +12,7 @@ import { applyPlan, type WriteReport } from './write.ts';
 
 /** Leaders' clocks differ, so a znode that seems only a little older proves nothing. */
 const SKEW_MS_MAX = 300_000;
+const CREATE_REFUSALS = ['nodeExists', 'noNode', 'noAuth', 'quotaExceeded'] as const;
 
 export interface EarlierZnode extends Znode {
   readonly czxid: number;
@@ -46,7 +48,7 @@ export interface UndoPlan {
   readonly contradiction: string | null;
 }
 
-/** Only reads. */
+/** Changes nothing. */
 export async function planUndo(
   earlier: Earlier,
   tree: Tree,
@@ -64,7 +66,11 @@ export async function planUndo(
     ...options,
     existing: 'overwrite',
   });
-  const targets = planned.targets.map((target) => withEarlierAncestor(target, earlier));
+  const asThen = planned.targets.map((target) => withEarlierAncestor(target, earlier));
+  const notes = await refusedTtls(tree, asThen);
+  const targets = asThen.map((one) =>
+    notes.has(one.path) ? { ...one, lifetime: undefined } : one,
+  );
   const staying = new Set(['/', ...then.keys()]);
   for (const path of ephemerals)
     for (let at = path; !staying.has(at); at = parentOf(at)) staying.add(at);
@@ -72,11 +78,12 @@ export async function planUndo(
   const holdsNew = (path: string): boolean => !options.keepsNew && !then.has(parentOf(path));
   const now = [...targets.flatMap(({ current }) => current ?? []), ...doomed];
   const wanted = targets.map((target) => ({ ...target, isEphemeral: false }));
+  const differences = diffSubtrees({ root: '/', znodes: now }, { root: '/', znodes: wanted });
   return {
     earlier,
     write: { ...planned, targets },
     doomed: doomed.reverse(),
-    differences: diffSubtrees({ root: '/', znodes: now }, { root: '/', znodes: wanted }),
+    differences: differences.map((one) => ({ ...one, note: notes.get(one.path) })),
     inTheWay: ephemerals.filter((path) => then.has(path) || holdsNew(path)),
     contradiction: live.find((one) => contradicts(one, then.get(one.path), earlier))?.path ?? null,
   };
@@ -84,8 +91,27 @@ export async function planUndo(
 
 function withEarlierAncestor(target: Target, { root, ancestors }: Earlier): Target {
   if (isWithin(target.path, root)) return target;
-  const { data, acl } = ancestors.find(({ path }) => path === target.path) ?? target;
-  return { ...target, data, acl };
+  const { data, acl, lifetime } = ancestors.find(({ path }) => path === target.path) ?? target;
+  return { ...target, data, acl, lifetime };
+}
+
+/** A note for each TTL znode to be created, by path, if the server has TTL znodes disabled. */
+async function refusedTtls(tree: Tree, targets: readonly Target[]): Promise<Map<string, string>> {
+  const timed = targets.flatMap(({ path, lifetime }) =>
+    lifetime !== undefined && 'ttlMs' in lifetime ? [{ path, lifetime }] : [],
+  );
+  if (timed[0] === undefined) return new Map();
+  const create: Change = { kind: 'create', ...timed[0], data: null, acl: OPEN_ACL };
+  try {
+    // This cannot succeed, and a server checks the kind of a znode before all else.
+    await unless(tree.commit([create, create]), ...CREATE_REFUSALS);
+    return new Map();
+  } catch (error) {
+    if (!hasCode(error, 'unimplemented')) throw error;
+  }
+  const note = (ttlMs: number): string =>
+    `persistent: its TTL of ${ttlMs} ms needs extendedTypesEnabled=true on the server`;
+  return new Map(timed.map(({ path, lifetime }) => [path, note(lifetime.ttlMs)]));
 }
 
 /** A znode that existed at the source's point, and still does, must be in the source. */
@@ -149,7 +175,10 @@ async function restoreCounters(
     const now = await unless(tree.getAcl(path), 'noNode', 'noAuth');
     const steps = now === null ? 0 : next - counterOf(now.stat);
     if (steps <= 0) continue;
-    const isRaised = steps <= budget && (await raiseCounter(tree, { path, steps }, options));
+    const isRaised =
+      steps <= budget && (await unless(raiseCounter(tree, { path, steps }, options), 'noNode'));
+    // The server may delete an empty container or TTL znode at any time.
+    if (isRaised === null) continue;
     if (isRaised) budget -= steps;
     counters.push({ path, next, isRaised });
   }

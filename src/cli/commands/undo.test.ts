@@ -12,6 +12,7 @@ const archive = `${newDirectory()}/archive`;
 mkdirSync(archive);
 const run = await TestRun.start([
   SUPER,
+  'extendedTypesEnabled=true',
   `quoll.archive.url=${archive}`,
   'quoll.archive.intervalMs=10',
 ]);
@@ -86,6 +87,42 @@ it('restores missing ancestors, and continues sequence numbers', async () => {
   expect(await contents(zk, '/s')).toMatchObject({ '': 'ancestor' });
   expect(await zk.getChildren('/s')).toEqual(['queue']);
   expect(await add()).toBe('/s/queue/item-0000000003');
+});
+
+it.each([
+  ['/kinds', []],
+  ['/kinds-by-level', ['--max-request-bytes', '200']],
+])('restores the containers and TTL znodes of %s as such', async (root, limit) => {
+  const ttlMs = 2 ** 33;
+  await zk.create(root, '', { mode: 'container' });
+  await zk.create(`${root}/box`, '', { mode: 'container' });
+  await zk.create(`${root}/box/lease`, 'x', { ttlMs });
+  await zk.create(`${root}/box/plain`);
+  const to = await now();
+  await zk.deleteRecursive(root);
+  const difference = `+ ${root} (container)\n+ ${root}/box (container)\n+ ${root}/box/lease (TTL ${ttlMs} ms)\n+ ${root}/box/plain\n`;
+  expect((await undo(`${root}/box`, to, ['--dry-run'])).out).toBe(difference);
+  expect(await zk.exists(root)).toBeNull();
+  expect(await undo(`${root}/box`, to, ['--yes', ...limit])).toMatchObject({ code: 0 });
+  // Only the log shows the kinds, so a second undo reads what the first has written.
+  const restored = await now();
+  await zk.deleteRecursive(root);
+  expect((await undo(`${root}/box`, restored, ['--dry-run'])).out).toBe(difference);
+});
+
+it('says that a TTL znode returns as a persistent one if the server has no TTLs', async () => {
+  const other = await TestRun.start([]);
+  const address = `127.0.0.1:${other.server.port}`;
+  await zk.create('/lease', 'x', { ttlMs: 3_600_000 });
+  const { code, out } = await undo('/lease', await now(), ['--yes', '--server', address]);
+  expect([code, out]).toEqual([
+    0,
+    '+ /lease (persistent: its TTL of 3600000 ms needs extendedTypesEnabled=true on the server)\n1 znode changed\n',
+  ]);
+  const client = await connect(address);
+  expect(await contents(client, '/lease')).toEqual({ '': 'x' });
+  await client.close();
+  await other.end();
 });
 
 it('keeps what another client changes while it asks', async () => {

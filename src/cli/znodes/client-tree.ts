@@ -30,7 +30,10 @@ async function commit(zk: Client, changes: readonly Change[]): Promise<void> {
     const { path } = change;
     if (change.kind === 'delete') multi.delete(path, { version: change.version });
     else if (change.kind === 'set') multi.setData(path, change.data, { version: change.version });
-    else multi.create(path, change.data, { acl: change.acl, ephemeral: !!change.isEphemeral });
+    else {
+      const kind = change.lifetime ?? { ephemeral: !!change.isEphemeral };
+      multi.create(path, change.data, { acl: change.acl, ...kind });
+    }
   }
   try {
     await multi.commit();

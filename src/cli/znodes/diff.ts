@@ -37,8 +37,8 @@ export async function printDifferences(
   isBrief: boolean,
 ): Promise<boolean> {
   for (const difference of differences) {
-    const { path, fields, left, right } = difference;
-    if (json) output.json({ path, fields, left: znodeJson(left), right: znodeJson(right) });
+    const { path, fields, left, right, note } = difference;
+    if (json) output.json({ path, fields, left: znodeJson(left), right: znodeJson(right), note });
     else output.line(describe(difference, isBrief).join('\n'));
     if (!(await output.flush())) return false;
   }
@@ -61,13 +61,20 @@ async function readSide(
 
 function znodeJson(znode: Znode | null): object | null {
   if (znode === null) return null;
-  const { path, data, acl, isEphemeral } = znode;
-  return { path, ...dataJson(data), acl: acl?.map(entryText), ephemeral: isEphemeral };
+  const { path, data, acl, isEphemeral, lifetime } = znode;
+  return { path, ...dataJson(data), acl: acl?.map(entryText), ephemeral: isEphemeral, ...lifetime };
 }
 
-function describe({ path, left, right, fields }: Difference, isBrief: boolean): string[] {
+/** Null for a persistent znode. */
+function kindText({ isEphemeral, lifetime }: Znode): string | null {
+  if (lifetime === undefined) return isEphemeral ? 'ephemeral' : null;
+  return 'mode' in lifetime ? lifetime.mode : `TTL ${lifetime.ttlMs} ms`;
+}
+
+function describe({ path, left, right, fields, note }: Difference, isBrief: boolean): string[] {
   if (left === null || right === null) {
-    return [`${left ? '-' : '+'} ${path}${(left ?? right)?.isEphemeral ? ' (ephemeral)' : ''}`];
+    const remark = note ?? kindText((left ?? right) as Znode);
+    return [`${left ? '-' : '+'} ${path}${remark === null ? '' : ` (${remark})`}`];
   }
   const heading = `~ ${path} (${fields.join(', ')})`;
   if (isBrief) return [heading];

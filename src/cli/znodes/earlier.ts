@@ -1,11 +1,13 @@
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Restored } from '../../datadir/restore.ts';
+import { kindOf, NodeKind, ttlMsOf } from '../../state/node-kind.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { RAISE_HEAP, SubtreeError } from '../../subtree/errors.ts';
 import { isWithin, rebase } from '../../subtree/paths.ts';
 import { ZNODE_HEAP_BYTES } from '../../subtree/read.ts';
+import type { Lifetime } from '../../subtree/tree.ts';
 import type { Earlier, EarlierZnode } from '../../subtree/undo.ts';
 import { inputHeapBytes } from './steps.ts';
 
@@ -34,6 +36,7 @@ export function earlierSubtree(
       data: tree.dataLength(row) < 0 ? null : Uint8Array.from(writer.written()),
       acl: acls.get(tree.acl(row)).entries,
       isEphemeral: false,
+      lifetime: lifetimeOf(tree.ownerHigh(row), tree.ownerLow(row)),
       czxid: tree.czxid(row),
       ctime: tree.ctime(row),
       counter: tree.cversion(row),
@@ -47,4 +50,10 @@ export function earlierSubtree(
   for (let row = top; tree.pathString(row) !== base; row = tree.parent(row))
     if (row !== top) ancestors.push(znodeAt(row));
   return { root, znodes, ancestors, zxid, timeMs };
+}
+
+function lifetimeOf(ownerHigh: number, ownerLow: number): Lifetime | undefined {
+  const kind = kindOf(ownerHigh, ownerLow);
+  if (kind === NodeKind.container) return { mode: 'container' };
+  return kind === NodeKind.ttl ? { ttlMs: ttlMsOf(ownerHigh, ownerLow) } : undefined;
 }
