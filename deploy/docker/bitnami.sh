@@ -113,10 +113,12 @@ translate_bitnami_authentication() {
     require $source ZOO_SERVER_USERS
     add_jaas_users Server ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS
     set_key $source authProvider.1 org.apache.zookeeper.server.auth.SASLAuthenticationProvider
-    # Bitnami's image keeps anonymous clients out by setting an ACL on the root of a new tree.
-    if is_on ALLOW_ANONYMOUS_LOGIN; then
-      echo "warning: with ALLOW_ANONYMOUS_LOGIN, only ACLs restrict clients, and a new tree has none" >&2
-    else
+    # Bitnami's image keeps anonymous clients out by setting an ACL on the root of a new tree, also
+    # with ALLOW_ANONYMOUS_LOGIN. Quoll sets no ACL, so only the key itself may admit them.
+    trim ZOO_CFG_sessionRequireClientSASLAuth
+    if [[ -z $ZOO_CFG_sessionRequireClientSASLAuth ]]; then
+      ! is_on ALLOW_ANONYMOUS_LOGIN ||
+        fail "ALLOW_ANONYMOUS_LOGIN with ZOO_ENABLE_AUTH would leave a new tree open to anyone; remove it to reject anonymous clients, or set ZOO_CFG_sessionRequireClientSASLAuth=false and protect the tree with ACLs"
       set_key $source sessionRequireClientSASLAuth true
     fi
   elif [[ -n $ALLOW_ANONYMOUS_LOGIN ]] && ! is_on ALLOW_ANONYMOUS_LOGIN; then

@@ -31,7 +31,14 @@ const TRANSLATIONS = [
     { maxCnxns: '6', 'quoll.takeOver': 'true' },
   ],
   [AUTH, { sessionRequireClientSASLAuth: 'true' }],
-  [{ ...AUTH, ALLOW_ANONYMOUS_LOGIN: 'yes' }, { sessionRequireClientSASLAuth: null }],
+  [
+    { ...AUTH, ZOO_CFG_sessionRequireClientSASLAuth: '\n' },
+    { sessionRequireClientSASLAuth: 'true' },
+  ],
+  [
+    { ...AUTH, ALLOW_ANONYMOUS_LOGIN: 'yes', ZOO_CFG_sessionRequireClientSASLAuth: 'false' },
+    { sessionRequireClientSASLAuth: 'false' },
+  ],
   [
     { ZOOKEEPER_SERVER_ID: '3', ZOOKEEPER_SERVERS: 'a:1:2;b:1:2;c:1:2', ZOOKEEPER_GROUPS: '1:2;3' },
     { myid: '3', 'server.3': 'c:1:2', 'group.2': '3', clientPort: '2181', tickTime: '3000' },
@@ -90,6 +97,7 @@ const REFUSED = [
   { ZOO_SERVER_PASSWORDS: 'hunter2', ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a,b' },
   { ZOO_SERVER_PASSWORDS_FILE: '/absent' },
   { ALLOW_ANONYMOUS_LOGIN: 'no' },
+  { ALLOW_ANONYMOUS_LOGIN: 'yes', ...AUTH },
   { ZOO_SERVER_USERS: 'a', ZOO_SERVER_PASSWORDS: 'hunter2' },
   { ZOO_TLS_ENABLE: 'true', QUOLL_CFG: 'quoll.takeOver=true' },
   { ZOO_KEYSTORE_PASSWORD: 'hunter2', QUOLL_CFG: 'ssl.keyStore.password=other' },
