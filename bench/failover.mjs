@@ -17,7 +17,8 @@ export function longestGapMs(ackedAtMs, faultAtMs) {
 }
 
 /** One write after the other, each at the moment the one before is acknowledged. */
-export async function measureGap(addresses, fault) {
+export async function measureGap(addresses, fault, durations = {}) {
+  const { beforeMs = BEFORE_FAULT_MS, afterMs = AFTER_FAULT_MS } = durations;
   const session = new Session(addresses);
   await session.create('/failover');
   const ackedAtMs = [];
@@ -27,12 +28,12 @@ export async function measureGap(addresses, fault) {
   let reconnectsBefore = 0;
   for (let acks = 0; ; acks++) {
     const nowMs = performance.now();
-    if (faultAtMs === Infinity && nowMs - started > BEFORE_FAULT_MS) {
+    if (faultAtMs === Infinity && nowMs - started > beforeMs) {
       [faultAtMs, acksBefore, reconnectsBefore] = [nowMs, acks, session.reconnects];
       fault();
     }
     const acksAfter = acks - acksBefore;
-    if (acksAfter > ACKS_AFTER_FAULT && nowMs - faultAtMs > AFTER_FAULT_MS) break;
+    if (acksAfter > ACKS_AFTER_FAULT && nowMs - faultAtMs > afterMs) break;
     await session.set('/failover', GIVE_UP_MS);
     ackedAtMs.push(performance.now());
   }
