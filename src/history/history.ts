@@ -25,6 +25,11 @@ import { Bookmarks } from './walk.ts';
 const PARTS = 256;
 /** A size of 0 ends a lap of the ring. There is always room for it. */
 const LAP_END_BYTES = 4;
+/**
+ * The ring gets its full size when this much is used. V8 answers a buffer of 32 MiB with a full
+ * garbage collection, which would delay every start.
+ */
+const FIRST_BYTES = 4 * 1024 * 1024;
 const TWO_32 = 4_294_967_296;
 
 /** The address of the first record after a position. */
@@ -63,7 +68,7 @@ export class History implements Effects, Position {
   constructor(state: State, capacityBytes: number) {
     this.state = state;
     this.capacity = capacityBytes & ~3;
-    this.ring = new Writer(this.capacity);
+    this.ring = new Writer(Math.min(this.capacity, FIRST_BYTES));
     this.bookmarks = new Bookmarks(state.tree);
     this.zxid = state.zxid;
     this.marks = [{ at: 0, zxid: this.zxid, check: NO_CHECK }];
@@ -95,6 +100,8 @@ export class History implements Effects, Position {
   /** Points the view at the record with this address. */
   read(at: number, record: RecordView): RecordView {
     let offset = at - this.lapAt;
+    record.bytes = this.ring.bytes;
+    record.view = this.ring.view;
     record.at = at;
     if (offset < 0) {
       offset += this.capacity;
@@ -250,6 +257,7 @@ export class History implements Effects, Position {
     this.freeTo = 0;
     this.hasOverflowed ||= needed > capacity || to - this.end > capacity;
     if (this.hasOverflowed) return false;
+    if (ring.at + needed > ring.bytes.length) this.growRing();
     while (to - this.start > capacity) {
       if (this.marks.length === 1) this.addMark();
       this.marks.shift();
@@ -259,8 +267,18 @@ export class History implements Effects, Position {
       ring.at = 0;
       this.lapAt += capacity;
     }
-    this.freeTo = Math.min(this.start + capacity - this.lapAt, capacity);
+    this.freeTo = Math.min(this.start + capacity - this.lapAt, ring.bytes.length);
     return true;
+  }
+
+  /** Happens before the first lap ends, so all records lie before `ring.at`. */
+  private growRing(): void {
+    const { ring, capacity } = this;
+    if (ring.bytes.length === capacity) return;
+    const bytes = new Uint8Array(capacity);
+    bytes.set(ring.written());
+    ring.bytes = bytes;
+    ring.view = viewOf(bytes);
   }
 
   private endTransaction(zxid: number, check: number): void {

@@ -32,8 +32,8 @@ const TWO_32 = 4_294_967_296;
 
 /** Reads one record at a time, in place. */
 export class RecordView {
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
+  bytes: Uint8Array;
+  view: DataView;
   /** The record's place in `bytes`. */
   offset = 0;
   /** The record's address, and that of the next. See `History`. */
