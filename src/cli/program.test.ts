@@ -163,6 +163,12 @@ it('quoll ensemble starts nothing from arguments that make no sense', async () =
   expect(ran.err).toBe('error: --size must be a whole number from 1 to 9\n');
 });
 
+it('quoll serve, which is defined alone, has the help that the whole program shows', async () => {
+  const [alone, whole] = [await run('serve', '--help'), await run('help', 'serve')];
+  expect(alone.out).toContain('Usage: quoll serve');
+  expect(alone).toEqual(whole);
+});
+
 it('quoll serve starts nothing from a bad configuration', async () => {
   const ran = await run('serve', '--tick-time', 'soon', '--data-dir', join(directory, 'none'));
   expect(ran.code).toBe(2);

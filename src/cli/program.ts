@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { CommandContext } from './command.ts';
 import { COMMANDS } from './commands/index.ts';
+import { registerServe } from './commands/serve.ts';
 import { newProgram, runProgram } from './run-program.ts';
 import { translateShellArguments } from './shell/start-options.ts';
 import type { Stdio } from './stdio.ts';
@@ -31,12 +32,17 @@ export function runCommandLine(
   stdio: Stdio = process,
 ): Promise<number> {
   return runProgram(terminal, (setExitCode) => {
-    const program = createProgram({ terminal, stdio, setExitCode });
+    // Defining the other commands would take a tenth of an empty server's start.
+    const commands = args[0] === 'serve' ? [registerServe] : COMMANDS;
+    const program = createProgram({ terminal, stdio, setExitCode }, commands);
     return program.parseAsync(translateShellArguments(program, args), { from: 'user' });
   });
 }
 
-export function createProgram(context: CommandContext): Command {
+export function createProgram(
+  context: CommandContext,
+  commands: typeof COMMANDS = COMMANDS,
+): Command {
   const { terminal } = context;
   const program = newProgram(terminal)
     .description('The ZooKeeper you do not have to operate: one process, every ZooKeeper client.')
@@ -44,6 +50,6 @@ export function createProgram(context: CommandContext): Command {
     .helpCommand('help [command]', 'show help for a command')
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError("(see 'quoll --help')");
-  for (const register of COMMANDS) register(program, context);
+  for (const register of commands) register(program, context);
   return program;
 }
