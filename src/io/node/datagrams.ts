@@ -1,5 +1,5 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
-import { isIPv4, isIPv6 } from 'node:net';
+import { isIP, isIPv4 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import type { Peer } from '../network.ts';
 import { addressOf, peerLookup } from './lookups.ts';
@@ -20,7 +20,7 @@ export class NodeDatagrams implements Datagrams {
   async open({ host, port }: DatagramOptions, receive: Receive): Promise<DatagramSocket> {
     if (host !== undefined) {
       const address = await addressOf('bind', host);
-      return bind(isIPv6(address) ? 'udp6' : 'udp4', address, port, receive);
+      return bind(isIP(address) === 6 ? 'udp6' : 'udp4', address, port, receive);
     }
     try {
       return await bind('udp6', '::', port, receive);
