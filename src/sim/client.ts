@@ -2,7 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
-import type { Clock } from '../io/clock.ts';
+import { type Clock, sleep } from '../io/clock.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
@@ -111,7 +111,7 @@ export class SimClient implements StreamHandler {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.clock.after(ms, resolve));
+    return sleep(this.clock, ms);
   }
 
   /** Resolves with the next event on the path, or when the time is over. */

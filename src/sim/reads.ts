@@ -1,17 +1,15 @@
 import { Writer } from '../base/writer.ts';
 import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
-import { ProcessClock } from '../io/memory/process-clock.ts';
 import { World } from '../io/memory/world.ts';
 import type { Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
 import { Actor } from './actor.ts';
-import { SimClient } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { CLIENT_PORT } from './config.ts';
 import { FrameBuffer } from './frame-buffer.ts';
-import { History } from './history.ts';
+import { plainClient } from './plain-client.ts';
 import type { Surroundings } from './server.ts';
 
 const VOTERS = 3;
@@ -84,16 +82,7 @@ function optionsFor(observers: number): ConstructorParameters<typeof Cluster>[1]
 
 function writerIn(process: SimProcess, network: NetworkWorld, servers: readonly Peer[]): Actor {
   const { world } = network;
-  const client = new SimClient({
-    name: 'writer',
-    clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
-    network: new SimNetwork(process, network.addHost('writer')),
-    prng: world.prng.fork(),
-    servers,
-    ...{ timeoutMs: 10_000, history: new History(), isCareless: false, auth: null },
-    nowUs: () => world.nowUs,
-    appliedSlotOf: () => 0,
-  });
+  const client = plainClient(process, network, { servers, timeoutMs: 10_000 });
   return new Actor(client, world.prng.fork());
 }
 

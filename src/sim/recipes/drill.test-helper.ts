@@ -5,6 +5,7 @@ import {
   OperationTimeoutError,
   SessionExpiredError,
 } from '../../client/errors.ts';
+import { sleep } from '../../io/clock.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
 import { LockLostError } from '../../recipes/session-guard.ts';
 import { FAULTS } from '../faults.ts';
@@ -47,9 +48,7 @@ export class ReplicaInstance {
   }
 
   pause(meanMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.zk.clock.after(this.prng.exponential(meanMs), resolve);
-    });
+    return sleep(this.zk.clock, this.prng.exponential(meanMs));
   }
 }
 

@@ -5,6 +5,7 @@ import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { connect } from '../../entry/client.ts';
+import { sleep } from '../../io/clock.ts';
 import { Cache } from '../../recipes/cache.ts';
 import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
 import {
@@ -122,10 +123,7 @@ describe('a cache on a simulated ensemble', () => {
       const written: Written = new Set();
       const writers = ['w1', 'w2'].map((name) => ensemble.client(name));
       const zk = ensemble.client('follower', { sessionTimeoutMs: 4_000 });
-      const pause = (): Promise<void> =>
-        new Promise((resolve) => {
-          zk.clock.after(5, resolve);
-        });
+      const pause = (): Promise<void> => sleep(zk.clock, 5);
       const opened = REACHES.map(async (reach) => {
         const cache = await new Cache(zk, '/r', { as: 'string', reach }).start();
         return { reach, witness: new Witness(cache, reach, written, pause) };

@@ -1,17 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
-import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { World } from '../../io/memory/world.ts';
-import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Actor } from '../actor.ts';
-import { SimClient } from '../client.ts';
-import { Cluster } from '../cluster.ts';
-import { History } from '../history.ts';
+import type { Cluster } from '../cluster.ts';
+import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
+import { plainCluster } from './plain-cluster.test-helper.ts';
 
 const SEED = 11;
 const WRITES = 300;
@@ -30,22 +27,11 @@ class Scene {
   constructor(options: { readonly joined: number; readonly gossip: boolean }) {
     this.world = new World(SEED, new Trace((line) => this.said.push(line)));
     this.network = new NetworkWorld(this.world);
-    const { world, network } = this;
-    const platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
-    this.cluster = new Cluster(
-      { world, network, ...platform },
-      {
-        size: 3,
-        observers: 0,
-        spares: 0,
-        ...options,
-        lines: ['snapSizeLimitInKb=8'],
-        ownLines: [],
-        setup: { messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 } },
-        clockRates: [],
-        forgetfulDisks: false,
-      },
-    );
+    this.cluster = plainCluster(this.network, {
+      ...options,
+      lines: ['snapSizeLimitInKb=8'],
+      setup: { messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 } },
+    });
     this.observer = this.cluster.joined[0] as SimServer;
     this.actor = this.addActor();
   }
@@ -76,7 +62,7 @@ class Scene {
 
   async until(isSo: () => boolean): Promise<void> {
     await this.world.run(PATIENCE_MS * 1_000, isSo);
-    if (!isSo()) throw new Error(`it never came to be: ${isSo}`);
+    if (!isSo()) throw new Error(`timed out waiting for: ${isSo}`);
   }
 
   get hasJoined(): boolean {
@@ -91,18 +77,9 @@ class Scene {
   private addActor(): Actor {
     const { world, network } = this;
     const process = new SimProcess(world, 'client');
-    const client = new SimClient({
-      name: 'client',
-      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
-      network: new SimNetwork(process, network.addHost('client')),
-      prng: world.prng.fork(),
+    const client = plainClient(process, network, {
       servers: this.cluster.peers.slice(0, 2),
       timeoutMs: 10_000,
-      history: new History(),
-      isCareless: false,
-      auth: null,
-      nowUs: () => world.nowUs,
-      appliedSlotOf: () => 0,
     });
     return new Actor(client, new Prng(SEED));
   }

@@ -1,19 +1,17 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Prng } from '../../base/prng.ts';
-import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { World } from '../../io/memory/world.ts';
-import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
 import { decodeHardState } from '../../paxos/hard-state.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { Storage } from '../../storage/storage.ts';
-import { SimClient } from '../client.ts';
-import { Cluster } from '../cluster.ts';
+import type { SimClient } from '../client.ts';
+import type { Cluster } from '../cluster.ts';
 import { SUPER_AUTH } from '../config.ts';
-import { History } from '../history.ts';
+import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
+import { plainCluster } from './plain-cluster.test-helper.ts';
 
 const WHILE_US = 6_000_000;
 
@@ -26,28 +24,13 @@ class Scene {
   constructor() {
     const { world } = this;
     const network = new NetworkWorld(world);
-    const platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
-    this.cluster = new Cluster(
-      { world, network, ...platform },
-      {
-        ...{ size: 3, observers: 0, spares: 0, gossip: false, forgetfulDisks: false },
-        ...{ lines: ['reconfigEnabled=true'], ownLines: [], clockRates: [] },
-        setup: { messageSizes: { retainBytes: 100_000, chunkBytes: 20_000 } },
-      },
-    );
+    this.cluster = plainCluster(network, { lines: ['reconfigEnabled=true'] });
     const process = new SimProcess(world, 'c');
-    this.client = new SimClient({
-      name: 'c',
-      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
-      network: new SimNetwork(process, network.addHost('c')),
+    this.client = plainClient(process, network, {
       prng: new Prng(1),
       servers: this.cluster.peers.slice(0, 1),
       timeoutMs: 4_000,
-      history: new History(),
-      isCareless: false,
       auth: SUPER_AUTH,
-      nowUs: () => world.nowUs,
-      appliedSlotOf: () => 0,
     });
     this.cluster.start();
   }

@@ -3,19 +3,16 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { Prng } from '../../base/prng.ts';
 import type { DiskErrorCode } from '../../io/disk.ts';
 import type { Operation } from '../../io/memory/disk.ts';
-import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { World } from '../../io/memory/world.ts';
 import type { Peer } from '../../io/network.ts';
-import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Actor } from '../actor.ts';
-import { SimClient } from '../client.ts';
-import { Cluster } from '../cluster.ts';
-import { History } from '../history.ts';
+import type { Cluster } from '../cluster.ts';
+import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
+import { plainCluster } from './plain-cluster.test-helper.ts';
 
 const SEED = 7;
 const WRITES = 300;
@@ -46,25 +43,13 @@ class Scene {
   constructor() {
     this.world = new World(SEED, new Trace((line) => this.said.push(line)));
     this.network = new NetworkWorld(this.world);
-    const { world, network } = this;
-    const platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
-    this.cluster = new Cluster(
-      { world, network, ...platform },
-      {
-        size: 3,
-        observers: 0,
-        spares: 0,
-        lines: ['snapSizeLimitInKb=8'],
-        ownLines: [],
-        setup: {
-          messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
-          onStatus: (status) => this.statuses.push(status),
-        },
-        clockRates: [],
-        forgetfulDisks: false,
-        gossip: false,
+    this.cluster = plainCluster(this.network, {
+      lines: ['snapSizeLimitInKb=8'],
+      setup: {
+        messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
+        onStatus: (status) => this.statuses.push(status),
       },
-    );
+    });
     this.victim = this.cluster.servers[2] as SimServer;
     this.watchLocks();
     this.actor = this.addActor('client', this.cluster.peers.slice(0, 2));
@@ -91,7 +76,7 @@ class Scene {
 
   async until(isSo: () => boolean): Promise<void> {
     await this.world.run(PATIENCE_MS * 1_000, isSo);
-    if (!isSo()) throw new Error(`it never came to be: ${isSo}`);
+    if (!isSo()) throw new Error(`timed out waiting for: ${isSo}`);
   }
 
   /** Writes `count` times through another server. */
@@ -147,19 +132,7 @@ class Scene {
   addActor(name: string, servers: readonly Peer[]): Actor {
     const { world, network } = this;
     const process = new SimProcess(world, name);
-    const client = new SimClient({
-      name,
-      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
-      network: new SimNetwork(process, network.addHost(name)),
-      prng: world.prng.fork(),
-      servers,
-      timeoutMs: 10_000,
-      history: new History(),
-      isCareless: false,
-      auth: null,
-      nowUs: () => world.nowUs,
-      appliedSlotOf: () => 0,
-    });
+    const client = plainClient(process, network, { servers, timeoutMs: 10_000 });
     return new Actor(client, new Prng(SEED));
   }
 }

@@ -1,17 +1,15 @@
 import type { ServerStatus } from '../../admin/status.ts';
 import { serverLinesIn } from '../../config/server-lines.ts';
-import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { State } from '../../state/state.ts';
-import { SimClient } from '../client.ts';
 import { CLIENT_PORT, SUPER_AUTH, simulatedConfig } from '../config.ts';
-import { History } from '../history.ts';
+import { plainClient } from '../plain-client.ts';
 import { SimServer } from '../server.ts';
 
 const PATIENCE_US = 20_000_000;
@@ -174,15 +172,10 @@ export class Scene {
   ): Promise<number> {
     const { world, network } = this;
     const process = new SimProcess(world, 'client');
-    const client = new SimClient({
-      ...{ name: 'client', timeoutMs: 4_000, isCareless: false, auth },
-      clock: new ProcessClock(process, { wallAheadMs: 0, rate: 1 }),
-      network: new SimNetwork(process, network.addHost('client')),
-      prng: world.prng.fork(),
+    const client = plainClient(process, network, {
       servers: [{ host: `s${id}`, port: CLIENT_PORT }],
-      history: new History(),
-      nowUs: () => world.nowUs,
-      appliedSlotOf: () => 0,
+      timeoutMs: 4_000,
+      auth,
     });
     let err: number | null = null;
     const request = { joiningServers: joining, leavingServers: leaving, newMembers: null };

@@ -3,6 +3,7 @@ import { ChangeStream } from '../../client/changes/stream.ts';
 import type { Client } from '../../client/client.ts';
 import { OperationTimeoutError } from '../../client/errors.ts';
 import { connect } from '../../entry/client.ts';
+import { sleep } from '../../io/clock.ts';
 import { LiveConfig } from '../../recipes/live-config.ts';
 import { SharedMap } from '../../recipes/shared-map.ts';
 import type { StandardSchema } from '../../recipes/standard-schema.ts';
@@ -181,7 +182,7 @@ describe('a slow write that is also slow to appear ends within its timeout', () 
     vi.spyOn(zk, 'setData').mockImplementation(async (...call) => {
       hasWritten = true;
       const stat = await setData(...call);
-      await new Promise<void>((resolve) => zk.clock.after(600, resolve));
+      await sleep(zk.clock, 600);
       return stat;
     });
     const startMs = zk.clock.monotonicMs();
