@@ -112,8 +112,8 @@ export interface ServerKeys {
    */
   readonly 'quoll.archive.keyFile'?: string;
   /**
-   * When all voters are empty, restores the only history of the archive, once nobody extends it.
-   * Default: false.
+   * When all voters are empty, restores the only history in the archive, once uploads to it have
+   * stopped. Default: false.
    */
   readonly 'quoll.archive.restoreAtBootstrap'?: boolean;
   /** Maximum connections per client address; 0 means no limit. Default: 60. */

@@ -5,7 +5,7 @@ import type { RecordView } from './record.ts';
 
 const DECODED_ACLS_MAX = 32;
 
-/** The identities of whoever reads the history. */
+/** The identities of the client that reads the history. */
 export interface AclReader {
   mayRead(acl: Acl): boolean;
 }

@@ -52,7 +52,7 @@ export const archive: KeySection = {
       'quoll.archive.restoreAtBootstrap',
       boolean,
       'false',
-      'When all voters are empty, restores the only history of the archive, once nobody extends it.',
+      'When all voters are empty, restores the only history in the archive, once uploads to it have stopped.',
     ),
   ],
 };

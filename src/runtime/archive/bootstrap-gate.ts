@@ -31,7 +31,7 @@ const POLL_MS = 20;
 const UNREACHABLE =
   'bootstrap is waiting for the archive, which may have the data of this ensemble; check the store, or remove quoll.archive.url';
 const LOST = 'the archive is empty, but this ensemble or the ZooKeeper that it replaces had data';
-const WAITING = 'bootstrap is waiting until nobody extends the archive';
+const WAITING = 'bootstrap is waiting until uploads to the archive have stopped';
 const BLOCKED = 'bootstrap blocked: not starting an empty ensemble beside the archive';
 
 /** What a new history begins with. */
