@@ -18,9 +18,9 @@ interface Figures {
 }
 
 /**
- * Per 10,000 operations on 100 bytes of data, 16 to a turn of the loop: what was measured when this
- * was written, and half of it again, because versions of Node.js differ. They do not depend on how
- * fast or how busy a machine is: what exceeds one is a change of the code.
+ * Per 10,000 operations on 100 bytes of data, 16 per event loop turn. Each budget is the measured
+ * value plus 50 %, because Node.js versions differ. Machine speed and load do not affect them, so
+ * an exceeded budget means a change in the code.
  */
 const BUDGETS: Record<string, { heapBytes: number; copiedBytes: number; sentBytes: number }> = {
   get: { heapBytes: 1_450_000, copiedBytes: 1_000_000, sentBytes: 1_920_000 },
@@ -89,7 +89,7 @@ describe('budgets per 10,000 operations', () => {
       expect(measured.heapBytes).toBeLessThan(budget.heapBytes * ALLOWANCE);
       expect(measured.copiedBytes).toBeLessThanOrEqual(budget.copiedBytes * ALLOWANCE);
       expect(measured.bufferBytes).toBeLessThan(1_000_000);
-      // What goes over the wire is the protocol's: it has no allowance.
+      // The protocol fixes the bytes sent, so they have no allowance.
       expect(measured.sentBytes).toBe(budget.sentBytes);
     });
   }

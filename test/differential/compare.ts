@@ -1,6 +1,6 @@
 import type { Normal } from './normalize.ts';
 
-/** Finds where two streams of normalised items part. */
+/** Finds the first difference between two streams of normalised items. */
 
 export interface Mismatch {
   readonly index: number;
@@ -64,8 +64,8 @@ function isObject(value: unknown): value is Fields {
 }
 
 /**
- * A closing session's ephemerals go in no promised order. The events of its zxid are sorted, both
- * servers' alike; all others keep their order.
+ * A closing session's ephemerals are deleted in no guaranteed order, so the events of that zxid are
+ * sorted on both sides. All others keep their order.
  */
 export function sortClosings(
   items: readonly Normal[],

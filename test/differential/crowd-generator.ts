@@ -94,7 +94,10 @@ class MemberGenerator {
     return op;
   }
 
-  /** Leaves out what depends on the others, and setACL, whose effect in flight is chance. */
+  /**
+   * Omits requests that depend on other connections, and setACL, whose effect on requests in flight
+   * is nondeterministic.
+   */
   private ownRequest(): Made {
     for (;;) {
       const group = this.random.weighted([
@@ -143,9 +146,8 @@ class MemberGenerator {
   }
 
   /**
-   * Never as somebody whom ACLs name: identities count from when they are read, and events are
-   * filtered when a write is applied. Whether the connection hears of a write that it has just sent
-   * would be chance.
+   * Never an identity that an ACL names. Identities apply once they are read, but events are
+   * filtered when a write is applied, so the event of a write in flight would be nondeterministic.
    */
   private lateAuth(): Op {
     const { random } = this;

@@ -12,9 +12,9 @@ import type { Op } from './steps.ts';
 import { OPEN_ACL } from './vocabulary.ts';
 
 /**
- * Concurrent mode: all connections pipeline at once. What each gets back about its own subtree is
- * compared field by field, zxids by the write that took them; what it gets back about the shared
- * subtree depends on how the server interleaved the connections, and is held against invariants.
+ * Concurrent mode: all connections pipeline at once. Results in a connection's own subtree are
+ * compared field by field, with zxids matched by their write. Results in the shared subtree depend
+ * on the interleaving, and are checked against invariants.
  */
 
 export interface CrowdFinding {
@@ -64,7 +64,7 @@ export async function runCrowd(
 interface SideResult {
   /** What each connection got back about its own subtree, normalised. */
   readonly own: readonly (readonly Normal[])[];
-  /** Promises that this server broke by itself. */
+  /** Invariants that this server violated. */
   readonly broken: readonly string[];
 }
 
@@ -159,7 +159,7 @@ async function cutOff(
     if (isLate && !side.name.startsWith('zookeeper'))
       broken.push(`connection ${slot}: late writes`);
     broken.push(...gaps(first, doomed).map((text) => `connection ${slot}: ${text}`));
-    // How many were done is chance, and episodes to come count all znodes.
+    // The number of applied writes is nondeterministic, and later episodes count all znodes.
     const deletes = second.map((name, i): Op => {
       const body = { path: `${root}/k/${name}`, version: -1 };
       return { id: i + 4, xid: i + 4, type: Opcode.delete, body };
@@ -200,7 +200,9 @@ function namesOf(side: Side, items: readonly Item[]): (zxid: number) => number |
   return (zxid) => names.get(zxid) ?? (zxid <= 0 ? zxid : zxid < side.base ? 'old' : 'other');
 }
 
-/** Replies to auth may overtake, so they are put behind; what is about the others is left out. */
+/**
+ * Replies to auth may overtake others, so they go last. Items about other connections are omitted.
+ */
 function ownStream(member: Member, items: readonly Item[], normalizer: Normalizer): Normal[] {
   const stream: Normal[] = [];
   const overtaking: Normal[] = [];

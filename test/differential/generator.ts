@@ -167,8 +167,8 @@ class Generator {
     if (this.random.oneIn(300)) return [this.longest(slot)];
     const length = this.random.pick([1, 1, 2, 3, 5, 8, 12]);
     const ops: Op[] = [];
-    // 3.9.5 checks a write against a node's old ACL as long as a setACL before it is under way, so
-    // that what pipelined writes behind a setACL may do is chance: only reads follow one.
+    // 3.9.5 checks a write against a znode's old ACL while an earlier setACL is in flight.
+    // Pipelined writes after a setACL are thus nondeterministic, so only reads follow one.
     let only: Group | undefined;
     while (ops.length < length) {
       const op = this.randomOp(slot, only);
@@ -279,7 +279,7 @@ class Generator {
     return { ...made, frame: writer.written().slice(), closes: 'silent' };
   }
 
-  /** Only reads are cut off: which of several writes were done would be chance. */
+  /** Only reads are cut off: which of several writes were applied would be nondeterministic. */
   private kill(slot: number): void {
     const length = this.random.below(4);
     const ops = Array.from({ length }, () => this.randomOp(slot, 'reads'));

@@ -85,8 +85,8 @@ class Run {
   }
 
   /**
-   * ZooKeeper closes the session's old connection before it looks at the password. A server that
-   * keeps it when the password is wrong does better, and may; both lose it here.
+   * ZooKeeper closes a session's old connection before it checks the password. A server may keep it
+   * if the password is wrong, so the tester closes it on both sides.
    */
   private async afterSteal(step: Attach, holder: number): Promise<Difference | undefined> {
     const links = this.sides.map((side) => side.links.get(holder));
@@ -197,8 +197,8 @@ function normalizer(side: Side): Normalizer {
 }
 
 /**
- * Behind the reply to closeSession, and behind a refusal that closes, whatever was pipelined may or
- * may not be answered: only the close itself counts.
+ * After the reply to closeSession, or a rejection that closes the connection, pipelined requests
+ * may or may not be answered. Only the close is compared.
  */
 function upToClosing(items: readonly Item[], step: Step): readonly Item[] {
   if (step.kind !== 'burst') return items;

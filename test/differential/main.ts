@@ -80,8 +80,8 @@ async function withServers<T>(
 }
 
 /**
- * Crowds come last. Which of a crowd's cut-off deletes were done is chance, and the znodes stay: from
- * then on the two servers may count another number of znodes below the root.
+ * Concurrent episodes come last. Which of their cut-off deletes were applied is nondeterministic,
+ * so afterwards the two servers may have different numbers of znodes below the root.
  */
 function lockstepShare(): number {
   return { concurrent: 0, all: LOCKSTEP_SHARE }[values.mode] ?? 1;

@@ -21,7 +21,7 @@ const CLOCK_SLACK_MS = 60_000;
 const EVENTS = ['none', 'NodeCreated', 'NodeDeleted', 'NodeDataChanged', 'NodeChildrenChanged'];
 
 export class Normalizer {
-  /** Promises about time that this server broke. */
+  /** Timing invariants that this server violated. */
   readonly violations: string[] = [];
   private readonly side: Side;
   private readonly nameZxid: ZxidNames;

@@ -1,4 +1,4 @@
-/** A small seeded generator (sfc32): the same seed gives the same operations for ever. */
+/** A small seeded generator (sfc32): the same seed gives the same operations in every version. */
 export class Random {
   private a: number;
   private b: number;

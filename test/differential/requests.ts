@@ -81,7 +81,7 @@ function createBody(random: Random, place: Place, flags: number): RecordOf<'Crea
 function creationTtl(random: Random, place: Place): Made {
   const flags = random.oneIn(5) ? random.pick([0, 1, 4, 7]) : random.pick([5, 5, 6]);
   const ttl = vocabulary.randomTtl(random);
-  // Other flags with a negative TTL stop a 3.9.5 server (section 14), so they are never sent.
+  // Other flags with a negative TTL stop a 3.9.5 server, so they are never sent.
   const safe = flags === 5 || flags === 6 ? ttl : Math.max(ttl, 0);
   return { type: Op.createTTL, body: { ...createBody(random, place, flags), ttl: safe } };
 }
@@ -281,7 +281,7 @@ function multiRead(random: Random, place: Place): Made {
   return { type: Op.multiRead, body };
 }
 
-/** Cut short, a byte changed to an impossible length, or something behind the record. */
+/** Truncates the record, corrupts a length, or appends trailing bytes. */
 function damaged(random: Random, made: Made): Made {
   const bytes = encodeBody(made);
   const changed = new Uint8Array(bytes.length + 3);

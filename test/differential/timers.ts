@@ -7,9 +7,9 @@ import type { Normal } from './normalize.ts';
 import { OPEN_ACL } from './vocabulary.ts';
 
 /**
- * What servers do by themselves: sessions that fall silent expire, empty containers and outlived
- * TTL nodes go. Scenarios by hand, because the moment is chance and only its bounds are not. Needs
- * servers with the BRISK settings.
+ * Tests what servers do on timers: session expiry, and the removal of empty containers and expired
+ * TTL znodes. The scenarios are fixed, because the timing is nondeterministic within known bounds.
+ * The servers need the BRISK settings.
  */
 
 const TICK_MS = 200;
@@ -48,7 +48,7 @@ export async function runTimers(
   return findings;
 }
 
-/** A session with two ephemerals says nothing more. */
+/** A session with two ephemerals falls silent. */
 async function silence(address: Address, root: string, cut: boolean): Promise<Normal[]> {
   const watcher = await watching(address, root);
   const silent = await Caller.open(address, 1000);
@@ -73,7 +73,7 @@ async function silence(address: Address, root: string, cut: boolean): Promise<No
   return result;
 }
 
-/** A session lives as long as it asks for anything, be it a ping, a read, or a failing write. */
+/** Any request keeps a session alive: a ping, a read or a failing write. */
 async function keptAlive(address: Address, root: string): Promise<Normal[]> {
   const keeper = await watching(address, root);
   const results: Normal[] = [];

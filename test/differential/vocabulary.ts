@@ -2,7 +2,7 @@ import { utf8Encode } from '../../src/base/utf8.ts';
 import type { ACL } from '../../src/protocol/records.ts';
 import type { Random } from './random.ts';
 
-/** Random paths, data, ACLs and numbers: few of each kind, so that they meet one another. */
+/** Random paths, data, ACLs and numbers. There are few of each, so that requests collide. */
 
 /** Where an episode works, and how. */
 export interface Place {
@@ -11,14 +11,14 @@ export interface Place {
   readonly tame: boolean;
   /** No path outside the root, not even a wrong one: a suffix can make `/.` a good one. */
   readonly inside: boolean;
-  /** Differences that are known, so that what lies behind them is reached. */
+  /** Known differences to avoid, because they may hide others. */
   readonly avoid: ReadonlySet<Avoidable>;
 }
 
 /**
  * Differences that are known and can be left out: ACL entries of schemes x509 and sasl, null paths,
- * null ids in ACLs, auth packets behind requests that are not answered yet, TTL flags in a multi
- * without a TTL, and the content of /zookeeper/config, which only an ensemble has.
+ * null ids in ACLs, auth packets after unanswered requests, TTL flags in a multi without a TTL, and
+ * the content of /zookeeper/config, which only an ensemble has.
  */
 export const AVOIDABLE = [
   'providers',
@@ -28,7 +28,7 @@ export const AVOIDABLE = [
   'multi-flags',
   'config',
 ] as const;
-/** Quoll means to differ here; docs/reference/compatibility.md says why. */
+/** Intended differences; docs/reference/compatibility.md has the reasons. */
 export const WANTED: readonly Avoidable[] = ['null-path', 'null-acl-id'];
 export type Avoidable = (typeof AVOIDABLE)[number];
 
@@ -120,8 +120,8 @@ function mixedAcl(random: Random): readonly ACL[] {
 
 /**
  * No null parts. A multi that meets one fails in 3.9.5 with an exception that leaves the changes of
- * its earlier operations pending until the next write is applied, so that what a pipelined request
- * behind it sees is chance.
+ * its earlier operations pending until the next write is applied, so what a later pipelined request
+ * sees is nondeterministic.
  */
 export function randomAclInMulti(random: Random, place: Place): readonly ACL[] | null {
   const acl = randomAcl(random, place);
@@ -188,7 +188,7 @@ export function randomCredential(random: Random): Uint8Array {
   return utf8Encode(random.pick(CREDENTIALS));
 }
 
-/** Of nobody whom an ACL here names. */
+/** Credentials that no ACL here names. */
 export function randomStranger(random: Random): Uint8Array {
   return utf8Encode(random.pick(CREDENTIALS.filter((credential) => credential !== 'bob:pw')));
 }

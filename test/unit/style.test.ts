@@ -163,9 +163,9 @@ describe('style', () => {
     expect(wrong.map((source) => source.name)).toEqual([]);
   });
 
-  it('takes from node: modules what it names, and no module as a whole', () => {
-    // The program is one CommonJS file: there a whole module is an object of getters, for everybody
-    // who uses the module, and writeSync alone is called for each reply.
+  it('imports only named exports of node: modules', () => {
+    // The program is one CommonJS file. A namespace import there becomes an object of getters for
+    // all its users, and writeSync alone is called for each reply.
     const whole = /^import (\*|\w+ from|\w+,).*'node:/m;
     const offenders = sources.filter(({ text, isTest }) => !isTest && whole.test(text));
     expect(offenders.map(({ name }) => name)).toEqual([]);
@@ -173,7 +173,7 @@ describe('style', () => {
 
   it('imports its own modules at the top of a file', () => {
     // With one import() of a module, the bundler makes that one and all it needs functions that run
-    // on demand. Their constants are variables then, and writes took 5 to 11 % more of the processor.
+    // on demand. Their constants are variables then, and writes took 5 to 11 % more CPU time.
     // entry/http.ts is exempt: it is a separate bundle. So is the console, which runs in a browser.
     const offenders = sources.filter(
       ({ text, isTest, folder }) =>
@@ -189,7 +189,7 @@ describe('style', () => {
     expect(wrong.map((source) => source.name)).toEqual([]);
   });
 
-  it('keeps clocks, dice, timers and promises out of the pure folders', () => {
+  it('keeps clocks, randomness, timers and promises out of the pure folders', () => {
     const wrong = sources
       .filter(
         (source) =>
