@@ -5,18 +5,18 @@ import type { ServerConfig } from './server-config.ts';
 import type { ServerKeys } from './server-keys.ts';
 import { nearest } from './suggest.ts';
 
-/** The configuration of a server can't be used; the message has a line for each reason. */
+/** An invalid server configuration. The message has one line for each problem. */
 export class ConfigurationError extends Error {
   override readonly name = 'ConfigurationError';
 }
 
 export interface Loaded {
   readonly config: ServerConfig;
-  /** What is no error, and may still surprise. */
+  /** Problems that are not errors, but may be unexpected. */
   readonly warnings: readonly string[];
 }
 
-/** The configuration that a program gives as an object; it wins over the file, if there is one. */
+/** Loads the configuration that a program passes as an object. It overrides the file, if any. */
 export function loadByCode(
   keys: ServerKeys,
   surroundings: Pick<ConfigSources, 'file' | 'readFile' | 'memoryBytes'>,
@@ -38,7 +38,7 @@ export function loadByCode(
   return { config, warnings };
 }
 
-/** A slip in a program is found by whoever makes it, not by who reads its log. */
+/** A mistake in a program's options is an error, because its author may never read the log. */
 function complaint(key: string): string {
   const names = CONFIG_KEYS.map(({ name }) => name);
   const guess = nearest(key, names);

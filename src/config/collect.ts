@@ -8,7 +8,7 @@ import { type Setting, Settings } from './settings.ts';
 import { nearest } from './suggest.ts';
 import { parseValue } from './value.ts';
 
-/** A key and a text that somebody wrote somewhere, not yet understood. */
+/** A key and its unparsed text, from any source. */
 export interface Entry {
   readonly name: string;
   readonly text: string;
@@ -22,8 +22,8 @@ interface Candidate {
 }
 
 /**
- * Understands entries in rising precedence. Of several for one key only the last is judged: what
- * it overrides has no effect, so it can do no harm.
+ * Parses entries in rising precedence. Only the last one for a key is validated, because an
+ * overridden value has no effect.
  */
 export function collect(entries: readonly Entry[], problems: Problem[]): Settings {
   const winners = new Map<string, Candidate>();
@@ -84,7 +84,7 @@ function overridesFile(
   return true;
 }
 
-/** A file spells keys its way, the JVM in its own; our command line takes both. */
+/** A file and the JVM spell keys differently. Quoll's command line accepts both spellings. */
 function recognise(entry: Entry): Candidate | null {
   const kind = entry.source.kind;
   if (kind !== 'file' && kind !== 'flag') {
@@ -132,7 +132,7 @@ function nearestSpelling(name: string, source: Source): string | null {
   );
 }
 
-/** Two lines of one file about one key are a slip; two sources are how overriding works. */
+/** A key repeated in one file is a mistake; in two sources, it is an override. */
 function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void {
   if (earlier.source.kind !== 'file' || later.source.kind !== 'file') return;
   // A member that vanishes from the configuration may leave two majorities behind.
@@ -189,7 +189,7 @@ function understandIrregular(
   return text === null ? null : understand({ ...candidate, entry: { ...entry, text } }, problems);
 }
 
-/** Says what comes of a key that is set. A key at its default asks for nothing. */
+/** Reports the effect of a key that is set. A key at its default needs no report. */
 function judge(setting: Setting, entry: Entry, problems: Problem[]): void {
   const { key, text } = setting;
   if (asksForNothing(setting)) return;

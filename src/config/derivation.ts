@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { Problem, Severity, Source } from './problem.ts';
 import type { Settings } from './settings.ts';
 
-/** What the parts of a configuration are derived from, and where they leave what they find. */
+/** The inputs of the derivation, and the results and problems that it collects. */
 export interface Derivation {
   readonly settings: Settings;
   readonly memoryBytes: number;
@@ -11,7 +11,7 @@ export interface Derivation {
   /** Java system properties, which a JAAS file may refer to. */
   readonly properties: ReadonlyMap<string, string>;
   readonly problems: Problem[];
-  /** What keys come to whose default is not a constant, or whose value had to be adapted. */
+  /** The effective values of keys with a computed default, or whose value was adjusted. */
   readonly derived: Map<string, DerivedText>;
 }
 
@@ -35,7 +35,7 @@ export function report(d: Derivation, severity: Severity, key: string, message: 
   d.problems.push({ severity, source: d.settings.sourceOf(key), key, message });
 }
 
-/** A value below the least that makes sense becomes the least, and whoever set it is told. */
+/** Raises a value to its minimum, with a warning. */
 export function raised(d: Derivation, key: string, min: number): number {
   const value = d.settings.number(key);
   if (value >= min) return value;

@@ -6,7 +6,7 @@ import type { EnsembleConfig, ServerConfig } from './server-config.ts';
 
 const THREE = ['server.1=a:1:2;3', 'server.2=b:1:2;4', 'server.3=c:1:2;5'];
 
-/** A server of the ensemble that the lines describe, with a dataDir and a myid. */
+/** Loads a member's configuration from these lines, with a dataDir and a myid. */
 function start(lines: readonly string[], myid: string | null = '2\n'): LoadedConfig {
   const files: Record<string, string> = myid === null ? {} : { '/d/myid': myid };
   return load({ file: ['dataDir=/d', ...lines].join('\n'), files });
@@ -31,7 +31,7 @@ function warnings(lines: readonly string[]): string[] {
 }
 
 describe('the server lines of an ensemble', () => {
-  it('serve as they are', () => {
+  it('are accepted unchanged', () => {
     const config = configOf([...THREE, 'server.4=d:1:2|d2:1:2:observer', 'initLimit=5']);
     expect(config).toMatchObject({ clientPort: 4, clientPortAddress: undefined });
     expect(config.ensemble).toMatchObject({
@@ -61,7 +61,7 @@ describe('the server lines of an ensemble', () => {
     expect(warnings([...THREE, 'initLimit=5', 'syncLimit=2'])).toEqual([]);
   });
 
-  it('may stand in a dynamic file', () => {
+  it('may be in a dynamic file', () => {
     const files = { dyn: THREE.join('\n'), '/d/myid': '3' };
     const loaded = load({ file: 'dataDir=/d\ndynamicConfigFile=dyn', files });
     expect(loaded.config?.ensemble?.serverId).toBe(3);
@@ -136,7 +136,7 @@ describe('the server lines of an ensemble', () => {
     ['server.4=d:1:2;1', 'd:1 is already used by server.4'],
     ['server.4=d:8:9;c:2', 'c:2 is already used by server.3'],
     ['server.4=a:8:9;3', 'a:3 is already used by server.1'],
-  ])('must not listen twice at one place: %s', (line, message) => {
+  ])('must not use one address twice: %s', (line, message) => {
     expect(errors([...THREE, line])[0]).toBe(
       `zoo.cfg:5: server.4: ${message}; choose another port`,
     );
@@ -172,11 +172,11 @@ describe('myid', () => {
     }
   });
 
-  it('is not asked of a server alone', () => {
+  it('is not required for a standalone server', () => {
     expect(errors(['server.1=a:1:2'], null)).toEqual([]);
   });
 
-  it('decides the role, and peerType only has a word to say', () => {
+  it('decides the role, and a different peerType is only a warning', () => {
     const lines = [...THREE, 'server.4=d:1:2:observer', 'peerType=observer'];
     expect(messages(start(lines, '4'), 'warning')).toEqual([]);
     const loaded = start(lines, '2');
@@ -221,7 +221,7 @@ describe('quorums', () => {
     ]);
   });
 
-  it('of other sizes than majorities must meet', () => {
+  it('with custom sizes must intersect', () => {
     expect(errors([...THREE, 'quoll.writeQuorumSize=1'])).toEqual([
       'zoo.cfg:5: quoll.writeQuorumSize: election quorum 2 and write quorum 1 may not intersect among 3 voters: the sum of quoll.electionQuorumSize and quoll.writeQuorumSize must exceed the 3 voters (0 means a majority)',
     ]);
@@ -232,7 +232,7 @@ describe('quorums', () => {
     expect(errors([...THREE, ...groups])[0]).toMatch('cannot be combined with groups');
   });
 
-  it('are not asked for so often that one lost heartbeat deposes a leader', () => {
+  it('need an election timeout that survives a lost heartbeat', () => {
     expect(errors([...THREE, 'quoll.heartbeatIntervalMs=300'])[0]).toMatch(
       'zoo.cfg:5: quoll.heartbeatIntervalMs: election timeout of 800 ms is shorter than 3 heartbeats',
     );
@@ -247,7 +247,7 @@ describe('quorums', () => {
     expect(configOf([...THREE, 'minSessionTimeout=399']).minSessionTimeoutMs).toBe(400);
     expect(configOf([...THREE, ...slow, 'minSessionTimeout=3999']).minSessionTimeoutMs).toBe(4_000);
     expect(errors([...THREE, ...slow, 'minSessionTimeout=4000'])).toEqual([]);
-    // Where nobody has set it, ticks that are too short for it do not count.
+    // If it is not set, a short tick does not take it below four heartbeats.
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = configOf([...THREE, 'tickTime=10']);
     expect([minSessionTimeoutMs, maxSessionTimeoutMs]).toEqual([400, 400]);
     expect(configOf([...THREE, ...slow, 'tickTime=10']).minSessionTimeoutMs).toBe(4_000);
@@ -255,7 +255,7 @@ describe('quorums', () => {
   });
 });
 
-it('nothing of an ensemble is taken for granted by a server alone', () => {
+it('a standalone server assumes no ensemble settings', () => {
   expect(errorsOf('minSessionTimeout=1', 'maxSessionTimeout=2')).toEqual([]);
   expect(warningsOf('quoll.electionTimeoutMs=1000')).toEqual([]);
 });

@@ -27,10 +27,10 @@ const ELECTION_SIZE = 'quoll.electionQuorumSize';
 const WRITE_SIZE = 'quoll.writeQuorumSize';
 const ELECTION_TIMEOUT = 'quoll.electionTimeoutMs';
 const HEARTBEAT = 'quoll.heartbeatIntervalMs';
-/** A leader must be allowed to lose a heartbeat or two. */
+/** A leader must survive a lost heartbeat or two. */
 const HEARTBEATS_PER_TIMEOUT_MIN = 3;
 
-/** ZooKeeper's rule: fewer than two voters are a server alone, unless standaloneEnabled=false. */
+/** ZooKeeper's rule: fewer than two voters means standalone, unless standaloneEnabled=false. */
 export function deriveEnsemble(d: Derivation, manners: EnsembleManners): EnsembleDerived {
   const text = readServers(d);
   if (text === null) return NONE;
@@ -60,7 +60,7 @@ export function deriveEnsemble(d: Derivation, manners: EnsembleManners): Ensembl
   };
 }
 
-/** A server that no lines describe, and that observers may join: an ensemble of one. */
+/** A server without server lines that observers may join runs as an ensemble of one. */
 function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): EnsembleDerived {
   const address = parseJoinAddress(d.settings.text(JOINABLE) ?? '');
   if (typeof address === 'string') {

@@ -18,7 +18,7 @@ describe('gossip', () => {
     expect(loadWith([...SERVERS, 'gossip.enabled=false']).config?.gossip).toBeNull();
   });
 
-  it('is no part of a server alone, unless it has a port', () => {
+  it('is off on a standalone server, unless it has a port', () => {
     expect(configOf().gossip).toEqual(NOWHERE);
     const lines = ['gossip.port=3888', 'gossip.address=127.0.0.1'];
     expect(configOf(...lines).gossip).toEqual({
@@ -31,7 +31,7 @@ describe('gossip', () => {
     });
   });
 
-  it('of a server alone wants to know where others reach it', () => {
+  it('on a standalone server needs an address to advertise', () => {
     expect(errorsOf('gossip.port=3888')[0]).toContain('requires gossip.address');
     expect(errorsOf('gossip.port=3888', 'clientPortAddress=0.0.0.0')[0]).toContain(
       'gossip.address',
@@ -39,7 +39,7 @@ describe('gossip', () => {
     expect(configOf('gossip.port=3888', 'clientPortAddress=::1').gossip?.address).toBe('::1');
   });
 
-  it('of one that joins is wherever it reaches the others, unless somebody knows better', () => {
+  it('on a dynamic observer uses the route to the members, unless an address is set', () => {
     const lines = ['gossip.join=127.0.0.1', 'clientPortAddress=127.0.0.1'];
     expect(configOf(...lines).gossip).toEqual(NOWHERE);
     expect(configOf(...lines, 'gossip.port=3888').gossip).toMatchObject({
@@ -50,7 +50,7 @@ describe('gossip', () => {
     expect(known).toMatchObject({ port: 0, address: 'o1' });
   });
 
-  it('of a server alone stays on this machine without a key, unless somebody insists', () => {
+  it('on a standalone server stays on loopback without a key, unless it is set to insecure', () => {
     const lines = ['gossip.port=3888', 'gossip.address=10.0.0.7'];
     expect(errorsOf(...lines)).toEqual([
       expect.stringContaining(

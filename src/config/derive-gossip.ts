@@ -8,7 +8,7 @@ const KEY_FILE = 'gossip.keyFile';
 const PORT = 'gossip.port';
 const ADDRESS = 'gossip.address';
 
-/** Null: this server takes no part, whatever else is configured. */
+/** Null if this server does not gossip, whatever else is configured. */
 export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): GossipConfig | null {
   const { settings } = d;
   if (!settings.boolean('gossip.enabled')) return null;
@@ -25,7 +25,7 @@ export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): Go
     }
     return config;
   }
-  // Who joins finds out by which address it reaches the others.
+  // A dynamic observer detects the address from which it reaches the members.
   if (port === 0 || settings.words('gossip.join').length > 0) return config;
   const address = config.address ?? clientAddress(d);
   if (address === null) {
@@ -38,13 +38,13 @@ export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): Go
   return { ...config, address };
 }
 
-/** All addresses are none that others could be told. */
+/** A wildcard address cannot be advertised. */
 function clientAddress(d: Derivation): string | null {
   const address = d.settings.text('clientPortAddress') ?? null;
   return address === '0.0.0.0' || address === '::' ? null : address;
 }
 
-/** Without a key everyone who reaches a port of gossip is trusted with the data: that is asked. */
+/** Without a key, anyone who reaches a gossip port can read the data, so that needs an opt-in. */
 export function refuseOpenGossip(d: Derivation, key: string, hosts: readonly string[]): void {
   if (hosts.length === 0 || allowsRemotePeers(d)) return;
   const open = hosts.find((host) => !isLoopbackHost(host));
@@ -67,7 +67,7 @@ export function derivePeersOnLoopback(d: Derivation, ensemble: EnsembleConfig | 
   return !hasLines && !allowsRemotePeers(d);
 }
 
-/** A file that is bad from the beginning ends the start: without it nothing would be encrypted. */
+/** An invalid key file fails the start, because nothing would be encrypted without it. */
 export function deriveKeyFile(d: Derivation, key: string = KEY_FILE): string | null {
   const path = d.settings.text(key);
   if (path === undefined) return null;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { configOf, load, messages } from './load.test-helper.ts';
 
-it('nobody is joined unless an address says so', () => {
+it('a server joins nothing without an address', () => {
   expect(configOf().join.addresses).toEqual([]);
 });
 
@@ -13,12 +13,12 @@ it('several members may be named, with or without a port', () => {
   ]);
 });
 
-it('what is no address is an error that says what one looks like', () => {
+it('an invalid address is an error that shows the format', () => {
   const loaded = load({ file: 'dataDir=/d\ngossip.join=zk1:2888:3888' });
   expect(messages(loaded, 'error').join()).toContain('HOST[:PORT]');
 });
 
-it('a member does not join: its server lines say where it belongs', () => {
+it('a server with server lines cannot join', () => {
   const lines = ['dataDir=/d', 'gossip.join=zk1', 'server.1=zk1:2888:3888'];
   const loaded = load({ file: lines.join('\n'), files: { '/d/myid': '1' } });
   expect(messages(loaded, 'error').join()).toContain('cannot be combined with server lines');
@@ -30,7 +30,7 @@ it('without a key only this machine is trusted, unless the operator says otherwi
   expect(configOf('gossip.join=127.0.0.1:2888').join.addresses).toHaveLength(1);
 });
 
-it('a server alone that can be joined is an ensemble of one, without lines or a myid', () => {
+it('a joinable standalone server is an ensemble of one, without server lines or a myid', () => {
   const { ensemble, gossip } = configOf('gossip.joinable=localhost', 'clientPort=2182');
   expect(ensemble).toMatchObject({ serverId: 1, electionQuorumSize: 0 });
   expect(ensemble?.servers).toMatchObject([
@@ -39,7 +39,7 @@ it('a server alone that can be joined is an ensemble of one, without lines or a 
   expect(gossip).not.toBeNull();
 });
 
-it('and is one that nobody else reaches, unless there is a key or the operator says so', () => {
+it('a joinable server stays on loopback, unless it has a key or is set to insecure', () => {
   const open = load({ file: 'dataDir=/d\ngossip.joinable=zk1' });
   expect(messages(open, 'error').join()).toContain('gossip.insecure=true');
   const lines = ['dataDir=/d', 'gossip.joinable=localhost', 'server.1=zk1:2888:3888'];

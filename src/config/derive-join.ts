@@ -5,7 +5,7 @@ import type { EnsembleManners, JoinConfig } from './server-config.ts';
 
 const KEY = 'gossip.join';
 
-/** An observer that nobody configures: it has addresses to ask, and no server line of its own. */
+/** A dynamic observer has join addresses and no server line. */
 export function deriveJoin(d: Derivation, manners: EnsembleManners): JoinConfig {
   const addresses: JoinAddress[] = [];
   for (const text of d.settings.words(KEY)) {

@@ -83,7 +83,7 @@ export function withoutBrackets(host: string | undefined): string | undefined {
   return host?.startsWith('[') === true && host.endsWith(']') ? host.slice(1, -1) : host;
 }
 
-/** srvr always answers, for scripts ask it whether the server runs. */
+/** srvr is always enabled, because scripts use it to check that the server runs. */
 function whitelist(d: Derivation): readonly string[] {
   const listed = d.settings.words('4lw.commands.whitelist');
   if (listed.includes('*')) {
@@ -103,13 +103,13 @@ type Sessions = Pick<
 >;
 
 /**
- * A server answers a session for a quarter of its time-out after a report that the leader
- * confirmed; reports leave at every heartbeat. Were that longer, clients would be kept waiting for
- * one most of the time, and sessions end whose clients did all they should.
+ * A server answers a session for a quarter of its timeout after a report that the leader has
+ * confirmed, and reports are sent with each heartbeat. With longer heartbeats, clients would mostly
+ * be waiting for a report, and healthy sessions would expire.
  */
 const HEARTBEATS_PER_SESSION_TIMEOUT_MIN = 4;
 
-/** `heartbeatIntervalMs` is 0 for a server alone. */
+/** `heartbeatIntervalMs` is 0 for a standalone server. */
 export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sessions {
   const tickTimeMs = d.settings.number('tickTime');
   const leastMs = HEARTBEATS_PER_SESSION_TIMEOUT_MIN * heartbeatIntervalMs;
@@ -138,7 +138,7 @@ function sessionTimeout(d: Derivation, key: string, unlessSet: number, leastMs: 
     const message = `${value} ms is shorter than ${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats, so active sessions could expire; using ${leastMs} ms (lower quoll.heartbeatIntervalMs to allow less)`;
     report(d, 'warning', key, message);
   }
-  // The protocol has 32 bits for a time-out.
+  // The protocol carries a timeout in 32 bits.
   const timeoutMs = Math.min(Math.max(value === -1 ? unlessSet : value, leastMs), INT_MAX);
   noteDerived(d, key, String(timeoutMs));
   return timeoutMs;

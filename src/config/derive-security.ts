@@ -95,8 +95,8 @@ function superDigest(d: Derivation, digestEnabled: boolean): string | undefined 
 }
 
 /**
- * A scheme that no connection can own an identity of would lock everybody out, and a list without
- * any scheme would let everybody in.
+ * A scheme that no connection can authenticate with would lock out every client, and an empty list
+ * would admit every client.
  */
 function enforcedSchemes(d: Derivation, offered: readonly string[]): readonly string[] {
   if (d.settings.boolean(REQUIRE_SASL)) {

@@ -71,7 +71,10 @@ function requiredDataDir(d: Derivation): string {
   return '';
 }
 
-/** ZooKeeper may switch the size off because it also counts transactions; Quoll has only it. */
+/**
+ * ZooKeeper can disable the size limit because it also counts transactions. Quoll has only the
+ * size.
+ */
 function snapSizeLimitBytes(d: Derivation): number {
   const kib = d.settings.number(SNAP_SIZE);
   if (kib > 0) return kib * 1024;

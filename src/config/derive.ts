@@ -22,7 +22,7 @@ export interface Derived {
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 
-/** Turns settings into what the server wants to know, and reports what contradicts itself. */
+/** Turns settings into a `ServerConfig`, and reports contradictions. */
 export function deriveConfig(
   settings: Settings,
   machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'>,

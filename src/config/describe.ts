@@ -8,11 +8,11 @@ export interface EffectiveSetting {
   readonly section: string;
   readonly key: string;
   readonly value: string;
-  /** Where the value comes from, as text; `default` when nobody set it. */
+  /** Where the value comes from, as text; `default` if it is not set. */
   readonly source: string;
 }
 
-/** Every honoured key with the value that holds. Secrets show only that they are there. */
+/** Every honoured key with its effective value. A secret shows only that it is set. */
 export function effectiveSettings(loaded: LoadedConfig): EffectiveSetting[] {
   const result: EffectiveSetting[] = [];
   for (const section of KEY_SECTIONS) {
@@ -29,7 +29,7 @@ export function effectiveSettings(loaded: LoadedConfig): EffectiveSetting[] {
   return result;
 }
 
-/** A family has as many lines as somebody wrote. */
+/** A family of keys has one line for each member that is set. */
 function namesOf(key: ConfigKey, loaded: LoadedConfig): string[] {
   if (!isFamily(key)) return [key.name];
   return [...loaded.settings.all()]

@@ -2,7 +2,7 @@ import { type EnsembleText, isVoter, type NamedServer } from '../protocol/ensemb
 import { isSpecialHost, isWildcardHost } from '../protocol/server-line.ts';
 import { type Derivation, report } from './derivation.ts';
 
-/** Looks for what can be read but would not work, or not as well as it seems. */
+/** Reports server lines that parse, but would not work or are less safe than they seem. */
 export function checkServers(
   d: Derivation,
   { servers, hierarchical }: EnsembleText,
@@ -27,7 +27,7 @@ export function checkServers(
   report(d, 'warning', `server.${last.id}`, message);
 }
 
-/** Half of an even weight decides nothing, so the last vote of such a group buys nothing. */
+/** Half of an even total weight is no majority, so the last vote adds no fault tolerance. */
 function checkWeights(d: Derivation, voters: readonly NamedServer[]): void {
   for (const group of new Set(voters.map((voter) => voter.group))) {
     const members = voters.filter((voter) => voter.group === group);
@@ -38,7 +38,7 @@ function checkWeights(d: Derivation, voters: readonly NamedServer[]): void {
   }
 }
 
-/** No two parts of the ensemble may listen at one place. */
+/** No two listeners of the ensemble may share an address. */
 function checkEndpoints(d: Derivation, servers: readonly NamedServer[]): void {
   const owners = new Map<string, string>();
   for (const server of servers) {

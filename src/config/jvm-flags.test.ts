@@ -29,7 +29,7 @@ it('takes -D flags and sets the others aside', () => {
   });
 });
 
-it('refuses an open quote, behind which anything may be meant', () => {
+it('refuses an unterminated quote, whose meaning is ambiguous', () => {
   expect(parseJvmFlags('-Da="b -Dc=d').error).toMatch('quote');
 });
 

@@ -1,8 +1,8 @@
-/** What a text in a configuration may say. */
+/** The values that a key accepts. */
 export type ValueType =
   | { readonly kind: 'boolean' }
   | { readonly kind: 'word'; readonly words: readonly string[] }
-  /** Words between commas; with `words` null any will do. */
+  /** A comma-separated list. If `words` is null, any word is allowed. */
   | { readonly kind: 'list'; readonly words: readonly string[] | null }
   | IntegerType
   /** Bytes, with k, m or g for powers of 1024. */
@@ -37,13 +37,13 @@ export interface ConfigKey {
   readonly default: string | null;
   /** Where the default comes from when it is not a constant. */
   readonly defaultNote: string | null;
-  /** Other values that ask for nothing that Quoll lacks, and are met in silence. */
+  /** Other values that need nothing that Quoll lacks, and cause no message. */
   readonly harmless: readonly string[];
   readonly status: KeyStatus;
   readonly help: string;
   /** Why the key has no effect, and what to do instead. */
   readonly reason: string | null;
-  /** How loudly a key that is set without effect is reported. */
+  /** The severity with which a key without effect is reported. */
   readonly notice: 'info' | 'warning';
 }
 
@@ -95,7 +95,7 @@ export function jvmKey(property: string): Extra {
   return { property, jvmOnly: true };
 }
 
-/** For keys whose loss somebody may notice. */
+/** For keys whose lack of effect a user may notice. */
 export const loud: Extra = { notice: 'warning' };
 
 export function honoured(

@@ -10,7 +10,7 @@ import { security } from './keys/security.ts';
 import { own, storage } from './keys/storage.ts';
 import { tls } from './keys/tls.ts';
 
-/** Every key there is, in the order in which people read about them. */
+/** All keys, in the order of the reference page. */
 export const KEY_SECTIONS: readonly KeySection[] = [
   clientPort,
   sessions,

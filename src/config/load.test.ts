@@ -16,7 +16,7 @@ function sourceOf(loaded: LoadedConfig, key: string): string | undefined {
 }
 
 describe('without a file', () => {
-  it('serves this machine only, from the directory one stands in', () => {
+  it('serves only loopback, with its data below the working directory', () => {
     expect(load({}).config).toMatchObject({
       clientPort: 2181,
       clientPortAddress: '127.0.0.1',
@@ -25,11 +25,11 @@ describe('without a file', () => {
     });
   });
 
-  it('has nothing to say', () => {
+  it('reports no problems', () => {
     expect(load({}).problems).toEqual([]);
   });
 
-  it('cannot be changed by whoever gets it', () => {
+  it('is frozen', () => {
     const config = load({}).config;
     expect(Object.isFrozen(config)).toBe(true);
     expect(Object.isFrozen(config?.containers)).toBe(true);
@@ -137,7 +137,7 @@ describe('precedence', () => {
     expect(loaded.problems).toEqual([]);
   });
 
-  it('takes system properties and keys alike behind -D', () => {
+  it('accepts both system properties and keys after -D', () => {
     const definitions = ['zookeeper.skipACL=yes', 'jute.maxbuffer=4096', 'enforceQuota=true'];
     expect(load({ definitions }).config).toMatchObject({
       skipACL: true,
@@ -174,7 +174,7 @@ describe('JVM flags', () => {
   });
 });
 
-describe('what is said about a key', () => {
+describe('the message about a key', () => {
   it('names file, line, key and what is allowed when a value is bad', () => {
     expect(errorsOf('', 'tickTime=fast')).toEqual([
       'zoo.cfg:3: tickTime: "fast" is invalid: must be a whole number from 1 to 2147483647 (ms)',
@@ -226,7 +226,7 @@ describe('what is said about a key', () => {
   });
 });
 
-describe('what cannot be had', () => {
+describe('a setting that cannot take effect', () => {
   it.each([
     'secureClientPort=2281',
     'secureClientPortAddress=0.0.0.0',
@@ -283,7 +283,7 @@ describe('server lines', () => {
     expect(configOf('server.1=zk1:2888:3888', 'clientPort=2191').clientPort).toBe(2191);
   });
 
-  it('of one voter make a server alone', () => {
+  it('of one voter make a standalone server', () => {
     expect(configOf('server.1=zk1:2888:3888').ensemble).toBeNull();
     expect(configOf().ensemble).toBeNull();
   });
@@ -331,7 +331,7 @@ describe('server lines', () => {
 });
 
 describe('values that depend on others', () => {
-  it('derive session time-outs from tickTime', () => {
+  it('derive session timeouts from tickTime', () => {
     expect(configOf('tickTime=500')).toMatchObject({
       minSessionTimeoutMs: 1000,
       maxSessionTimeoutMs: 10_000,
@@ -342,7 +342,7 @@ describe('values that depend on others', () => {
     });
   });
 
-  it('refuse a shortest time-out above the longest', () => {
+  it('refuse a minimum timeout above the maximum', () => {
     expect(errorsOf('minSessionTimeout=100000')[0]).toMatch(
       'zoo.cfg:2: minSessionTimeout: minSessionTimeout (100000 ms) is above maxSessionTimeout',
     );
@@ -354,7 +354,7 @@ describe('values that depend on others', () => {
     expect(warningsOf('jute.maxbuffer=65011713')).toHaveLength(1);
   });
 
-  it('keep time-outs that are multiples of the tick within what the protocol can tell', () => {
+  it("keep timeouts that are multiples of the tick within the protocol's range", () => {
     expect(configOf('tickTime=2000000000')).toMatchObject({
       minSessionTimeoutMs: 2_147_483_647,
       maxSessionTimeoutMs: 2_147_483_647,
@@ -395,13 +395,13 @@ describe('values that depend on others', () => {
     expect(warningsOf('autopurge.snapRetainCount=1')).toHaveLength(1);
   });
 
-  it('never let the log grow for ever', () => {
+  it('never let the log grow forever', () => {
     expect(configOf('snapSizeLimitInKb=64').snapSizeLimitBytes).toBe(65_536);
     expect(configOf('snapSizeLimitInKb=0').snapSizeLimitBytes).toBe(4_294_967_296);
     expect(warningsOf('snapSizeLimitInKb=-1')).toHaveLength(1);
   });
 
-  it('take every limit below zero for none', () => {
+  it('treat a negative limit as no limit', () => {
     expect(configOf('maxClientCnxns=-1', 'maxCnxns=-1')).toMatchObject({
       maxClientCnxns: 0,
       maxCnxns: 0,
@@ -437,7 +437,7 @@ describe('four-letter words', () => {
 });
 
 describe('security', () => {
-  it('warns of doors that are left open', () => {
+  it('warns of insecure settings', () => {
     expect(warningsOf('skipACL=yes')).toEqual(['zoo.cfg:2: skipACL: all ACL checks are disabled']);
     expect(warningsOf('forceSync=no')).toHaveLength(1);
     expect(configOf('forceSync=no').forceSync).toBe(false);
@@ -467,7 +467,7 @@ describe('security', () => {
   });
 });
 
-it('a key of the JVM is honoured in the file, with a word about ZooKeeper', () => {
+it('a JVM-only key is honoured in the file, with a note about ZooKeeper', () => {
   const loaded = load({ file: 'dataDir=/d\njute.maxbuffer=4194304' });
   expect(loaded.config?.juteMaxbuffer).toBe(4_194_304);
   expect(messages(loaded)).toEqual([

@@ -16,7 +16,7 @@ export interface ConfigSources {
   readonly readFile: (path: string) => string;
   /** Environment variables, which may hold Java system properties. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** What stood behind each -D of our command line. */
+  /** The argument of each -D on Quoll's command line. */
   readonly definitions: readonly string[];
   readonly flags: readonly FlagSetting[];
   /** Memory of the machine or its cgroup, which some defaults are a share of. */
@@ -37,7 +37,7 @@ export interface LoadedConfig {
   /** Null when a problem is an error. */
   readonly config: ServerConfig | null;
   readonly settings: Settings;
-  /** What keys come to whose default is not a constant, or whose value had to be adapted. */
+  /** The effective values of keys with a computed default, or whose value was adjusted. */
   readonly derived: ReadonlyMap<string, DerivedText>;
   readonly problems: readonly Problem[];
 }
@@ -79,7 +79,7 @@ function systemProperties(sources: ConfigSources, entries: readonly Entry[]): Ma
   return properties;
 }
 
-/** Whoever only tries Quoll out serves nobody else, and finds the data where they stand. */
+/** Without a file, the server listens on loopback and keeps its data in the working directory. */
 function withoutFile(): Entry[] {
   const source: Source = { kind: 'default' };
   return [

@@ -83,7 +83,7 @@ function meaningCell(key: ConfigKey): string {
   return parts.join(' ');
 }
 
-/** What any text or any word may be goes without saying. */
+/** A type that accepts any text or word needs no description. */
 function hasNotableType(key: ConfigKey): boolean {
   const { type } = key;
   if (key.status !== 'honoured' || type.kind === 'text' || type.kind === 'secret') return false;

@@ -1,4 +1,4 @@
-/** Where a setting stands, so that whoever has to change it can go there. */
+/** Where a setting comes from, so that the user can find it. */
 export type Source =
   | { readonly kind: 'default' }
   | { readonly kind: 'file'; readonly path: string; readonly line: number }
@@ -8,7 +8,7 @@ export type Source =
 
 export type Severity = 'error' | 'warning' | 'info';
 
-/** Something to say about a configuration. An error means that no server may start from it. */
+/** A problem with a configuration. An error prevents the start. */
 export interface Problem {
   readonly severity: Severity;
   readonly source: Source;

@@ -9,17 +9,17 @@ import type { ArchiveConfig } from './archive-location.ts';
 import type { HttpConfig } from './http-config.ts';
 
 /**
- * What a server is told to do, with every default filled in, every unit in the name and every
- * contradiction already refused. Nothing below the command line reads configuration texts.
+ * A server's validated configuration, with all defaults filled in and units in the field names. No
+ * code below the command line parses configuration text.
  */
 export interface ServerConfig {
-  /** Null: a server alone. */
+  /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
   /** The only server line of a standalone server, if it has one. */
   readonly standaloneLine?: NamedServer;
-  /** Null: takes no part in gossip, whatever else is configured. */
+  /** Null if the server does not gossip, whatever else is configured. */
   readonly gossip: GossipConfig | null;
-  /** Keys that seal all that servers tell each other, in gossip or not; null: nothing is sealed. */
+  /** The cluster keys, which encrypt gossip and quorum traffic. Null: no keys. */
   readonly keyFile: string | null;
   /** Null or absent: nothing is archived. */
   readonly archive?: ArchiveConfig | null;
@@ -30,7 +30,7 @@ export interface ServerConfig {
   readonly authenticatesPeers: boolean;
   /** The quorum and gossip ports may be bound to loopback addresses only. */
   readonly peersOnLoopback: boolean;
-  /** How it observes an ensemble that does not name it, if it is told to. */
+  /** The settings of a dynamic observer. */
   readonly join: JoinConfig;
   /** 0 picks a free port. */
   readonly clientPort: number;
@@ -64,7 +64,7 @@ export interface ServerConfig {
   /** Connections in all; 0 is no limit. */
   readonly maxCnxns: number;
   readonly connectionThrottle: ConnectionThrottleLimits;
-  /** Requests in flight from which on clients that wait for an answer are no longer read. */
+  /** Above this many requests in flight, clients with pending requests are not read. */
   readonly globalOutstandingLimit: number;
   /** The longest frame a client may send. */
   readonly juteMaxbuffer: number;
@@ -76,13 +76,13 @@ export interface ServerConfig {
   readonly extendedTypesEnabled: boolean;
   readonly reconfigEnabled: boolean;
   readonly skipACL: boolean;
-  /** `super:<base64 hash>`; undefined: nobody is super by password. */
+  /** `super:<base64 hash>`; undefined: no password makes a super user. */
   readonly superDigest: string | undefined;
   /** The hash of the digest scheme, by its Java name. */
   readonly digestAlg: string;
   /** Whether the digest scheme exists at all. */
   readonly digestEnabled: boolean;
-  /** A connection must own an identity of one of these schemes; empty: nothing is asked. */
+  /** A connection must have an identity of one of these schemes; empty: not enforced. */
   readonly enforceAuthSchemes: readonly string[];
   /** Null disables the audit log. Without a file, its records go to the server log. */
   readonly audit: { readonly file: string | null } | null;
@@ -97,7 +97,7 @@ export interface ServerConfig {
   /** Whether an authProvider key names the x509 provider. */
   readonly hasX509Provider: boolean;
 
-  /** Names of the four-letter words that answer, `*` and what is always on already spelt out. */
+  /** The enabled four-letter words, with `*` expanded and those that are always on included. */
   readonly fourLetterWhitelist: readonly string[];
   readonly keeperExtensions: boolean;
 
@@ -111,7 +111,7 @@ export interface ServerConfig {
   readonly historyBytes: number;
   /** Snapshots that purging leaves. */
   readonly snapRetainCount: number;
-  /** False: old snapshots and logs stay for ever. */
+  /** False: old snapshots and logs stay forever. */
   readonly purge: boolean;
 
   readonly containers: ContainerConfig;
@@ -120,13 +120,13 @@ export interface ServerConfig {
   readonly logFormat: LogFormat;
 }
 
-/** What an observer that nobody configures is told; the rest it asks its ensemble for. */
+/** The settings of a dynamic observer. It gets the rest from its ensemble. */
 export interface JoinConfig extends EnsembleManners {
-  /** Members to ask; empty: it joins nobody. */
+  /** The members to contact; empty if the server is not a dynamic observer. */
   readonly addresses: readonly JoinAddress[];
 }
 
-/** What a server of an ensemble knows of it before the log tells. */
+/** A member's configuration of its ensemble, before it has read the log. */
 export interface EnsembleConfig extends EnsembleManners {
   /** Which of `servers` this one is. */
   readonly serverId: number;
@@ -138,7 +138,7 @@ export interface EnsembleConfig extends EnsembleManners {
   readonly remainingServer?: NamedServer;
   /** Groups and weights decide instead of a majority. */
   readonly hierarchical: boolean;
-  /** Sizes of quorums; 0: a majority. Any two meet. */
+  /** Quorum sizes; 0 means a majority. Election and write quorums always intersect. */
   readonly electionQuorumSize: number;
   readonly writeQuorumSize: number;
   /** Reconfig may have added servers that the files do not list. */
@@ -149,13 +149,13 @@ export interface EnsembleConfig extends EnsembleManners {
   readonly file?: string;
 }
 
-/** How a server behaves among others. */
+/** The settings that members and dynamic observers share. */
 export interface EnsembleManners {
   /** Listens for other servers on every address, not on those of its line only. */
   readonly quorumListenOnAllIPs: boolean;
   /** A server without a leader serves reads to clients that ask for that. */
   readonly readOnlyMode: boolean;
-  /** False: whoever leads refuses clients. */
+  /** False: the leader refuses clients. */
   readonly leaderServes: boolean;
   /** The healthy voter with the highest one leads; 0 leads only until it can hand over. */
   readonly leaderPriority: number;
@@ -165,21 +165,21 @@ export interface EnsembleManners {
   readonly autoReplace: boolean;
   /** When the files control the membership; `never` if reconfig is enabled. */
   readonly applyServerLines: 'edited' | 'always' | 'never';
-  /** Silence of the leader after which a follower stands for election. */
+  /** How long a follower waits for a silent leader before it starts an election. */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Every read waits until all is here that was decided when it came. */
+  /** Every read waits until all that was decided at its arrival has been applied here. */
   readonly linearizableReads: boolean;
-  /** Told by `conf` and heeded by nobody; 0: not set. */
+  /** Reported by `conf`, without effect; 0: not set. */
   readonly initLimitTicks: number;
   readonly syncLimitTicks: number;
 }
 
 /** How a server takes part in gossip. */
 export interface GossipConfig {
-  /** Of a server that no server line names. 0: a free one if it joins, else it takes no part. */
+  /** For a server without a server line. 0 picks a free port if it joins, else disables gossip. */
   readonly port: number;
-  /** By which others reach such a server; null: by the address that it has towards them. */
+  /** The address that such a server advertises; null: its address on the route to its peers. */
   readonly address: string | null;
   readonly listensEverywhere: boolean;
 }
@@ -195,7 +195,7 @@ export interface LargeRequestConfig {
   readonly maxBytes: number;
 }
 
-/** How empty containers and outlived TTL nodes are removed. */
+/** How empty containers and expired TTL znodes are removed. */
 export interface ContainerConfig {
   readonly checkIntervalMs: number;
   readonly maxPerMinute: number;

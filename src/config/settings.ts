@@ -4,7 +4,7 @@ import { keyByName } from './keys.ts';
 import type { Source } from './problem.ts';
 import { parseValue, type Value } from './value.ts';
 
-/** One key that somebody set, understood. */
+/** A key that is set, with its parsed value. */
 export interface Setting {
   readonly key: ConfigKey;
   /** In zoo.cfg's spelling: the key's name, or the member of its family. */
@@ -16,7 +16,7 @@ export interface Setting {
 
 const DEFAULT: Source = { kind: 'default' };
 
-/** What holds for every key, whether somebody set it or not. */
+/** The effective value of every key, set or default. */
 export class Settings {
   private readonly byName: ReadonlyMap<string, Setting>;
 
@@ -24,7 +24,7 @@ export class Settings {
     this.byName = byName;
   }
 
-  /** Undefined: nobody set it. */
+  /** Undefined if the key is not set. */
   get(name: string): Setting | undefined {
     return this.byName.get(name);
   }

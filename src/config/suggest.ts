@@ -1,4 +1,4 @@
-/** Longer texts are nobody's typing error, and would cost time by the square of their length. */
+/** A longer text is no typo, and the comparison takes quadratic time. */
 const LENGTH_MAX = 100;
 
 /** The candidate that is most likely meant, or null when none is close. */

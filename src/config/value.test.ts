@@ -13,7 +13,7 @@ describe('booleans', () => {
   it('are true or false in any case, and nothing else', () => {
     expect(readAs('enforceQuota', 'TRUE')).toBe(true);
     expect(readAs('enforceQuota', 'False')).toBe(false);
-    // Java would take each of these for false without a word.
+    // Java would silently read each of these as false.
     for (const text of ['yes', '1', '', 'on']) expect(readAs('enforceQuota', text)).toBeUndefined();
   });
 });
@@ -70,7 +70,7 @@ describe('sizes', () => {
 
 it('words are taken as they stand', () => {
   expect(readAs('skipACL', 'yes')).toBe('yes');
-  // ZooKeeper takes only "yes" for yes: whoever wrote true expects something that won't happen.
+  // ZooKeeper accepts only "yes", so `true` would not do what its author expects.
   expect(readAs('skipACL', 'true')).toBeUndefined();
 });
 
