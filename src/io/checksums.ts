@@ -4,6 +4,6 @@ export interface Checksums {
   crc32(bytes: Uint8Array, from: number, to: number, seed: number): number;
   /** SHA-256 over `bytes[from, to)`. */
   sha256(bytes: Uint8Array, from: number, to: number): Uint8Array;
-  /** SHA-256 over the two, one behind the other, as if they were joined. */
+  /** SHA-256 of the concatenation of both. */
   sha256Joined(head: Uint8Array, tail: Uint8Array): Uint8Array;
 }

@@ -14,7 +14,7 @@ function joined([encrypted, tag]: readonly [Uint8Array, Uint8Array]): Uint8Array
 }
 
 describe('the ciphers of Node.js', () => {
-  it('seal as the specification of GCM does (test case 16)', () => {
+  it('encrypt as the GCM specification does (test case 16)', () => {
     const key = fromHex('feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308');
     const plain = fromHex(
       'd9313225f88406e5a55909c5aff5269a86a7a9531534f7da2e4c303d8a318a72' +
@@ -29,7 +29,7 @@ describe('the ciphers of Node.js', () => {
     );
   });
 
-  it('open what was sealed with the same key, nonce and company, and nothing else', () => {
+  it('decrypt only with the same key, nonce and associated data', () => {
     fc.assert(
       fc.property(
         bytes(32),

@@ -1,10 +1,10 @@
-/** Encryption that authenticates, with keys of 32 bytes. */
+/** Authenticated encryption with 32-byte keys. */
 export interface Ciphers {
-  /** A key for one purpose, of which nothing leads back to `key`: HMAC-SHA-256 of `purpose`. */
+  /** Derives a key for one purpose, which does not reveal `key`: HMAC-SHA-256 of `purpose`. */
   deriveKey(key: Uint8Array, purpose: Uint8Array): Uint8Array;
   /**
-   * AES-256-GCM: the encrypted bytes, then the tag of 16. `associated` is not in the result, and
-   * `open` wants the same. Two texts under one key must never share a nonce of 12 bytes.
+   * AES-256-GCM: the ciphertext, then the 16-byte tag. `associated` is not in the result, and
+   * `open` needs the same. Two messages under one key must never share a 12-byte nonce.
    */
   seal(
     key: Uint8Array,
@@ -12,7 +12,7 @@ export interface Ciphers {
     associated: Uint8Array,
     plain: Uint8Array,
   ): readonly [encrypted: Uint8Array, tag: Uint8Array];
-  /** Null for what was not sealed with exactly these. */
+  /** Null unless it was encrypted with exactly this key, nonce and associated data. */
   open(
     key: Uint8Array,
     nonce: Uint8Array,

@@ -31,7 +31,7 @@ describe.each([
   ['the clock of servers for tests', () => inRealTime(new ProgramClock(new Program()))],
   ['the simulated clock', simClock],
 ])('%s', (_name, newClock) => {
-  test('runs a task once, not before its delay, unless it is called off', async () => {
+  test('runs a task once, not before its delay, unless it is cancelled', async () => {
     const [clock, pass] = newClock();
     const ran: string[] = [];
     const startMs = clock.monotonicMs();
@@ -76,7 +76,7 @@ describe.each([
   });
 });
 
-test('the clock of Node.js comes to times that are longer than its timers', () => {
+test('the Node.js clock supports delays beyond the limit of its timers', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const clock = new NodeClock();

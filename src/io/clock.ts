@@ -1,4 +1,4 @@
-/** Time and turns of the loop, so that a simulator can own both. */
+/** Time and event loop turns, behind an interface so that the simulator can control both. */
 export interface Clock {
   /** Milliseconds since 1970. May step; nothing orders by it. */
   wallMs(): number;
@@ -6,9 +6,9 @@ export interface Clock {
   monotonicMs(): number;
   /** Runs once everything that is ready in this turn of the loop has been handled. */
   afterTurn(task: () => void): void;
-  /** Runs `task` every `periodMs`; returns the way to stop it. */
+  /** Runs `task` every `periodMs`. Returns a function that stops it. */
   every(periodMs: number, task: () => void): () => void;
-  /** Runs `task` once, after `delayMs`; returns the way to call it off. */
+  /** Runs `task` once, after `delayMs`. Returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void;
 }
 

@@ -70,7 +70,7 @@ describe.each([
   ['the datagrams of Node.js', () => new NodeDatagrams()],
   ['the simulated datagrams', newSimDatagrams],
 ])('%s', (_name, newDatagrams) => {
-  test('carry packets both ways, whole, and tell where they come from', async () => {
+  test('carry whole packets both ways, and report their sender', async () => {
     const datagrams = newDatagrams();
     const [a, b] = [await Box.open(datagrams), await Box.open(datagrams)];
     a.say('one', b);
@@ -83,7 +83,7 @@ describe.each([
     await Promise.all([a.socket.close(), b.socket.close()]);
   });
 
-  test('tell the address that packets leave from', async () => {
+  test('report the source address of their packets', async () => {
     const datagrams = newDatagrams();
     expect(await datagrams.addressTowards({ host: LOCAL, port: 9 })).toBe(LOCAL);
     await expect(datagrams.addressTowards({ host: 'no.such.invalid', port: 9 })).rejects.toThrow(
@@ -101,7 +101,7 @@ describe.each([
     await second.socket.close();
   });
 
-  test('neither fail nor deliver when nobody is there, or after the end', async () => {
+  test('neither fail nor deliver without a receiver, or after close', async () => {
     const datagrams = newDatagrams();
     const [a, b, c] = [
       await Box.open(datagrams),

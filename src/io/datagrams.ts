@@ -1,13 +1,12 @@
 import type { Peer } from './network.ts';
 
-/** Packets between this process and others: any of them may be lost, doubled or overtaken. */
+/** A datagram socket. Any packet may be lost, duplicated or reordered. */
 export interface DatagramSocket {
   readonly address: string;
   readonly port: number;
   /**
-   * Sends one packet, or does not: whoever needs to know asks for an answer. A name is looked up
-   * now and then, never for each packet, and packets wait for no look-up. The bytes may be used
-   * again after the call.
+   * Sends one packet, without confirmation. Names are resolved periodically, not for each packet,
+   * and no packet waits for a lookup. The caller may reuse the bytes after the call.
    */
   send(to: Peer, bytes: Uint8Array): void;
   close(): Promise<void>;
@@ -23,7 +22,7 @@ export interface DatagramOptions {
 export interface Datagrams {
   /** The address of this host that packets to `peer` leave from; nothing is sent. */
   addressTowards(peer: Peer): Promise<string>;
-  /** `receive` gets each packet that comes and where it came from; the bytes are its to keep. */
+  /** `receive` gets each packet and its sender, and may keep the bytes. */
   open(
     options: DatagramOptions,
     receive: (bytes: Uint8Array, from: Peer) => void,

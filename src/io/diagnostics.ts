@@ -17,9 +17,9 @@ export interface StateRecord {
   readonly code: number;
 }
 
-/** Where a client tells what it does; in Node.js, `node:diagnostics_channel`. */
+/** Where a client publishes its activity; in Node.js, `node:diagnostics_channel`. */
 export interface Diagnostics {
-  /** Somebody listens: only then is a record made for each call. */
+  /** True if there is a subscriber. Only then is a record made for each call. */
   readonly wantsCalls: boolean;
   call(record: CallRecord): void;
   state(record: StateRecord): void;

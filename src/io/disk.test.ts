@@ -60,7 +60,7 @@ describe.each([
   ['the disk of Node.js', newNodeDisk],
   ['the simulated disk', newSimDisk],
 ])('%s', (_name, newDisk) => {
-  test('writes buffers one behind the other and reads them back', async () => {
+  test('writes consecutive buffers and reads them back', async () => {
     const [disk, dir] = await newDisk();
     const file = await disk.open(`${dir}/a`, 'create');
     expect(await write(file, [[1, 2], [], [3]], 0)).toBe(3);
@@ -112,7 +112,7 @@ describe.each([
     expect(await codeOf(disk.list(`${dir}/no`))).toBe('ENOENT');
   });
 
-  test('renames over a file, which those who have it open still see', async () => {
+  test('renames over a file, which open handles still see', async () => {
     const [disk, dir] = await newDisk();
     const old = await disk.open(`${dir}/a`, 'create');
     await write(old, [[1]], 0);

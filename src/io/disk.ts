@@ -32,9 +32,9 @@ export type OpenMode =
 export interface DiskFile {
   readonly path: string;
   /**
-   * Writes the buffers one behind the other. Fewer bytes than offered may be written: the caller
-   * writes the rest. The buffers belong to the file until `done`, which never runs before `write`
-   * has returned. A callback, not a promise: this is the hot path of the log.
+   * Writes the buffers consecutively. Fewer bytes than offered may be written: the caller writes
+   * the rest. The buffers belong to the file until `done`, which never runs before `write` has
+   * returned. A callback, not a promise: this is the hot path of the log.
    */
   write(
     buffers: readonly Uint8Array[],
@@ -46,7 +46,7 @@ export interface DiskFile {
    * durable as a write. False if the platform or the disk cannot: the caller writes the zeros.
    */
   preallocate(bytes: number): Promise<boolean>;
-  /** Memory to read into. What stands in it is anything: to clear it would take its time. */
+  /** Uninitialized memory to read into. Clearing it would take time. */
   allocate(bytes: number): Uint8Array;
   /** Fills `target`; returns how many bytes, which are fewer only at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>;

@@ -2,9 +2,8 @@
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Where the server says what happens to it. A call never throws and never waits, so it may stand
- * anywhere; the message is constant text and everything that varies goes into the fields, so that
- * lines can be searched and counted.
+ * The server's log. A call never throws or waits, so it is safe anywhere. The message is constant
+ * text and all values go into the fields, so that lines can be searched and counted.
  */
 export interface Logger {
   debug(fields: LogFields, message: string): void;
@@ -13,7 +12,7 @@ export interface Logger {
   error(fields: LogFields, message: string): void;
 }
 
-/** Says nothing: for embedding and for tests. */
+/** Discards all lines, for embedding and tests. */
 export const silentLogger: Logger = {
   debug: () => {},
   info: () => {},

@@ -122,7 +122,7 @@ describe.each([
     await expect(dial(network, listener.port)).rejects.toThrow(/ECONNREFUSED/);
   });
 
-  test('who gives up hears neither of success nor of failure', async () => {
+  test('a cancelled dial reports neither success nor failure', async () => {
     const network = newNetwork();
     const { listener } = await listen(network);
     const heard: string[] = [];

@@ -4,7 +4,7 @@ export interface StreamHandler {
   onData(bytes: Uint8Array): void;
   /** Everything handed to `write` has left; buffers given before are free again. */
   onDrain(): void;
-  /** The end, exactly once, whoever ended it. */
+  /** Called exactly once, whichever side closed the stream. */
   onClose(): void;
 }
 
@@ -52,7 +52,7 @@ export interface ListenOptions {
 }
 
 export interface Peer {
-  /** A name or an address; a name is resolved anew at each call. */
+  /** A name or an address; a name is resolved again on each call. */
   readonly host: string;
   readonly port: number;
 }
@@ -64,9 +64,9 @@ export interface Network {
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener>;
   /**
-   * Dials a peer: either `open` is called with the stream and returns its handler, or `failed` is,
-   * and neither before `connect` has returned. The result gives up: then neither is called any
-   * more. Small writes leave at once (no Nagle). No time limit of its own: whoever dials sets one.
+   * Dials a peer. Either `open` is called with the stream and returns its handler, or `failed` is
+   * called, but never before `connect` has returned. The returned function cancels the dial, after
+   * which neither is called. Small writes leave at once (no Nagle). The caller must set a timeout.
    */
   connect(
     peer: Peer,

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-/** For a warning that others can cause as often as they like: it is due once in a while. */
+/** Rate-limits a warning that others can trigger at will. */
 export class Seldom {
   private readonly clock: Clock;
   private readonly everyMs: number;
@@ -12,7 +12,7 @@ export class Seldom {
     this.everyMs = everyMs;
   }
 
-  /** How often it was not said since the last time; null: it is not to be said now either. */
+  /** The number of suppressed warnings since the last one; null if this one is suppressed too. */
   ask(): number | null {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.saidMs < this.everyMs) {

@@ -7,7 +7,7 @@ interface Timer {
   readonly task: () => void;
 }
 
-/** Time that moves only when it is told to. */
+/** A clock that moves only when the test advances it. */
 export class SimClock implements Clock {
   private nowMs = 0;
   private readonly bornMs: number;

@@ -71,7 +71,7 @@ describe('simulated packets', () => {
     expect(arrived).toHaveLength(PACKETS);
   });
 
-  it('wait for a process that is paused, as many as its kernel holds, and for no dead one', async () => {
+  it('wait for a paused process up to its buffer limit, and are dropped for a dead one', async () => {
     processes[1].pause();
     await sendMany();
     await sendMany();
@@ -85,7 +85,7 @@ describe('simulated packets', () => {
     expect(arrived).toHaveLength(1_000);
   });
 
-  it('find nobody where the power is off', async () => {
+  it("are lost when the receiver's power is off", async () => {
     network.powerOff(hosts[1]);
     await sendMany();
     expect(arrived).toEqual([]);

@@ -9,7 +9,9 @@ type Receive = (bytes: Uint8Array, from: Peer) => void;
 /** What a socket's buffer holds while its process is paused or slow; the rest is lost. */
 const KERNEL_PACKETS_MAX = 1_000;
 
-/** Packets over the links of the network: what a stream's bytes suffer, and nobody makes up for. */
+/**
+ * Datagrams on the simulated links. They suffer the same faults as streams, without retransmission.
+ */
 export class SimDatagrams implements Datagrams {
   private readonly process: SimProcess;
   private readonly host: Host;

@@ -31,36 +31,38 @@ export type Schedule = (task: () => void, operation: Operation, bytes: number) =
 type EntryChange = readonly (readonly [name: string, inode: SimInode | null])[];
 
 /**
- * A disk in memory that keeps apart what has reached the device and what a crash may take. It is as
- * mean as POSIX allows: a file's sync does not make its name durable, unsynced sectors and changes
- * of directories survive in any combination, and a file may have its new size without its bytes.
+ * An in-memory disk that separates durable data from what a crash may lose. It is as hostile as
+ * POSIX allows: syncing a file does not make its name durable, unsynced sectors and directory
+ * changes survive in any combination, and a file may have its new size without its bytes.
  */
 export class SimDisk implements Disk {
   private readonly directories = new Set<string>(['']);
   private readonly entries = new Map<string, SimInode>();
   private readonly durableEntries = new Map<string, SimInode>();
   private pendingChanges: EntryChange[] = [];
-  /** Those whose sync has failed: no other process brings them to the device, unless it syncs. */
+  /** Changes whose sync has failed. They become durable only if a later process syncs again. */
   private readonly refusedChanges = new Set<EntryChange>();
   private readonly locked = new Set<string>();
-  /** When an operation's outcome is heard. */
+  /** Schedules the completion of each operation. */
   schedule: Schedule;
   /** Operations that were begun. */
   operations = 0;
-  /** The operation with this number takes effect in memory only, and nothing is heard any more. */
+  /**
+   * The operation with this number takes effect only in memory, and nothing completes afterwards.
+   */
   crashAt: number = Number.POSITIVE_INFINITY;
   crashed = false;
   /** Called when the crash comes. */
   onCrash: () => void = () => {};
-  /** Room for files in bytes; a write beyond gets ENOSPC. */
+  /** The capacity in bytes. A write beyond it gets ENOSPC. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
-  /** A drive that lies about its cache: it calls synced what a crash may still take. */
+  /** A drive that reports a sync as complete while a crash may still lose the data. */
   forgetful = false;
-  /** Files of the machine that are none of the data: read only, and nothing happens to them. */
+  /** Read-only files outside the data directory, which no fault affects. */
   machineFiles: ReadonlyMap<string, Uint8Array> = new Map();
   /**
-   * Asked before each operation; a code makes it fail, with nothing done. But of a durable write or
-   * a sync that ends with EIO everybody sees what it was to bring to the device, until a reboot.
+   * Called before each operation. A code makes it fail without effect. But after EIO from a durable
+   * write or a sync, the data stays visible until a reboot.
    */
   fault: (operation: Operation, path: string) => DiskErrorCode | null = () => null;
   /** How many bytes of an offered write are taken. */
@@ -82,8 +84,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Runs an operation so that its outcome comes later, or never. `commit` is what is true only from
-   * then on: that something is durable. `refuse` is what EIO leaves behind.
+   * Runs an operation that completes later, or never. `commit` makes its effect durable at
+   * completion. `refuse` applies what EIO leaves behind.
    */
   perform<T>(
     operation: Operation,
@@ -187,7 +189,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** Directories survive every crash: their making is not what the harness is after. */
+  /** Directories survive every crash, because their creation is not under test. */
   makeDirectory(directory: string): Promise<void> {
     return this.perform('makeDirectory', directory, () => {
       for (let path = directory; path !== ''; path = parentOf(path)) this.directories.add(path);
@@ -283,8 +285,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * The disk as a new process finds it after the old one has ended, without a reboot: everything is
-   * as it was written, and durable but for what the device has refused.
+   * The disk as a new process finds it without a reboot: everything is as it was written, and
+   * durable except for what the device has rejected.
    */
   copy(): SimDisk {
     const disk = new SimDisk(this.schedule);
@@ -328,7 +330,7 @@ export class SimDisk implements Disk {
     this.inodeOf(path).damage((bytes) => bytes.fill(0, from, to));
   }
 
-  /** What was meant for one place of the file stands in another. */
+  /** A misdirected write: bytes for one offset of the file end up at another. */
   misdirect(path: string, from: number, to: number, bytes: number): void {
     this.inodeOf(path).damage((content) => content.copyWithin(to, from, from + bytes));
   }
@@ -389,7 +391,7 @@ class SimFile implements DiskFile {
     const offered = buffers.reduce((sum, buffer) => sum + buffer.length, 0);
     const taken = this.disk.shorten(offered);
     const growth = position + taken - this.inode.size;
-    // In place there is room on the fullest disk, except where files are copied on write.
+    // An overwrite needs no free space, except on a copy-on-write file system.
     if (growth > 0 && this.disk.usedBytes() + growth > this.disk.capacityBytes) {
       throw failure('ENOSPC', 'write', this.path);
     }

@@ -1,16 +1,16 @@
 /** Something that will happen. */
 export interface Event {
   readonly atUs: number;
-  /** Among events of one time the older goes first: the order never depends on the heap. */
+  /** Of simultaneous events the older goes first, so that the order never depends on the heap. */
   readonly sequence: number;
-  /** Null once it is called off. */
+  /** Null once it is cancelled. */
   task: (() => void) | null;
 }
 
-/** All that will happen, in virtual time of whole microseconds: a binary heap. */
+/** The pending events, in a binary heap by virtual time in whole microseconds. */
 export class EventQueue {
   private readonly heap: Event[] = [];
-  /** Planned for the time of their planning, so that they are in order as they come. */
+  /** Events that are due at once. They are already in order. */
   private readonly next: Event[] = [];
   private nextAt = 0;
   private sequence = 0;

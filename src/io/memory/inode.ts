@@ -10,7 +10,7 @@ export class SimInode {
   size = 0;
   private durable = new Uint8Array(0);
   private durableSize = 0;
-  /** Sectors that differ, or may; those of syncs under way are in sets of their own. */
+  /** Sectors that differ, or may; those of syncs in progress are in sets of their own. */
   private dirty = new Set<number>();
   private readonly syncing = new Set<Set<number>>();
   /**
@@ -41,8 +41,8 @@ export class SimInode {
   }
 
   /**
-   * Begins to make durable what was written so far; the result says that it is. Until then a crash
-   * takes any part of it, and what is written meanwhile is not part of it.
+   * Starts a sync of the writes so far, and returns the function that completes it. Until then a
+   * crash may lose any part of them. Later writes are not included.
    */
   beginSync(): () => void {
     const sectors = this.dirty;
@@ -99,7 +99,7 @@ export class SimInode {
     return copy;
   }
 
-  /** Changes what is on the device, behind everybody's back. */
+  /** Silently corrupts the bytes on the device. */
   damage(change: (bytes: Uint8Array) => void): void {
     change(this.bytes.subarray(0, this.size));
     this.durable = this.bytes.slice();

@@ -24,7 +24,7 @@ export class InstantNetwork implements Network {
     return peer;
   }
 
-  /** There is nobody but the server. */
+  /** The server has no peers to connect to. */
   connect(
     peer: Peer,
     _open: (stream: Stream) => StreamHandler,

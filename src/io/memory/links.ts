@@ -1,6 +1,6 @@
 /** How packets get from one host to another, in one direction. */
 export interface Link {
-  /** Nothing arrives, and nobody is told. */
+  /** Packets are dropped silently. */
   isCut: boolean;
   latencyUs: number;
   /** Mean of what is added to the latency, packet by packet. */
@@ -10,7 +10,7 @@ export interface Link {
   bytesPerMs: number;
 }
 
-/** A network in a good hour: half a millisecond there and back, 1 GB/s. */
+/** A healthy link: half a millisecond of round-trip time, and 1 GB/s. */
 const GOOD: Link = {
   isCut: false,
   latencyUs: 200,
@@ -43,7 +43,7 @@ export class Links {
     }
   }
 
-  /** Nobody on one side hears anybody on the other. */
+  /** Partitions the two sides in both directions. */
   split(one: readonly string[], other: readonly string[]): void {
     this.change(one, other, { isCut: true });
     this.change(other, one, { isCut: true });

@@ -94,7 +94,7 @@ describe('a cut link', () => {
     expect([far.text, near.closed, far.closed]).toEqual(['123', 0, 0]);
   });
 
-  it('breaks the side that has something to say, in the end, and the other hears nothing', async () => {
+  it('eventually breaks the sending side, without notice to the other', async () => {
     const [near, far] = await connected();
     network.links.split(['a'], ['b']);
     near.say('lost');

@@ -73,7 +73,7 @@ export class NetworkWorld implements HostNetwork {
     for (const end of [...host.endpoints]) if (end.process === process) end.destroy();
   }
 
-  /** The power of a host goes off: nobody is told. */
+  /** Powers off a host. Its peers are not notified. */
   powerOff(host: Host): void {
     host.isUp = false;
     host.ports.clear();

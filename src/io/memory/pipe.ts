@@ -28,7 +28,7 @@ const packets = new Slab();
 export class Pipe {
   private readonly sender: TcpSocket;
   private readonly receiver: TcpSocket;
-  /** The way there, and the way that acknowledgements take back. */
+  /** The forward link, and the one that carries acknowledgements. */
   private readonly link: Link;
   private readonly linkBack: Link;
   reverse!: Pipe;
@@ -60,14 +60,14 @@ export class Pipe {
     return false;
   }
 
-  /** An end behind everything that was written. */
+  /** Closes after everything that was written. */
   end(): void {
     if (this.isEnding) return;
     this.isEnding = true;
     if (this.held.length === 0) this.send('end');
   }
 
-  /** An end behind what the kernel has; what it has not taken is lost. */
+  /** Closes after what the kernel has accepted. The rest is lost. */
   endNow(): void {
     this.held.length = 0;
     this.end();
@@ -87,7 +87,7 @@ export class Pipe {
       this.stall(() => this.acknowledge(bytes));
       return;
     }
-    // Nobody waits for it: one event less for nearly every message.
+    // No write is waiting for it, which saves an event for nearly every message.
     if (this.held.length === 0) this.acknowledged(bytes);
     else this.sender.host.network.world.schedule(latencyUs, () => this.acknowledged(bytes));
   }
@@ -125,7 +125,7 @@ export class Pipe {
   }
 
   private arrive(content: Content): void {
-    // What comes behind lost bytes waits for them to be sent again.
+    // Bytes after lost ones wait for the retransmission.
     if (this.unsent.push(content) === 1) this.pass();
   }
 

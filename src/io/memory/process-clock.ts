@@ -1,7 +1,7 @@
 import type { Clock } from '../clock.ts';
 import type { SimProcess } from './process.ts';
 
-/** The clock of a machine: it may run fast or slow, and somebody may set it. */
+/** A machine's clock, which may drift and be stepped. */
 export interface MachineClock {
   /** Milliseconds that the wall clock is ahead of the true time. */
   wallAheadMs: number;
@@ -9,7 +9,7 @@ export interface MachineClock {
   readonly rate: number;
 }
 
-/** 2023-11-14, as good a day as any. */
+/** 2023-11-14, an arbitrary date. */
 const EPOCH_MS = 1_700_000_000_000;
 
 /** What one process sees of its machine's clock. */
@@ -33,7 +33,7 @@ export class ProcessClock implements Clock {
     return ((this.process.world.nowUs - this.bornUs) * this.machine.rate) / 1_000;
   }
 
-  /** Behind all that has come by now, as the check phase is behind the poll phase. */
+  /** Runs after all events that have arrived, as Node's check phase follows its poll phase. */
   afterTurn(task: () => void): void {
     this.process.schedule(0, task);
   }

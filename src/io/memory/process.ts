@@ -29,9 +29,9 @@ export class SimProcess {
     return this.paused;
   }
 
-  /** Runs `task` in this process after the delay; the result calls it off. */
+  /** Runs `task` in this process after the delay. Returns a function that cancels it. */
   schedule(delayUs: number, task: () => void): () => void {
-    // Busy or paused, it waits behind what has come before; called off meanwhile, it is not run.
+    // In a busy or paused process it queues after earlier events, and can still be cancelled.
     const event = this.world.schedule(delayUs, () => {
       if (!this.isAlive) return;
       if (this.isFree) this.run(task);

@@ -53,7 +53,7 @@ export class Endpoint implements Stream, TcpSocket {
     else this.out.endNow();
   }
 
-  /** Nobody is behind it any more; the other end learns that when it sends something. */
+  /** The socket disappears. The other end finds out when it next sends. */
   vanish(): void {
     this.isClosed = true;
     this.host.endpoints.delete(this);
@@ -105,14 +105,14 @@ export class Endpoint implements Stream, TcpSocket {
     const bytes = this.readAll();
     this.out.reverse.acknowledge(bytes.length);
     this.handler?.onData(bytes);
-    // They are lent for the call: whoever kept them finds them overwritten.
+    // The bytes are valid only during the call. Overwriting them exposes a handler that keeps them.
     bytes.fill(0xdb);
     this.deliverSoon();
   }
 
   private readAll(): Uint8Array {
     const [first, second] = this.inbound;
-    // The pipe has copied it from the writer's buffer, so it is nobody else's.
+    // The pipe has copied it from the writer's buffer, so it is not shared.
     if (second === undefined || second === 'end') {
       this.inbound.shift();
       return first as Uint8Array;

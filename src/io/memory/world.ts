@@ -3,15 +3,15 @@ import { type Event, EventQueue } from './events.ts';
 import { Trace } from './trace.ts';
 
 /**
- * What Node.js does between two timers: microtasks run until none is left, and rejections that
- * nobody handles are told of. It has no official name. Without it each event takes a turn of the
- * real loop, which is slower and comes to the same.
+ * What Node.js does between two timers: it runs all microtasks and reports unhandled rejections.
+ * The function is undocumented. Without it each event takes a turn of the real loop, which is
+ * slower but equivalent.
  */
 const drainMicrotasks = (process as { _tickCallback?: () => void })._tickCallback;
 
 /**
- * Time, chance and order of a simulation: one queue of events, run one by one. Everything that
- * happens is a consequence of the seed.
+ * The time, randomness and order of a simulation: one queue of events, run one at a time. The seed
+ * determines everything.
  */
 export class World {
   readonly prng: Prng;

@@ -7,16 +7,15 @@ import type { WriteNow } from './socket-stream.ts';
 const READ_BUFFER_BYTES = 65_536;
 
 /**
- * One buffer for all sockets: libuv asks for it, fills it and reports within one step, and whoever
- * gets the bytes keeps none. On Windows a read that waits holds its buffer, so there it can't be
- * shared.
+ * One buffer for all sockets: libuv requests, fills and reports it in one step, and no handler
+ * keeps the bytes. On Windows a pending read holds its buffer, so it cannot be shared there.
  */
 const readBuffer: Uint8Array | null =
   process.platform === 'win32' ? null : new Uint8Array(READ_BUFFER_BYTES);
 
 /**
- * What the last read filled of it. Requests of one kind are often equally long; to make the object
- * and its view anew for each takes 3 % of the time of a write that comes alone.
+ * A view of the last read. Requests of one kind often have equal lengths, and a new view for each
+ * would take 3 % of the time of a single write.
  */
 let lastRead: Uint8Array = new Uint8Array(0);
 
@@ -71,10 +70,10 @@ export function readInto(
 }
 
 /**
- * Writes to a connected socket as to a file: one system call, without what Node's streams do around
- * it for each write. What is left is given to the stream, which meets an error again and knows what
- * to do. Null where Node does not tell the descriptor, as on Windows. Not for sockets with TLS:
- * they tell the descriptor that their encrypted bytes leave by.
+ * Writes to a connected socket as to a file: one system call, without the overhead of Node's
+ * streams. The remainder goes to the stream, which also handles any error. Null where Node does not
+ * expose the descriptor, as on Windows. Not for TLS sockets, whose descriptor carries the encrypted
+ * bytes.
  */
 export function writerPastStream(socket: Socket): WriteNow | null {
   const owner = socket as Socket & { _handle?: { fd?: number } | null };

@@ -45,7 +45,7 @@ export class NodeCiphers implements Ciphers {
   }
 }
 
-/** The same bytes: `slice` of a Buffer copies nothing, which nobody expects of a Uint8Array. */
+/** A plain view of the same bytes, because `slice` of a Buffer does not copy. */
 function plainBytes({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }

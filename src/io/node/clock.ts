@@ -1,8 +1,8 @@
 import type { Clock } from '../clock.ts';
 
 /**
- * As it is when this module is loaded. Tests put fake timers in the place of the real ones to see
- * what a program does later; what it has sent by now should leave nevertheless.
+ * Captured at load time. A test may install fake timers to advance a program, but output that is
+ * already queued must still be sent.
  */
 const { setImmediate } = globalThis;
 /** Node.js fires a timer for a longer time at once. */

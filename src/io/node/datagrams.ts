@@ -74,7 +74,7 @@ class UdpSocket implements DatagramSocket {
     // What ICMP says of a packet that was sent is no more than that it is lost.
     socket.on('error', () => {});
     socket.on('message', (bytes: Uint8Array, { address: host, port: from }: RemoteInfo) => {
-      // `slice` of a Buffer copies nothing, which nobody expects of a Uint8Array.
+      // A plain view, because `slice` of a Buffer does not copy.
       const { buffer, byteOffset, length } = bytes;
       receive(new Uint8Array(buffer, byteOffset, length), { host: plainAddress(host), port: from });
     });

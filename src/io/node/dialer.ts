@@ -13,7 +13,7 @@ import { SocketStream } from './socket-stream.ts';
 
 /** TLS as `node:tls` takes it: certificates and keys as PEM. */
 export interface DialerTls {
-  /** Who is trusted; left out, the authorities that Node.js comes with. */
+  /** The trusted CAs. Default: those that come with Node.js. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[];
   /** The client's own certificate, for servers that ask for one. */
   readonly cert?: string | Uint8Array;
@@ -62,7 +62,7 @@ export class Dialer implements Pick<Network, 'connect'> {
       stream.attach(handler);
     });
     return () => {
-      // After `open` the stream is its owner's; before, what still happens to it concerns nobody.
+      // After `open`, the stream belongs to its handler. Before that, later errors are ignored.
       if (handler !== null) return;
       socket.off('error', onError);
       socket.on('error', () => {});

@@ -50,7 +50,7 @@ test('a live server keeps others out by name, and a killed one does not', async 
   expect(readdirSync(directory)).toHaveLength(0);
 });
 
-test('a claim without a socket counts while its process lives in this boot', async () => {
+test('a claim without a socket counts while its process is alive in this boot', async () => {
   const directory = newDirectory();
   const lock = await lockDirectory(directory);
   const own = readdirSync(directory)[0] as string;
@@ -72,7 +72,7 @@ test('a claim without a socket counts while its process lives in this boot', asy
   await other.kill();
 });
 
-test('whoever may enter the directory can ask whether a claim is still alive', async () => {
+test('any user with access to the directory can check whether a claim is alive', async () => {
   const directory = newDirectory();
   const lock = await lockDirectory(directory);
   // A service could not tell the claim of a dead "sudo quoll check" from that of a living one.

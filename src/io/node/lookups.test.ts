@@ -13,7 +13,7 @@ function addresses(...all: string[]): LookupAddress[] {
   return all.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }));
 }
 
-it('a name that is dialled again and again is looked up once at a time', () => {
+it('a name that is dialled repeatedly has one lookup in flight at a time', () => {
   const questions: { name: string; answer: (found: LookupAddress[]) => void }[] = [];
   const resolver = new Resolver((name, _options, done) => {
     questions.push({ name, answer: (found) => done(null, found) });

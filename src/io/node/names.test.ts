@@ -17,14 +17,14 @@ function world() {
 }
 
 describe('names', () => {
-  it('are no question for an address', () => {
+  it('need no lookup for an IP address', () => {
     const { names, questions } = world();
     expect(names.addressOf('10.0.0.1')).toBe('10.0.0.1');
     expect(names.addressOf('::1')).toBe('::1');
     expect(questions).toEqual([]);
   });
 
-  it('are asked for behind the back of who sends, one at a time', () => {
+  it('are resolved in the background, one at a time', () => {
     const { names, questions } = world();
     expect([names.addressOf('a'), names.addressOf('b'), names.addressOf('a')]).toEqual([
       null,
@@ -39,7 +39,7 @@ describe('names', () => {
     expect(questions).toHaveLength(2);
   });
 
-  it('are asked for again after a while, and keep their address until another one is known', () => {
+  it('are resolved again after a while, and keep their address until there is a new one', () => {
     const { names, questions, clock } = world();
     names.addressOf('a');
     questions[0]?.done('1.1.1.1');
@@ -53,7 +53,7 @@ describe('names', () => {
     expect(names.addressOf('a')).toBe('3.3.3.3');
   });
 
-  it('that led nowhere are asked for again soon', () => {
+  it('that failed to resolve are retried soon', () => {
     const { names, questions, clock } = world();
     names.addressOf('a');
     questions[0]?.done(null);
@@ -65,7 +65,7 @@ describe('names', () => {
     expect(names.addressOf('a')).toBe('1.1.1.1');
   });
 
-  it('that lead nowhere slowly do not hold up others for long, however often they are needed', () => {
+  it('that fail slowly do not delay others for long, however often they are needed', () => {
     const { names, questions, clock } = world();
     for (clock.ms = 0; clock.ms < 100_000; clock.ms += 1_000) names.addressOf('slow');
     names.addressOf('other');

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 
-/** Names that are remembered; members may name what they like. */
+/** The size of the cache. Members may announce any number of names. */
 const NAMES_MAX = 5_000;
-/** Where a name leads is asked again after so long: addresses move with their machines. */
+/** A name is resolved again after this long, because addresses change. */
 const FRESH_MS = 30_000;
-/** The same for a name that led nowhere: at a machine's start its name server is often late. */
+/** The same after a failure. The name server is often not ready when a machine starts. */
 const RETRY_MS = 1_000;
 
 interface Known {
@@ -16,8 +16,8 @@ interface Known {
 export type Lookup = (name: string, done: (address: string | null) => void) => void;
 
 /**
- * Addresses of names, asked for one at a time and behind the back of whoever sends: a look-up takes
- * a thread of the pool that the disk needs too, for as long as a name server keeps silent.
+ * Resolves names in the background, one at a time. A lookup occupies a thread of the pool that the
+ * disk needs too, for as long as the name server is silent.
  */
 export class Names {
   private readonly lookup: Lookup;
@@ -57,7 +57,7 @@ export class Names {
     this.lookup(name, (address) => {
       this.asked = null;
       const known = this.known.get(name);
-      // A name server that fails for a while takes nobody's address away.
+      // A temporary DNS failure does not erase a known address.
       if (known !== undefined && address !== null) known.address = address;
       this.askNext();
     });

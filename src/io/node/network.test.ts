@@ -111,7 +111,7 @@ test('a stream whose client has reset it ends, however much is written to it', a
   await listener.close();
 });
 
-test('a stream that nobody accepts is closed', async () => {
+test('a stream that the listener rejects is closed', async () => {
   const { listener } = await listen(false);
   const socket = connect(listener.port);
   socket.on('error', () => {});

@@ -57,7 +57,7 @@ export class NodeNetwork implements Network {
       stream.attach(handler);
     });
     return () => {
-      // After `open` the stream is its owner's; before, what still happens to it concerns nobody.
+      // After `open`, the stream belongs to its handler. Before that, later errors are ignored.
       if (!socket.connecting) return;
       socket.off('error', failed);
       socket.on('error', () => {});

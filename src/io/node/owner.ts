@@ -1,9 +1,9 @@
 import { fs } from './file-calls.ts';
 
 /**
- * Gives a new file to the owner of its directory. Only root has to: it may repair the data of a
- * service, whose own user could not open what was made there. Where root may not give either, as
- * with some network file systems, the file stays as it is.
+ * Gives a new file to the owner of its directory. This matters only for root, which may repair a
+ * service's data: the service's user could not open the file otherwise. If root may not chown, as
+ * on some network file systems, the file stays as it is.
  */
 export function giveToOwner(fd: number, directory: string): Promise<void> {
   if (process.geteuid?.() !== 0) return Promise.resolve();

@@ -41,8 +41,7 @@ export function processMemory(): ProcessMemory {
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'aarch64' };
 
 /**
- * The lines of `envi` behind the version, in ZooKeeper's order. Where a key asks for the Java
- * machine, it gets what stands in its place: Node.js.
+ * The lines of `envi` after the version, in ZooKeeper's order. Keys about the JVM describe Node.js.
  */
 export function environmentEntries(): readonly (readonly [string, string])[] {
   return [
@@ -97,7 +96,7 @@ async function directoryBytes(directory: string): Promise<number> {
   return settled.reduce((sum, size) => sum + (size.status === 'fulfilled' ? size.value : 0), 0);
 }
 
-/** The size of a directory, sampled beside the loop: whoever asks never waits for the disk. */
+/** The size of a directory, sampled in the background so that no caller waits for the disk. */
 export class DirectorySize {
   private readonly directory: string;
   private sampling = false;
