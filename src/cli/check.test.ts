@@ -48,7 +48,7 @@ function segments(): string[] {
     .map((name) => join(log, name));
 }
 
-/** Flips one bit of a body in the second segment: later segments stand, so it is no torn end. */
+/** Flips a bit in the second segment. Later segments exist, so it is not a torn write. */
 function damage(): void {
   const path = segments()[1];
   if (path === undefined) throw new Error('too few segments');
@@ -57,7 +57,7 @@ function damage(): void {
   writeFileSync(path, bytes);
 }
 
-it('finds a directory whole that nothing has happened to', async () => {
+it('reports an untouched directory as intact', async () => {
   await fill();
   const ran = await run();
   expect(ran.out).toMatch(/: intact\n.*snapshots +none\n +log +\d+ segments, slots 1 to 40\n/s);
@@ -81,7 +81,7 @@ it('describes snapshots, as JSON too', async () => {
   });
 });
 
-it('names damage, its place and what to do, and exits with 3', async () => {
+it('names corruption, its location and the remedy, and exits with 3', async () => {
   await fill();
   damage();
   const ran = await run();
@@ -103,7 +103,7 @@ it('changes nothing unless told to', async () => {
   expect(segments().map((path) => readFileSync(path).toString('latin1'))).toEqual(before);
 });
 
-it('cuts at the damage when the loss is accepted, and keeps what it cuts', async () => {
+it('truncates at the corruption when the loss is accepted, and keeps what it removes', async () => {
   await fill();
   damage();
   const ran = await run({ acceptLoss: true });
@@ -120,7 +120,7 @@ it('cuts at the damage when the loss is accepted, and keeps what it cuts', async
   expect(entries.length).toBeLessThan(BODIES.length);
 });
 
-it('tells of a member that lost entries and does not vote, until the loss is accepted', async () => {
+it('reports a member that lost entries and does not vote, until the loss is accepted', async () => {
   await fill();
   damage();
   const { storage } = await recover(new NodeDisk(), { dataDir: directory, repair: true });
@@ -152,7 +152,7 @@ it('does not take a log that is kept elsewhere for a lost one', async () => {
   expect((await run({ dataLogDir: elsewhere })).out).toContain('slots 1 to 40');
 });
 
-it('does not make a directory of Quoll of one that is none', async () => {
+it("does not format a directory that is not Quoll's", async () => {
   for (const options of [{}, { acceptLoss: true }]) {
     const ran = await run(options);
     expect(ran.code).toBe(3);
@@ -174,7 +174,7 @@ it('leaves a directory alone that a server is using', async () => {
   expect(failure?.message).toContain('is locked by process');
 });
 
-it('tells a directory without a superblock from a whole one', async () => {
+it('distinguishes a directory without a superblock from an intact one', async () => {
   await fill();
   const own = join(directory, 'quoll');
   for (const name of readdirSync(own)) {

@@ -22,7 +22,7 @@ interface Directories {
   readonly dataLogDir?: string;
 }
 
-/** Looks for damage in a data directory, and cuts it off when told to; the exit code is 0 or 3. */
+/** Checks a data directory for corruption, and truncates it on request. The exit code is 0 or 3. */
 export async function runCheck(
   dataDir: string,
   options: CheckArguments,
@@ -63,7 +63,7 @@ function noLogAdvice(dataDir: string): string {
 async function checkAlone(place: Directories): Promise<CheckReport> {
   const disk = new NodeDisk();
   const lock = await disk.lock(pathsOf(place.dataDir).own).catch((error: unknown) => {
-    // A copy of the data that nobody can write to needs no lock.
+    // A read-only copy of the data needs no lock.
     if (isDiskError(error, 'ELOCKED')) throw error;
     return null;
   });
@@ -74,7 +74,7 @@ async function checkAlone(place: Directories): Promise<CheckReport> {
   }
 }
 
-/** Opens the storage as a server would that has been told to accept the loss, and closes it. */
+/** Opens the storage as a server that accepts the loss would, and closes it. */
 async function cutAtDamage(place: Directories): Promise<RecoveryReport> {
   const storage = await openStorage(new NodeDisk(), {
     ...place,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { keepCompiled, readCompiled } from './compiled.ts';
 
-describe('what V8 made of the program', () => {
+describe('the code cache', () => {
   let directory = '';
   let path = '';
   const data = Buffer.from('what V8 made of it');
@@ -16,14 +16,14 @@ describe('what V8 made of the program', () => {
 
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  it('is there the next time', () => {
+  it('is found at the next start', () => {
     expect(readCompiled(path)).toBeUndefined();
     keepCompiled(path, () => data);
     expect(readCompiled(path)).toEqual(data);
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
-  it('is not taken when it is damaged or cut: V8 would crash', () => {
+  it('is ignored if it is corrupt or truncated, because V8 would crash', () => {
     keepCompiled(path, () => data);
     const whole = readFileSync(path);
     for (let length = 0; length < whole.length; length++) {
@@ -34,7 +34,7 @@ describe('what V8 made of the program', () => {
     }
   });
 
-  it('is nothing to fail for', () => {
+  it('never causes a failure', () => {
     const fail = (): Buffer => {
       throw new Error('no memory');
     };

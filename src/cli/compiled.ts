@@ -4,7 +4,9 @@ import { crc32 } from 'node:zlib';
 
 const CHECKSUM_BYTES = 4;
 
-/** What V8 made of a text, or undefined if that is not there whole: V8 crashes on damage. */
+/**
+ * V8's code cache for the program; undefined unless it is intact, because corruption crashes V8.
+ */
 export function readCompiled(path: string): Buffer | undefined {
   try {
     const file = readFileSync(path);
@@ -15,7 +17,7 @@ export function readCompiled(path: string): Buffer | undefined {
   }
 }
 
-/** Keeps what `compile` makes, all or nothing; not where the user may not write. */
+/** Atomically saves the result of `compile`, if the user may write there. */
 export function keepCompiled(path: string, compile: () => Buffer): void {
   const unfinished = `${path}.${process.pid}`;
   try {
@@ -23,7 +25,7 @@ export function keepCompiled(path: string, compile: () => Buffer): void {
     const data = compile();
     const checksum = Buffer.alloc(CHECKSUM_BYTES);
     checksum.writeUInt32LE(crc32(data));
-    // Whoever could change it would run in every server, whatever umask this one has.
+    // Anyone who could change it could run code in every server, so the mode ignores the umask.
     writeFileSync(unfinished, Buffer.concat([data, checksum]), { mode: 0o644 });
     renameSync(unfinished, path);
   } catch {

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { serverTlsLines } from './certs.ts';
 import { InvocationError } from './exit-code.ts';
 
-/** An ensemble on this machine: where each of its servers lives and listens. */
+/** An ensemble on this machine: the directory and ports of each server. */
 export interface LocalEnsemble {
   readonly servers: readonly LocalServer[];
   /** What a client is given: every server's client address. */
@@ -34,7 +34,7 @@ export interface EnsembleArguments {
 
 const SIZE_MAX = 9;
 const HOST = '127.0.0.1';
-/** The ports between servers begin this far above those for clients, two a server. */
+/** Peer ports start this far above the client ports, two for each server. */
 const QUORUM_PORTS_ABOVE = 1_000;
 const CLIENT_PORT_MAX = 65_535 - QUORUM_PORTS_ABOVE - 2 * SIZE_MAX;
 
@@ -91,7 +91,7 @@ function checkArguments({ size, clientPortBase }: EnsembleArguments): void {
   }
 }
 
-/** The log of an ensemble knows its members: other arguments can't make another one of it. */
+/** An ensemble's log records its members, so other arguments cannot reuse its directories. */
 function refuseRemains(
   dir: string,
   { size }: EnsembleArguments,

@@ -22,7 +22,7 @@ function exitOf(server: ServerProcess): Promise<number | null> {
 }
 
 describe('a server process', () => {
-  it('is run with its configuration, and its lines are told one by one', async () => {
+  it('runs with its configuration, and reports its output line by line', async () => {
     const server = start(
       "console.log(process.argv.slice(2).join(' ')); console.error('a\\nb'); process.exitCode = 3;",
     );

@@ -41,8 +41,8 @@ const files: EnsembleFiles = {
 
 /**
  * In a process group of its own, because a terminal's Ctrl-C goes to the whole group, and a server
- * would take ours for a second signal and end at once. Should this process be killed, the channel
- * between the two closes, which ends the server in order.
+ * would take the forwarded one for a second signal and exit at once. Should this process be killed,
+ * the channel between the two closes, which shuts the server down gracefully.
  */
 function startServer(args: readonly string[]): ServerProcess {
   const child = spawn(process.execPath, args, {
@@ -62,7 +62,7 @@ function eachLine(stream: Readable | null, callback: (line: string) => void): vo
   if (stream !== null) createInterface({ input: stream }).on('line', callback);
 }
 
-/** After the last line of its output; a child that never came to be has no output. */
+/** Reports the exit after the last line of output. A child that failed to start has none. */
 function watchExit(child: ChildProcess, callback: (code: number | null) => void): void {
   child.on('close', (code) => callback(code));
   child.on('error', () => child.pid === undefined && callback(1));

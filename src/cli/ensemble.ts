@@ -32,7 +32,7 @@ export interface EnsembleHost {
 
 const PREFIX_COLOURS: readonly Colour[] = ['cyan', 'green', 'yellow'];
 
-/** Runs servers until somebody stops them or none is left; the result is the exit code. */
+/** Runs servers until a signal stops them or none is left. Returns the exit code. */
 export function runEnsemble(wanted: EnsembleArguments, host: EnsembleHost): Promise<number> {
   const ensemble = layOut(wanted, host.files);
   const run = (): Promise<number> =>
@@ -61,7 +61,7 @@ class Runner {
   }
 
   start(): void {
-    // Passed on each time: a server takes the second signal for "at once".
+    // Every signal is forwarded, because a second one makes a server exit at once.
     this.host.onSignal(() => this.stop());
     for (const server of this.ensemble.servers) this.startServer(server);
   }
@@ -97,8 +97,8 @@ class Runner {
   }
 
   /**
-   * One that is lost while all serve is what ensembles are for: the others go on. One that can't
-   * even start would leave the user with less than was asked for.
+   * If a server fails after all have served, the rest continue. If one cannot start, the user would
+   * get a smaller ensemble than requested, so all stop.
    */
   private ended(server: LocalServer, code: number | null): void {
     const { terminal } = this.host;

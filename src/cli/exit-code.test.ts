@@ -20,7 +20,7 @@ it('a data directory that cannot be served exits with 3', () => {
   }
 });
 
-it('what a real disk refuses comes with what to do', async () => {
+it('an error of a real disk comes with advice', async () => {
   const disk = new NodeDisk();
   const underFile = disk.makeDirectory(fileURLToPath(new URL('data', `${import.meta.url}/`)));
   const failure = explain(await underFile.catch((error: unknown) => error));
@@ -31,7 +31,7 @@ it('what a real disk refuses comes with what to do', async () => {
   expect(readOnly.message).toContain('a dataDir that can be written');
 });
 
-it('a disk that fails is named as the cause, with the way on', () => {
+it('a failing disk is named as the cause, with the next step', () => {
   const failed = explain(new DiskError('EIO', '/d/log', 'could not sync /d/log: EIO: i/o error'));
   expect(failed.code).toBe(3);
   expect(failed.message).toContain('/d/log');
@@ -53,7 +53,7 @@ it('a directory that another process serves says so, and exits with 3', () => {
   expect(explain(locked)).toEqual({ code: 3, message: locked.message });
 });
 
-it('a port that cannot be had says how to have another', () => {
+it('a port that cannot be bound says how to choose another', () => {
   const taken = explain(systemError({ code: 'EADDRINUSE', syscall: 'listen', port: 2181 }));
   expect(taken.code).toBe(1);
   expect(taken.message).toContain('--client-port');
@@ -62,7 +62,7 @@ it('a port that cannot be had says how to have another', () => {
   expect(explain(systemError({ code: 'ENOTFOUND', syscall: 'getaddrinfo' })).code).toBe(1);
 });
 
-it('a port for other servers that cannot be had exits with 14 and names its line in the file', () => {
+it('a quorum port that cannot be bound exits with 14 and names its line in the file', () => {
   const failureOf = (code: string) =>
     explain(new QuorumPortError(systemError({ code, syscall: 'listen' }), 2));
   const foreign = failureOf('EADDRNOTAVAIL');

@@ -10,9 +10,9 @@ export const ExitCode = {
   invocation: 2,
   /** The data directory can't be used, or holds damage. */
   dataDirectory: 3,
-  /** The port for the other servers can't be had. */
+  /** The quorum port cannot be bound. */
   quorumPort: 14,
-  /** Quoll's own: the state is not the majority's. Not to be restarted without a look. */
+  /** Quoll's own: the state differs from the majority's. Investigate before restarting. */
   diverged: 20,
 } as const;
 
@@ -32,7 +32,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** Puts an error that ended a command into words for whoever has to deal with it. */
+/** Explains the error that ended a command, with its exit code. */
 export function explain(error: unknown): Failure {
   if (!(error instanceof Error)) return { code: ExitCode.unexpected, message: String(error) };
   if (error instanceof CommandError) return { code: ExitCode.unexpected, message: error.message };
@@ -42,7 +42,7 @@ export function explain(error: unknown): Failure {
   if (error.name === 'DivergedError') {
     return { code: ExitCode.diverged, message: error.message };
   }
-  // Its disk is not the one that its ensemble knows, or holds what only a later version can follow.
+  // The ensemble knows another replica under this id, or the data needs a later version.
   if (error.name === 'ReplacedError' || error.name === 'BehaviourLevelError') {
     return { code: ExitCode.dataDirectory, message: error.message };
   }

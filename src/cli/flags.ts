@@ -17,7 +17,7 @@ interface FlagGroup {
   readonly flags: readonly Flag[];
 }
 
-/** The keys that people reach for most; every other one can be set by -D. */
+/** The most common keys. Any other can be set with -D. */
 const GROUPS: readonly FlagGroup[] = [
   {
     title: 'Ensemble:',

@@ -6,8 +6,9 @@ import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { keepCompiled, readCompiled } from './compiled.ts';
 
-// Runs the program with what V8 made of its text the last time: a third of a start is reading it.
-// Node.js has this built in from 22.1 on (`module.enableCompileCache`), and we support earlier ones.
+// Runs the program with V8's code cache from an earlier run, because compiling it takes a third of
+// a start. Node.js has this built in from 22.1 (`module.enableCompileCache`), but Quoll supports
+// earlier versions.
 
 /** Set by the build: which program this is. */
 declare const QUOLL_PROGRAM_HASH: string;
@@ -17,8 +18,8 @@ const LEARNT_AFTER_MS = 3000;
 
 const program = fileURLToPath(new URL('./program.cjs', import.meta.url));
 const { arch, version } = process;
-// V8 knows a text by its length only, so the name says which it is. It lies beside the program, for
-// whoever can write there can change that as well.
+// V8 checks only the length of the source, so the file name identifies the program. The cache is
+// stored beside the program: anyone who can write there can change that too.
 const path = `${program}.${QUOLL_PROGRAM_HASH}-${version}-${arch}.cache`;
 const cachedData = readCompiled(path);
 const script = new Script(readFileSync(program, 'latin1'), {
@@ -29,9 +30,9 @@ script.runInThisContext()(createRequire(program));
 
 // Once for an installation and a version of Node.js, a server pauses for about 15 ms.
 if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
-  // Else V8 forgets what ran at the start alone: a server with much to do in its first seconds left
-  // half of the program to be compiled anew at each later start, which took 90 ms. Not before the
-  // program has loaded Node's modules: V8 has those compiled, too, under the flags it begins with.
+  // Otherwise V8 flushes the code that ran only at startup. A server that was busy in its first
+  // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
+  // only after Node's modules have loaded, because their cache matches only the initial flags.
   setFlagsFromString('--no-flush-bytecode');
   setTimeout(learn, LEARNT_AFTER_MS).unref();
 }
@@ -41,7 +42,7 @@ function learn(): void {
   keepCompiled(path, compile);
 }
 
-/** V8 takes only what was made under the flags that it begins with, and `serve-host.ts` sets one. */
+/** V8 accepts only a cache made under its initial flags, and `serve-host.ts` changes one. */
 function compile(): Buffer {
   setFlagsFromString('--semi-space-growth-factor=2');
   const data = script.createCachedData();

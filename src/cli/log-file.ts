@@ -1,16 +1,16 @@
 import { write, writeSync } from 'node:fs';
 import { pendingOutput } from '../io/node/pending-output.ts';
 
-/** Bytes that wait for a reader who has stopped reading; then lines are lost. */
+/** Bytes buffered for a blocked reader. Further lines are dropped. */
 const WAITING_MAX = 4_194_304;
 /** How long a pipe that is full is left alone. */
 const RETRY_MS = 100;
 const CLOSE_TIMEOUT_MS = 1000;
 
 /**
- * Writes lines to a descriptor from the thread pool: a reader who has stopped reading does not stop
- * the server. Pino's own destination does not return from its last write while the disk is full, so
- * that a server whose log is there could not be ended.
+ * Writes lines to a descriptor from the thread pool, so that a blocked reader does not stop the
+ * server. Pino's own destination never returns from its last write on a full disk, which would keep
+ * the server from exiting.
  */
 export class LogFile {
   private readonly fd: number;
@@ -37,7 +37,7 @@ export class LogFile {
     this.next();
   }
 
-  /** Settles once everything is written, or nobody has read it for a while. */
+  /** Settles once everything is written, or the reader has been blocked for a while. */
   close(): Promise<void> {
     if (!this.isWriting) return Promise.resolve();
     return new Promise((resolve) => {

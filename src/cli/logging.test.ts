@@ -42,7 +42,7 @@ function lines(): Record<string, unknown>[] {
 }
 
 describe('the logger of the process', () => {
-  it('writes JSON lines where nobody watches', async () => {
+  it('writes JSON lines when it has no terminal', async () => {
     const log = logger();
     await log.open(0);
     log.info({ port: 2181 }, 'serving');

@@ -8,11 +8,11 @@ import { LogFile, writeOut } from './log-file.ts';
 /** A logger of the process, and what only its owner may do with it. */
 export interface ProcessLogger extends Logger {
   /**
-   * Loads the writer behind it after so long, unless that has happened; lines logged before wait,
-   * with the time at which they came.
+   * Loads the writer after this delay, unless it is loaded. Earlier lines wait, and keep their
+   * timestamps.
    */
   open(delayMs: number): Promise<void>;
-  /** Settles once everything is written, or nobody has read it for a while. */
+  /** Settles once everything is written, or the reader has been blocked for a while. */
   close(): Promise<void>;
   /** Writes out what it can at once, for a process that ends in the middle of things. */
   flush(): void;

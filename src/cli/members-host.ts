@@ -3,7 +3,7 @@ import { askWord } from './connection/ask-word.ts';
 import type { MembersHost } from './members.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Waits until somebody presses Ctrl-C or reads no further, as `head` does. */
+/** Waits until the user presses Ctrl-C, or the reader exits, as `head` does. */
 export function processMembersHost(
   terminal: Terminal,
   network: Pick<Dialer, 'connect'>,

@@ -49,7 +49,7 @@ async function shown(
 }
 
 describe('quoll members', () => {
-  it('shows who is there, as a table', async () => {
+  it('shows the members as a table', async () => {
     const { code, out, asked } = await shown([ANSWER]);
     expect(out).toBe(
       'status   role      server  gossip    client    incarnation  zxid  lag  load  version  here\n' +
@@ -60,7 +60,7 @@ describe('quoll members', () => {
     expect([code, asked]).toEqual([0, ['zk1 2181 mbrs']]);
   });
 
-  it('shows the same as JSON, with numbers as numbers and null for what nobody knows', async () => {
+  it('shows the same as JSON, with numbers as numbers and null for unknown values', async () => {
     const { out } = await shown([ANSWER], { json: true });
     const [first, , last] = JSON.parse(out);
     expect(first).toEqual({
@@ -71,7 +71,7 @@ describe('quoll members', () => {
     expect(last).toMatchObject({ status: 'dead', server: null, incarnation: 4, lag: null });
   });
 
-  it('looks again and again, whatever happens in between', async () => {
+  it('keeps polling through errors', async () => {
     const { code, out, err } = await shown([ANSWER, new Error('no answer'), ANSWER], {
       watch: true,
     });
@@ -81,7 +81,7 @@ describe('quoll members', () => {
     expect(json.out.trimEnd().split('\n')).toHaveLength(2);
   });
 
-  it('looks no more when nobody reads what it prints', async () => {
+  it('stops polling when its reader exits', async () => {
     const output = new EventEmitter();
     const host = processMembersHost(new Kept().terminal, new Dialer(null), [output]);
     const isWanted = host.wait(1_000_000);
@@ -97,7 +97,7 @@ describe('quoll members', () => {
     expect(painted.out.replace(/\u001b\[\d+m/g, '')).toBe(plain.out);
   });
 
-  it('says what to do when the server does not tell', async () => {
+  it('says what to do when the server does not report members', async () => {
     const refusal = 'mbrs is not executed because it is not in the whitelist.\n';
     expect((await shown([refusal])).err).toContain('add it to 4lw.commands.whitelist');
     const alone = await shown(['This server takes no part in gossip.\n']);

@@ -35,7 +35,7 @@ const COLOURS: Readonly<Record<string, Colour>> = {
 
 type Row = Readonly<Record<string, string>>;
 
-/** Prints who takes part in gossip, as one server knows it. Gives the exit code. */
+/** Prints the gossip members in one server's view. Returns the exit code. */
 export async function showMembers(args: MembersArguments, host: MembersHost): Promise<number> {
   const { host: name, port } = parseServer(args.server);
   for (;;) {

@@ -63,7 +63,7 @@ describe('arguments that are wrong', () => {
     [['serve', 'a.cfg', 'b.cfg'], 'too many arguments'],
     [['check'], 'missing required argument'],
     [['serve', '--data-dir'], 'argument missing'],
-    // Otherwise the variable that a script forgot to set makes a server alone, not an observer.
+    // Otherwise an unset variable in a script would start a standalone server, not an observer.
     [['serve', '--join', ''], '--join has an empty value'],
     // A server on all addresses, and a log that is not where the old one is.
     [['config', '--client-address', ''], '--client-address has an empty value'],

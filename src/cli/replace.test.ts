@@ -149,7 +149,7 @@ function runAt(
 }
 
 describe('quoll replace', () => {
-  it('signs in, asks for the member and shows what the configuration has become', async () => {
+  it('authenticates, requests the replacement and shows the new configuration', async () => {
     const server = new FakeServer();
     const answer = await runAt(server, { auth: 'digest:super:a:b' });
     expect(answer).toEqual({
@@ -185,7 +185,7 @@ describe('quoll replace', () => {
     expect(server.closed).toBe(true);
   });
 
-  it('asks for nothing when it can’t sign in, or gets no session', async () => {
+  it('sends no request if authentication fails, or it gets no session', async () => {
     const stranger = Object.assign(new FakeServer(), { authErr: Err.authFailed });
     const answer = await runAt(stranger, { auth: 'digest:super:x' });
     expect(answer.err).toBe('error: zk1:2181: authentication failed with the --auth credentials\n');
@@ -195,7 +195,7 @@ describe('quoll replace', () => {
     expect(full.closed).toBe(true);
   });
 
-  it('shows that it is on a server’s own machine by the token in its data directory', async () => {
+  it('proves local access with the token in the data directory', async () => {
     const files = { '/d/quoll/local-access': 'localhost:4321\nabcdef\n' };
     const seen: unknown[] = [];
     const server = new FakeServer();
@@ -243,7 +243,7 @@ describe('quoll replace', () => {
 });
 
 describe('over the network', () => {
-  it('a server alone says that there is nothing to replace', async () => {
+  it('a standalone server reports that there is nothing to replace', async () => {
     const server = await TestRun.start([]);
     const address = `${server.server.address}:${server.server.port}`;
     const answer = await run({ server: address }, new Dialer(null));

@@ -13,7 +13,7 @@ export interface ReplaceArguments extends AdminTarget {
   readonly member: string;
 }
 
-/** Asks the ensemble to take a server with a blank disk for its member N. Gives the exit code. */
+/** Asks the ensemble to accept a server with an empty disk as member N. Returns the exit code. */
 export async function replaceMember(
   args: ReplaceArguments,
   host: AdminHost,

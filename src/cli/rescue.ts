@@ -8,7 +8,7 @@ export interface RescueArguments {
   readonly dataLogDir?: string;
 }
 
-/** Makes the data of one member those of a server alone; the exit code is 0, or it throws. */
+/** Turns one member's data into a standalone server's. The exit code is 0, or it throws. */
 export async function runRescue(
   dataDir: string,
   { into, dataLogDir }: RescueArguments,

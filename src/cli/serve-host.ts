@@ -35,15 +35,17 @@ export function processHost(terminal: Terminal): ServeHost {
         fd: 2,
       }),
     startServer: async (config, logger, stopped) => {
-      // Little of what a server allocates outlives a turn of the loop. A young generation that may
-      // not grow saved 25 MB of resident memory under load with a million znodes. It is set when
-      // all is loaded: Node.js has its modules compiled for the flags that it begins with.
+      // Few of a server's allocations outlive an event loop turn. Keeping the young generation from
+      // growing saved 25 MB of resident memory under load with a million znodes. Set it after
+      // everything has loaded, because the code cache of Node's modules matches only the initial
+      // flags.
       setFlagsFromString('--semi-space-growth-factor=1');
       return startServer(config, { logger, stopped, opensHttpByDefault: true });
     },
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);
-      // Whoever has started this server with a channel to it, as quoll ensemble does, is gone.
+      // The parent that started this server with an IPC channel, as quoll ensemble does, has
+      // exited.
       process.on('disconnect', () => callback('disconnect'));
       process.channel?.unref();
     },

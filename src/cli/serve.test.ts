@@ -185,7 +185,7 @@ describe('serving', () => {
       });
     const code = serve(load(), stage.host);
     await settled();
-    // Nobody would know for whom it waits if the log were opened after the start only.
+    // If the log opened only after the start, it could not show which servers are awaited.
     expect(stage.openings).toEqual([2000]);
     stage.signal('SIGTERM');
     expect(await code).toBe(0);
@@ -243,7 +243,7 @@ describe('serving', () => {
     await code;
   });
 
-  it('logs an error that nobody caught before the process ends', async () => {
+  it('logs an uncaught error before the process ends', async () => {
     const stage = new Stage();
     void serve(load(), stage.host);
     await settled();

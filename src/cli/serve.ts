@@ -11,12 +11,12 @@ import { VERSION } from './version.ts';
 /** What serving takes from the process; tests put their own in its place. */
 export interface ServeHost {
   readonly terminal: Terminal;
-  /** No terminal is to end it when it is closed. */
+  /** True if closing the terminal must not end the server. */
   readonly isDetached: boolean;
   createLogger(config: ServerConfig): ProcessLogger;
   /** `stopped` ends a start that loads data or waits for other servers, with its reason. */
   startServer(config: ServerConfig, logger: Logger, stopped: AbortSignal): Promise<RunningServer>;
-  /** Calls back on each request to stop, and on each error that nobody caught. */
+  /** Calls back on each request to stop, and on each uncaught error. */
   onSignal(callback: (signal: string) => void): void;
   /** Calls back on each request to read files again. */
   onReload(callback: () => void): void;
@@ -25,14 +25,14 @@ export interface ServeHost {
 }
 
 /**
- * When the log's writer is loaded, which takes longer than an empty server takes to start: once the
- * port is open and whoever waits for it has had the processor. A start that takes longer waits for
- * other servers, and has to say so.
+ * When the log's writer is loaded, which takes longer than an empty server's start: after the port
+ * has opened and waiting clients have had CPU time. A slower start is waiting for other servers,
+ * and must log that.
  */
 const LOG_AFTER_START_MS = 100;
 const LOG_DURING_START_MS = 2000;
 
-/** Serves until somebody stops it; the result is the exit code. */
+/** Serves until it is stopped. Returns the exit code. */
 export async function serve(loaded: LoadedConfig, host: ServeHost): Promise<number> {
   const { terminal } = host;
   const { config } = loaded;
@@ -94,7 +94,7 @@ class StoppedError extends Error {
   override readonly name = 'StoppedError';
 }
 
-/** The first signal closes in order, one that comes during the start included. */
+/** The first signal starts a graceful shutdown, even during the start. */
 class Stopper {
   private server: RunningServer | null = null;
   private readonly asked = new AbortController();
@@ -121,7 +121,7 @@ class Stopper {
     if (this.stopped.aborted) void server.close();
   }
 
-  /** Before there is a server, all files are still to be read. */
+  /** Before the server has started, it will read all files anyway. */
   reload(): void {
     void this.server?.reload();
   }

@@ -10,7 +10,8 @@ export interface Terminal {
 }
 
 export function processTerminal(): Terminal {
-  // Whoever reads may leave at any time, as `head` does: that is no error, least of all a server's.
+  // The reader may exit at any time, as `head` does. That is not an error, least of all for a
+  // server.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   return {
     out: (text) => void process.stdout.write(text),
@@ -21,14 +22,14 @@ export function processTerminal(): Terminal {
 }
 
 /**
- * Nothing leads to a terminal, as with nohup. That has SIGHUP ignored, which Node.js takes back at
- * its start: who is to outlive the terminal has to ignore it again.
+ * True if no stream is a terminal, as with nohup. nohup ignores SIGHUP, but Node.js resets that at
+ * startup, so a server that is to outlive the terminal must ignore it again.
  */
 export function isDetached(): boolean {
   return ![0, 1, 2].some(isatty);
 }
 
-/** On a terminal only, unless the user says otherwise by the variables that everybody uses. */
+/** Only on a terminal, unless the conventional environment variables say otherwise. */
 export function wantsColours(
   isTerminal: boolean | undefined,
   environment: Readonly<Record<string, string | undefined>>,
@@ -52,7 +53,9 @@ const SEVERITY_COLOURS: Readonly<Record<Severity, Colour>> = {
   info: 'cyan',
 };
 
-/** Problems on standard error, one a line, the gravest last, where eyes are. */
+/**
+ * Prints problems on standard error, one per line. The most severe come last, nearest the prompt.
+ */
 export function printProblems(terminal: Terminal, problems: readonly Problem[]): void {
   for (const severity of ['info', 'warning', 'error'] as const) {
     for (const problem of problems) {

@@ -1,6 +1,5 @@
 /**
- * The client without a way to the network: what `quoll` exports where there is no Node.js. There
- * the caller brings the transport.
+ * The client without a transport: what `quoll` exports outside Node.js. The caller supplies one.
  */
 export type { ByteStream, Sendable } from '../client/byte-stream.ts';
 export { ChangeStream } from '../client/changes/stream.ts';

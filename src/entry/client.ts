@@ -11,7 +11,7 @@ import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
 import { Dialer, type DialerTls } from '../io/node/dialer.ts';
 import { readTlsOption } from './client-tls.ts';
 
-// Two entry points must not differ in what they export, and one list of names can't.
+// One shared list keeps the exports of the two entry points equal.
 export * from './client-browser.ts';
 export type { DialerTls as TlsOptions };
 
@@ -23,10 +23,10 @@ export interface ClientOptions extends CommonOptions {
 }
 
 /**
- * Connects to an ensemble and resolves with a client that has a session.
- * `servers` is ZooKeeper's connect string: `host1:2181,host2:2181/chroot`. Rejects with
- * AuthFailedError, with OperationTimeoutError after `connectTimeoutMs`, with the reason of
- * `signal`, and with TypeError for a string that is none.
+ * Connects to an ensemble and resolves with a client that has a session. `servers` is ZooKeeper's
+ * connect string: `host1:2181,host2:2181/chroot`. Rejects with AuthFailedError, with
+ * OperationTimeoutError after `connectTimeoutMs`, with the reason of `signal`, and with TypeError
+ * for an invalid connect string.
  */
 export async function connect(servers: string, options: ClientOptions = {}): Promise<Client> {
   return connectClient(servers, options, nodeWorld(options));

@@ -1,6 +1,6 @@
 import type { ServerConfig } from '../config/server-config.ts';
 
-/** What a server that is embedded is given when its thread begins. */
+/** The input of an embedded server's thread. */
 export interface Assignment {
   readonly config: ServerConfig;
 }
@@ -17,17 +17,17 @@ export type FromServer =
     }
   | { readonly kind: 'serving' }
   | { readonly kind: 'log'; readonly line: LogLine }
-  /** The last word: `error` is null after `close`. */
+  /** The last message. `error` is null after `close`. */
   | { readonly kind: 'ended'; readonly error: Ending | null };
 
-/** Threads can't hand over errors as they are. */
+/** An error as plain data, because an Error does not pass between threads intact. */
 export interface Ending {
   readonly name: string;
   readonly message: string;
   readonly stack: string | undefined;
 }
 
-/** One thing that a server has to say. */
+/** One log line of a server. */
 export interface LogLine {
   readonly level: 'info' | 'warn' | 'error';
   /** Constant text, to be searched for. */

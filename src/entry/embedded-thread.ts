@@ -1,4 +1,4 @@
-/** Runs in a thread of its own: the server of `embedded.ts`, whatever its program is doing. */
+/** The thread of an embedded server (`embedded.ts`), which runs even while its program is busy. */
 import type { LogFields, Logger } from '../io/logger.ts';
 import { useFileThreads } from '../io/node/file-threads.ts';
 import { ownThread } from '../io/node/thread.ts';
@@ -44,7 +44,7 @@ function endingOf(error: unknown): Ending {
 
 function heed(order: ToServer): void {
   if (order === 'close') stopped.abort(new Error('the server was closed during startup'));
-  // Before there is a server, all files are still to be read.
+  // Before the server has started, it will read all files anyway.
   const done = order === 'close' ? running?.close() : running?.reload();
   done?.catch((error: unknown) => end(error));
 }

@@ -30,7 +30,7 @@ function newPlace(name: string): string {
   return place;
 }
 
-it('an embedded server keeps its data where it was begun, wherever its program goes', async () => {
+it('an embedded server keeps its data directory when its program changes directory', async () => {
   const home = process.cwd();
   onTestFinished(() => process.chdir(home));
   const [here, elsewhere] = [newPlace('here'), newPlace('elsewhere')];
@@ -50,7 +50,7 @@ it('an embedded server keeps its data where it was begun, wherever its program g
   expect(await client.exists('/a')).not.toBe(null);
 });
 
-it('a start that waits for other servers can be given up, and tried again', async () => {
+it('a start that waits for other servers can be aborted and retried', async () => {
   const dataDir = newPlace('blank');
   const ports = await freePorts(6);
   const line = (at: number): string =>
@@ -68,7 +68,7 @@ it('a start that waits for other servers can be given up, and tried again', asyn
   }
 });
 
-it('a program that was given as a text can embed a server', async () => {
+it('a program passed as a string can embed a server', async () => {
   const program = `
     import { startServer } from ${JSON.stringify(join(built, 'server.js'))};
     const server = await startServer({ dataDir: './data', clientPort: 0 });

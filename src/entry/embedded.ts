@@ -13,11 +13,11 @@ import type { Ending, FromServer, LogLine, ToServer } from './embedded-messages.
 export { ConfigurationError, type LogLine, type ServerKeys };
 
 export interface EmbeddingOptions {
-  /** Gets what the server has to say. Default: warnings and errors go to standard error. */
+  /** Receives the server's log. Default: warnings and errors go to standard error. */
   readonly log?: (line: LogLine) => void;
   /**
-   * Gives up a start that is under way, which may wait for other servers: `startServer` rejects
-   * with the signal's reason. A server that listens is ended by `close`.
+   * Aborts a start in progress, which may be waiting for other servers: `startServer` rejects with
+   * the signal's reason. To stop a server that is listening, call `close`.
    */
   readonly signal?: AbortSignal;
 }
@@ -49,7 +49,7 @@ export async function startServer(
   return server;
 }
 
-/** The server opens files by their names as long as it runs, wherever its program goes then. */
+/** The server opens files by name for as long as it runs, and its program may change directory. */
 function withAbsolutePaths(config: ServerConfig): ServerConfig {
   const { admin } = config.http;
   const tls = admin?.tls ? mapStorePaths(admin.tls, absolutePath) : null;
@@ -121,7 +121,7 @@ export class EmbeddedServer {
     this.ready.catch(() => {});
     this.thread = startThread(new URL('./server-thread.js', import.meta.url), assignment, {
       onMessage: (message) => this.hear(message as FromServer, log),
-      // Whoever said its last word has settled `done` already.
+      // If the thread sent its last message, `done` is already settled.
       onEnd: (error) => this.end(new ServerError(error?.message ?? 'the server thread exited')),
     });
   }
@@ -133,12 +133,12 @@ export class EmbeddedServer {
     return `${host.includes(':') ? `[${host}]` : host}:${this.port}`;
   }
 
-  /** Resolves once clients are served: one of an ensemble needs others, and a leader, first. */
+  /** Resolves once the server serves clients. A member of an ensemble first needs a leader. */
   serving(): Promise<void> {
     return this.ready;
   }
 
-  /** Reads again what may change while it runs: cluster keys and certificates. */
+  /** Reloads the cluster keys and certificates. */
   reload(): void {
     this.order('reload');
   }

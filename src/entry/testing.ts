@@ -1,4 +1,4 @@
-/** Servers for the tests of other people's programs: what `quoll/testing` exports. */
+/** Servers for users' tests: what `quoll/testing` exports. */
 export type { ServerKeys } from '../config/server-keys.ts';
 export type { SessionOwner } from '../testing/client-gate.ts';
 export { startEnsemble, type TestEnsemble, type Which } from '../testing/ensemble.ts';
