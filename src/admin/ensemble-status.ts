@@ -14,7 +14,7 @@ export interface EnsembleStatusOptions {
   readonly isConnected: (serverId: number) => boolean;
 }
 
-/** What four-letter words and metrics tell of the ensemble. */
+/** The ensemble's status for four-letter words and metrics. */
 export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
   const { ensemble, replica } = options;
   const { paxos, stats, state, digests } = replica;

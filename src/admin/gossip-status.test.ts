@@ -21,8 +21,8 @@ function factsOf(rows: MemberRow[], currentMeta = rows[0]?.meta) {
   return gossipStatus(agent as unknown as GossipSource).members();
 }
 
-describe('facts of gossip', () => {
-  it('compare everyone with the furthest that lives, and this server as it is now', () => {
+describe('the gossip status', () => {
+  it("measures lag against the furthest live member, with this server's current position", () => {
     const rows = [row(1, { appliedSlot: 5 }), row(2, { appliedSlot: 7 }), row(3, {}, 'suspect')];
     const gone = [row(4, { appliedSlot: 99 }, 'dead'), { ...row(5, {}, 'left'), meta: null }];
     const status = factsOf([...rows, ...gone], metaOf(1, { appliedSlot: 10 }));
@@ -31,7 +31,7 @@ describe('facts of gossip', () => {
     expect(status[0]?.meta?.appliedSlot).toBe(10);
   });
 
-  it('name the leader by the newest hint, if it lives', () => {
+  it('names the leader by the newest hint, if it is alive', () => {
     const leadersOf = (...rows: MemberRow[]) =>
       factsOf(rows)
         .filter(({ isLeader }) => isLeader)
@@ -39,13 +39,13 @@ describe('facts of gossip', () => {
     const old = { leader: 1, leaderRound: 3 };
     expect(leadersOf(row(1, old), row(2, old))).toEqual(['1']);
     expect(leadersOf(row(1, old), row(2, { leader: 2, leaderRound: 4 }))).toEqual(['2']);
-    // Who does not know any more who leads takes back nothing that others know.
+    // A member that no longer knows the leader does not override those that do.
     expect(leadersOf(row(1, old), row(2, { leader: 0, leaderRound: 3 }))).toEqual(['1']);
     expect(leadersOf(row(1, old), row(2, { leader: 0, leaderRound: 4 }))).toEqual([]);
     expect(leadersOf(row(2, { leader: 1, leaderRound: 3 }), row(1, {}, 'dead'))).toEqual([]);
   });
 
-  it('are none before gossip has begun', () => {
+  it('is empty before gossip has started', () => {
     const agent = { driver: null } as unknown as GossipSource;
     const status = gossipStatus(agent);
     expect(status.members()).toEqual([]);

@@ -9,7 +9,7 @@ export interface GossipSource {
   readonly currentMeta: Meta;
 }
 
-/** What four-letter words and metrics tell of gossip. */
+/** The gossip status for four-letter words and metrics. */
 export function gossipStatus(agent: GossipSource): GossipStatus {
   return {
     members: () => membersOf(agent),
@@ -41,7 +41,7 @@ function membersOf(agent: GossipSource): GossipMemberStatus[] {
   }));
 }
 
-/** The newest hint; 0: nobody leads, as far as anybody has told. */
+/** The leader by the newest hint; 0 if no member has reported one. */
 function leaderOf(rows: readonly MemberRow[]): number {
   let [leader, round] = [0, -1];
   for (const { meta } of rows) {

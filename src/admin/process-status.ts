@@ -29,7 +29,7 @@ import {
   versionText,
 } from './status.ts';
 
-/** How old the sizes of the directories may be when somebody asks. */
+/** The maximum age of the reported directory sizes. */
 const SAMPLE_INTERVAL_MS = 5_000;
 
 /** Bytes below a directory, sampled beside the loop. */
@@ -42,7 +42,7 @@ export interface MeasuredDirectory {
 /** What only the process can tell of itself and its machine. */
 export interface ProcessProbe {
   measureDirectory(directory: string): MeasuredDirectory;
-  /** Null where nobody measures it. */
+  /** Null if it is not measured. */
   measureLoopDelay(): (LoopDelay & { stop(): void }) | null;
   environment(): readonly (readonly [key: string, value: string])[];
   /** -1 where the platform does not tell. */

@@ -32,7 +32,7 @@ export interface ServerConf {
   readonly serverId: number;
 }
 
-/** What of an ensemble does not change while the server runs. */
+/** The ensemble settings that do not change while the server runs. */
 export interface EnsembleConf {
   readonly initLimitTicks: number;
   readonly syncLimitTicks: number;
@@ -41,7 +41,7 @@ export interface EnsembleConf {
   readonly quorumPort: string;
 }
 
-/** How far a server that follows has come. */
+/** A follower's progress. */
 export interface FollowerStatus {
   readonly id: number;
   readonly role: 'voter' | 'observer' | 'learner';
@@ -74,7 +74,7 @@ export interface EnsembleStatus {
   /** From losing a leader to having one, in ms. */
   readonly electionMs: Summary;
   ballotRound(): number;
-  /** 0: nobody leads, as far as is known here. */
+  /** 0 if no leader is known. */
   leaderId(): number;
   decidedSlot(): number;
   lastSlot(): number;
@@ -86,12 +86,12 @@ export interface EnsembleStatus {
   admission?(): AdmissionStatus | null;
 }
 
-/** What a member says of itself by gossip, and what is said of it. */
+/** A member's gossip metadata and its liveness state. */
 export interface GossipMemberStatus {
   readonly id: string;
   readonly status: 'alive' | 'suspect' | 'dead' | 'left';
   readonly incarnation: number;
-  /** Null of one that is gone, if nobody remembers more. */
+  /** Null for a departed member whose metadata is no longer known. */
   readonly meta: {
     readonly role: 'voter' | 'observer';
     /** 0: no configuration names it. */
@@ -105,17 +105,17 @@ export interface GossipMemberStatus {
     readonly appliedSlot: number;
     readonly appliedZxid: number;
   } | null;
-  /** Slots that the furthest member has applied beyond this one, by what both have told. */
+  /** How many slots this member lags the furthest one, by their gossiped positions. */
   readonly lagSlots: number;
   readonly isSelf: boolean;
   readonly isLeader: boolean;
 }
 
-/** What is heard by gossip: it informs and decides nothing. */
+/** The view from gossip. It is informational, and no decision depends on it. */
 export interface GossipStatus {
   /** Empty until gossip has begun. */
   members(): readonly GossipMemberStatus[];
-  /** 0: well; up to 8: this server mistrusts itself, and accuses others later. */
+  /** 0 is healthy. Up to 8, this server doubts its own health and is slower to suspect others. */
   healthScore(): number;
   packetsReceived(): number;
   packetsSent(): number;
@@ -146,7 +146,7 @@ export interface StorageStatus {
   readonly snapshotMs: Summary;
   /** Reading the newest snapshot at the start, in ms. */
   readonly snapshotLoadMs: Summary;
-  /** Applying the log behind it: commands, and ms. */
+  /** Replaying the log after it: commands, and ms. */
   readonly replayedCommands: Summary;
   readonly replayMs: Summary;
   /** Both together, in ms. */
@@ -155,7 +155,7 @@ export interface StorageStatus {
   snapshotsFailed(): number;
   /** Snapshots on disk. */
   snapshotCount(): number;
-  /** Bytes of log behind the newest of them. */
+  /** Bytes of log after the newest of them. */
   logBytes(): number;
   /** True while writes are rejected because the disk is full. */
   refusesWrites(): boolean;
@@ -176,8 +176,8 @@ export interface Controls {
 }
 
 /**
- * What the four-letter words and the metrics tell that the server's own parts don't know. No call
- * may wait: a figure that takes a disk is sampled beforehand.
+ * The status for four-letter words and metrics, beyond what the client port knows. No call may
+ * wait, so figures that need the disk are sampled in advance.
  */
 export interface ServerStatus {
   /** `3.9.5-quoll-0.1.0, built on 2026-11-23 05:36 UTC`; see `versionText`. */
@@ -187,7 +187,7 @@ export interface ServerStatus {
   readonly conf: ServerConf;
   /** Null for a standalone server, and before the first recovery. */
   readonly ensemble: EnsembleStatus | null;
-  /** Null for a server that takes no part. */
+  /** Null if the server does not gossip. */
   readonly gossip: GossipStatus | null;
   readonly tls?: TransportSecurity['status'];
   /** Whether ZooKeeper's log has grown since the take-over. */
@@ -200,7 +200,7 @@ export interface ServerStatus {
   readonly storage: StorageStatus;
   /** Absent or null while no replica accepts clients. */
   readonly clients?: { readonly controls: Controls } | null;
-  /** Null where nobody measures it. */
+  /** Null if it is not measured. */
   readonly loopDelay: LoopDelay | null;
   readonly phase: ServerPhase;
   /** Meaningful only while `serving`. */

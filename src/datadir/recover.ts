@@ -23,7 +23,7 @@ export interface Recovered {
   readonly hardState: HardState;
   /** Everything up to here has been applied. */
   readonly applied: Anchor;
-  /** What the log holds behind that: nobody knows yet whether it was chosen. */
+  /** The log after that, which is not known to be decided yet. */
   readonly undecided: readonly Entry[];
   readonly snapshotSlot: number;
   readonly loadMs: number;
@@ -44,7 +44,7 @@ export interface RecoverOptions {
   /** The state that this process has just written as a snapshot, which saves reading it back. */
   readonly written?: State | undefined;
   readonly prepare?: (blank: State) => void;
-  /** It is one of an ensemble, whose other voters bring back what its log has lost. */
+  /** True for a member of an ensemble, whose peers restore what its log has lost. */
   readonly isMember?: boolean;
   /** Ends recovery with its reason, after the current slice or batch of entries. */
   readonly stopped?: AbortSignal | undefined;
@@ -54,7 +54,7 @@ export interface RecoverOptions {
   readonly hooks?: ReplicaHooks;
 }
 
-/** The newest snapshot and the decided part of the log behind it, made into a state. */
+/** Builds a state from the newest snapshot and the decided log after it. */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
   const { storage, clock, secrets, maxTreeBytes, levelSupported } = options;
   const startedMs = clock.monotonicMs();
@@ -110,8 +110,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
 }
 
 /**
- * Applies the entries that are known to be decided and keeps the others. What is durable on a
- * server whose acceptance is a quorum by itself is decided by that.
+ * Applies the entries that are known to be decided, and keeps the rest. On a server that is a write
+ * quorum by itself, every durable entry is decided.
  */
 async function replayDecided(
   options: RecoverOptions,
@@ -122,7 +122,7 @@ async function replayDecided(
   const { storage, serverId } = options;
   const { configuration } = hardStateOf(options);
   const decides = new Quorums(configuration.quorums).isWriteQuorum(new Set([serverId]));
-  // The files of a server that began alone may still name nobody else.
+  // The files of a server that began standalone may still list no peers.
   const hasPeers = options.isMember === true && hasOtherVoters(configuration, serverId);
   let applied = start;
   let waiting: Entry[] = [];
@@ -158,7 +158,9 @@ function hardStateOf({ storage, firstConfiguration }: RecoverOptions): HardState
   return { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: firstConfiguration };
 }
 
-/** Keys of the path index: unpredictable, so that nobody can choose paths that collide. */
+/**
+ * Keys of the path index. They are unpredictable, so that clients cannot choose colliding paths.
+ */
 export function seedOf(secrets: Secrets): readonly [number, number] {
   const bytes = secrets.randomBytes(8);
   const view = new DataView(bytes.buffer, bytes.byteOffset, 8);

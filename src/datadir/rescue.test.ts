@@ -28,7 +28,7 @@ async function linesOf(...ids: number[]): Promise<string[]> {
   });
 }
 
-/** By a connection of its own: a server that takes over a snapshot closes all. */
+/** Uses a new connection, because a server that installs a snapshot closes all. */
 async function hasAll(run: TestRun, paths = ['/a', '/b']): Promise<boolean> {
   const client = await run.client().catch(() => null);
   if (client === null) return false;
@@ -38,7 +38,7 @@ async function hasAll(run: TestRun, paths = ['/a', '/b']): Promise<boolean> {
   return found.every((err) => err === Err.ok);
 }
 
-/** Three servers that had a znode; the first is left, the disks of the others are gone. */
+/** Three servers with a znode. The first survives, and the other two have lost their disks. */
 async function survivorOfThree(): Promise<TestEnsemble> {
   const ensemble = await ensembleOf();
   const client = await ensemble.run(1).client();
@@ -53,8 +53,8 @@ async function standingOf(ensemble: TestEnsemble, id: number): Promise<Rescued> 
   return rescued(`${ensemble.directory(id)}/data`, `${ensemble.directory(id)}/new`);
 }
 
-describe('what is left of an ensemble whose majority is lost', () => {
-  it('is the beginning of a new one', async () => {
+describe('the survivor of an ensemble that has lost its majority', () => {
+  it('starts a new ensemble', async () => {
     const ensemble = await survivorOfThree();
     await rescued(`${ensemble.directory(1)}/data`, `${ensemble.directory(2)}/data`);
     const [own = '', another = ''] = await linesOf(2, 3);
@@ -107,7 +107,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     await expect(start).rejects.toThrow('stopped');
   });
 
-  it('can be served alone, and names no members then', async () => {
+  it('can be served standalone, and then names no members', async () => {
     const ensemble = await survivorOfThree();
     await rescued(`${ensemble.directory(1)}/data`, `${ensemble.directory(3)}/data`);
     const alone = await TestRun.start([], { directory: ensemble.directory(3) });
@@ -119,7 +119,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     await alone.end(true);
   });
 
-  it('says where it stands, for of several the one with the longest log may lack most', async () => {
+  it('reports its position, because the longest log may lack the most', async () => {
     const ensemble = await ensembleOf();
     const earlier = await standingOf(ensemble, 1);
     await Promise.all([2, 3].map((id) => ensemble.stopServer(id)));
@@ -131,7 +131,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     expect(later.ballot.round).toBeGreaterThan(earlier.ballot.round);
   });
 
-  it('knows an observer that joined for what it has: it accepted nothing, and may have most', async () => {
+  it('reports a dynamic observer by its applied entries, although it accepted none', async () => {
     const ensemble = await ensembleOf();
     const observer = await ensemble.join();
     const earlier = await standingOf(ensemble, 1);
@@ -144,7 +144,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     expect(later.slot).toBeGreaterThan(earlier.slot);
   });
 
-  it('says that acknowledged writes may be missing where the others were to bring them back', async () => {
+  it('warns that acknowledged writes may be missing if its log needed repair', async () => {
     const ensemble = await survivorOfThree();
     const from = `${ensemble.directory(1)}/data`;
     const segment = `${from}/quoll/log/0000000000000000.qlog`;
@@ -159,7 +159,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     expect((await rescued(from, `${from}/new`)).isDamaged).toBe(true);
   });
 
-  it('can be taken again where an earlier attempt came to an end midway, and not served before', async () => {
+  it('can be rescued again after an interrupted attempt, and is not served before that', async () => {
     const ensemble = await survivorOfThree();
     const [from, into] = [1, 2].map((id) => `${ensemble.directory(id)}/data`) as [string, string];
     const full = new NodeDisk();
@@ -185,7 +185,7 @@ describe('what is left of an ensemble whose majority is lost', () => {
     await expect(start).rejects.toThrow('"quoll rescue" did not finish');
   });
 
-  it('never takes the place of other data', async () => {
+  it('never overwrites other data', async () => {
     const ensemble = await survivorOfThree();
     const data = `${ensemble.directory(1)}/data`;
     await expect(rescued(data, data)).rejects.toThrow('target directory already contains data');

@@ -22,7 +22,7 @@ export interface RescueOptions extends OfflineIo {
 }
 
 export interface Rescued extends Position {
-  /** It may lack entries that it had acknowledged, and that the others were to bring back. */
+  /** It may lack entries that it had acknowledged, and that its peers were to restore. */
   readonly isDamaged: boolean;
   readonly znodes: number;
 }

@@ -2,7 +2,7 @@ import { printable } from '../../base/printable.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { EnsembleStatus, ServerStatus } from '../status.ts';
 
-/** The only one that ZooKeeper still has; tools look at it, Quoll has its own. */
+/** The only one that ZooKeeper still has. Tools read it, although Quoll has its own. */
 const ELECTION_ALGORITHM = 3;
 
 /** `conf`. */

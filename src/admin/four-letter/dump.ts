@@ -3,10 +3,10 @@ import type { ServerContext } from '../../server/context.ts';
 import { addressText, dateText, sessionHex } from './format.ts';
 import { Lines } from './text.ts';
 
-/** ZooKeeper's connection expirer looks every so often, whatever the time-outs are. */
+/** ZooKeeper's connection expirer uses this bucket size, whatever the timeouts are. */
 const CONNECTION_BUCKET_MS = 10_000;
 
-/** `dump`: who expires when, ephemerals by session, connections by the end of their time-out. */
+/** `dump`: sessions by expiry time, ephemerals by session, and connections by expiry time. */
 export function dumpText(context: ServerContext): string {
   const lines = new Lines(context.limits.memory.answerChars);
   const { clock } = context.replica;
@@ -32,7 +32,7 @@ function dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): vo
   }
 }
 
-/** When they expire only the leader knows. */
+/** Only the leader knows when sessions expire. */
 function listSessions({ state }: ServerContext, lines: Lines): void {
   lines.add(`Global Sessions(${state.sessions.size}):`);
   for (const { high, low, timeoutMs } of state.sessions.values()) {

@@ -22,7 +22,7 @@ function watchBody(path: string, mode: number): (writer: Writer) => void {
   };
 }
 
-/** Two clients, of whom the first owns /a/e and watches three paths, the second watches /a. */
+/** Two clients. The first owns /a/e and watches three paths, and the second watches /a. */
 function busyServer(): { server: TestServer; first: InstantPeer; second: InstantPeer } {
   const server = wordServer();
   const [first, second] = [server.client(), server.client(6_000)];
@@ -90,7 +90,7 @@ describe('connections', () => {
     );
   });
 
-  it('start anew with crst, and the server with srst', () => {
+  it('are reset by crst, and the server by srst', () => {
     const { server, first } = busyServer();
     expect(ask(server, 'crst')).toBe('Connection stats reset.\n');
     expect(ask(server, 'cons')).toContain(
@@ -111,7 +111,7 @@ describe('connections', () => {
 });
 
 describe('dump', () => {
-  it('tells when sessions expire, who owns ephemerals, and connections', () => {
+  it('lists session expiry times, ephemerals and connections', () => {
     const { server, first, second } = busyServer();
     expect(ask(server, 'dump')).toBe(
       text(
@@ -161,7 +161,7 @@ describe('watches', () => {
 });
 
 describe('lines of an answer', () => {
-  it('end where memory would, and say how many are left out', () => {
+  it('are truncated at the limit, with a count of those omitted', () => {
     const lines = new Lines(10);
     for (const line of ['1234', '56789', 'a']) lines.add(line);
     expect(`${lines}`).toBe('1234\n... and 2 more lines\n');

@@ -55,7 +55,7 @@ const observer = member(0, {
 });
 
 describe('mbrs', () => {
-  it('lists everyone, the living first, by server', () => {
+  it('lists all members, live ones first, by server id', () => {
     const gossip = gossipOf(
       observer,
       member(3, { status: 'dead', meta: null, id: 'dddd' }),
@@ -72,7 +72,7 @@ describe('mbrs', () => {
     ]);
   });
 
-  it('says why there is nobody', () => {
+  it('says why the list is empty', () => {
     expect(ask(wordServer(), 'mbrs')).toBe('This server takes no part in gossip.\n');
     expect(ask(wordServer({ gossip: gossipOf() }), 'mbrs')).toBe('Gossip has not begun.\n');
   });
@@ -111,7 +111,7 @@ describe('mntr', () => {
     ]);
   });
 
-  it('says nothing of gossip on a server that takes no part', () => {
+  it('has no gossip metrics on a server that does not gossip', () => {
     expect(ask(wordServer(), 'mntr')).not.toContain('gossip');
   });
 });

@@ -35,7 +35,7 @@ export function membersText({ gossip }: ServerStatus): string {
   return `${lines}`;
 }
 
-/** Gossip tells the port only: the host is the one that gossip reaches. */
+/** Gossip carries only the port. The host is that of the gossip address. */
 export function clientAddress({ meta }: GossipMemberStatus): string {
   if (meta === null || meta.clientPort === 0) return '-';
   return `${meta.address.slice(0, meta.address.lastIndexOf(':'))}:${meta.clientPort}`;

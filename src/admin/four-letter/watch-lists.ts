@@ -4,7 +4,7 @@ import type { ServerContext } from '../../server/context.ts';
 import { sessionHex } from './format.ts';
 import { Lines } from './text.ts';
 
-/** `wchs`. Like the other two it tells of the data table only, as ZooKeeper does. */
+/** `wchs`. Like the other two it covers only the data table, as ZooKeeper does. */
 export function watchSummary(context: ServerContext): string {
   const { watchers, paths, total } = watchCounts(context);
   return `${watchers} connections watching ${paths} paths\nTotal watches:${total}\n`;

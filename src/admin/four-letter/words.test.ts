@@ -50,7 +50,7 @@ describe('a four-letter word', () => {
     expect(ask(server, 'envi')).toContain('Environment:');
   });
 
-  it('is what telnet sends for an interrupt: the connection closes without a word', () => {
+  it("that is telnet's interrupt closes the connection without a reply", () => {
     const server = wordServer({ whitelist: [] });
     const peer = send(server, '\xff\xf4\xff\xfd\x06');
     expect([received(peer), peer.closed]).toEqual(['', true]);
@@ -87,7 +87,7 @@ describe('the trace mask', () => {
 });
 
 describe('srvr', () => {
-  it('describes a server that nobody has used yet', () => {
+  it('describes an unused server', () => {
     expect(ask(wordServer(), 'srvr')).toBe(
       text(
         `Zookeeper version: ${VERSION}`,
@@ -103,7 +103,7 @@ describe('srvr', () => {
     );
   });
 
-  it('tells latencies from the arrival of a request to the sending of its reply', () => {
+  it('reports latencies from the arrival of a request to the sending of its reply', () => {
     const server = wordServer();
     const client = server.client();
     server.log.automatic = false;
@@ -120,7 +120,7 @@ describe('srvr', () => {
     expect(answer).toContain('Received: 4\nSent: 3\n');
   });
 
-  it('counts the wait behind a write into the latency of a read', () => {
+  it('includes the wait for an earlier write in the latency of a read', () => {
     const server = wordServer();
     const client = server.client();
     server.log.automatic = false;
@@ -155,7 +155,7 @@ describe('srvr', () => {
 });
 
 describe('what an operator configured', () => {
-  it('is told by conf', () => {
+  it('is reported by conf', () => {
     expect(ask(wordServer(), 'conf')).toBe(
       text(
         'clientPort=22181',
@@ -174,7 +174,7 @@ describe('what an operator configured', () => {
     );
   });
 
-  it('and where it runs is told by envi and dirs', () => {
+  it('and where it runs is reported by envi and dirs', () => {
     const lines = ['Environment:', `zookeeper.version=${VERSION}`, 'host.name=localhost'];
     expect(ask(wordServer(), 'envi')).toBe(text(...lines, 'java.version=20.19.0'));
     expect(ask(wordServer(), 'dirs')).toBe(text('datadir_size: 478', 'logdir_size: 67109337'));

@@ -92,7 +92,7 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
   };
 }
 
-/** The trace mask is kept and told; there is no trace that it could switch. */
+/** The trace mask is stored and reported, but has no effect. */
 function traceAnswers(): Readonly<Record<string, ProcessAnswer>> {
   let kept = TRACE_MASK_DEFAULT;
   return {

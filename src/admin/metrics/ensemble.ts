@@ -2,7 +2,7 @@ import type { ServerContext } from '../../server/context.ts';
 import type { FollowerStatus, ServerStatus } from '../status.ts';
 import type { MetricsSink } from './sink.ts';
 
-/** What a member of an ensemble tells, and what its leader tells of the others. */
+/** A member's metrics about its ensemble, and the leader's about its followers. */
 export function emitEnsemble(
   status: ServerStatus,
   context: ServerContext,
@@ -42,7 +42,7 @@ export function emitEnsemble(
   sink.gauge('min_proposal_size', count === 0 ? -1 : min);
 }
 
-/** As in ZooKeeper, who is not connected follows nobody. */
+/** As in ZooKeeper, a disconnected server does not count as a follower. */
 function emitFollowers(all: readonly FollowerStatus[], sink: MetricsSink): void {
   const here = all.filter(({ isConnected }) => isConnected);
   const count = (role: FollowerStatus['role'], isSynced: boolean): number =>

@@ -1,7 +1,7 @@
 import type { ServerStatus } from '../status.ts';
 import type { MetricsSink } from './sink.ts';
 
-/** Who is there, as this server has heard, and what it dropped of what it heard. */
+/** The members in this server's view, and the packets that it has dropped. */
 export function emitGossip({ gossip }: ServerStatus, sink: MetricsSink): void {
   if (gossip === null) return;
   const members = gossip.members();

@@ -124,7 +124,7 @@ describe('mntr', () => {
     expect(values(server, 'cnt_readlatency', 'cnt_updatelatency')).toEqual(['4', '2']);
   });
 
-  it('tells who was turned away, who left, and who fell silent', () => {
+  it('counts rejected, closed and timed-out clients', () => {
     const server = wordServer();
     server.client().hangUp();
     server.network.dial();
@@ -156,7 +156,7 @@ describe('mntr', () => {
     ]);
   });
 
-  it('forgets at srst what counts, and keeps what is', () => {
+  it('resets counters at srst, and keeps gauges', () => {
     const server = wordServer();
     const client = server.client();
     server.exchange(client, request(1, Op.create, createBody('/a', 'x', 1)));

@@ -11,8 +11,8 @@ import type { MetricsSink } from './sink.ts';
 import { emitTls } from './tls.ts';
 
 /**
- * Tells every metric of a server, under ZooKeeper's names where it has one. A metric of ZooKeeper
- * whose part Quoll lacks is left out, unless dashboards commonly chart it: then it is 0.
+ * Emits every metric of a server, under ZooKeeper's name where there is one. A ZooKeeper metric for
+ * a component that Quoll lacks is omitted, or is 0 if dashboards commonly chart it.
  */
 export function emitMetrics(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   emitGauges(status, context, sink);
@@ -37,7 +37,7 @@ function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsS
   sink.gauge('num_alive_connections', context.connections.size);
   sink.gauge('outstanding_requests', outstandingRequests(context));
   sink.gauge('uptime', replica.clock.monotonicMs() - status.startedMs);
-  // ZooKeeper's own answer where the figure can't be had.
+  // ZooKeeper reports the same when the figure is unavailable.
   sink.gauge('open_file_descriptor_count', status.openFileDescriptors());
   sink.gauge('max_file_descriptor_count', status.maxFileDescriptors());
   sink.fraction('connection_drop_probability', context.throttle.dropProbability);

@@ -1,6 +1,6 @@
 import type { Histogram, Summary } from '../../base/summary.ts';
 
-/** Where metrics are told; `mntr` writes lines, other exporters what they need. */
+/** Receives metrics. `mntr` writes them as lines, and other exporters in their own format. */
 export interface MetricsSink {
   gauge(name: string, value: number): void;
   /** A gauge that is not a whole number. */
