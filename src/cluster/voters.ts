@@ -51,7 +51,7 @@ export function bootstrapText(ensemble: EnsembleConfig): string {
   return `${printEnsemble({ servers, hierarchical }, 0)}\nsizes=${sizes}`;
 }
 
-/** Addresses of the others, from the log where it knows them, else from the files. */
+/** The addresses of the peers: from the log if it has them, and otherwise from the files. */
 export function peerAddresses(
   servers: readonly NamedServer[],
   membership: Membership | null,

@@ -5,7 +5,7 @@ import { TUNING } from './options.ts';
 import { aliveFact, Lone, statusFact } from './testing/lone.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
-/** Nobody is probed meanwhile. */
+/** No probes are sent meanwhile. */
 const QUIET = { probeTicks: 1_000_000 };
 const SEED = 'seed:2881';
 

@@ -8,7 +8,7 @@ import { idOf, metaOf } from './testing/world.ts';
 
 const rumours = (...facts: Fact[]) => ({ type: 'rumours', facts }) as const;
 
-/** SWIM 4.2: what overrules what. */
+/** SWIM 4.2: the precedence of facts. */
 describe('a member', () => {
   it('joins when it is heard of, alive', () => {
     const lone = new Lone().hears(rumours(aliveFact(2)));
@@ -134,7 +134,7 @@ describe('a suspicion', () => {
   const shortest = TUNING.suspicionFactor * TUNING.probeTicks;
   const others = [1, 2, 3, 4, 5, 6, 7, 8];
 
-  it('lasts long when nobody confirms it, and shrinks with independent accusers', () => {
+  it('lasts long without confirmations, and shrinks with independent accusers', () => {
     const at = (accusers: number[]) => {
       const lone = new Lone({ probeTimeoutTicks: 1_000_000 }).knows(...others);
       for (const accuser of accusers) lone.hears(rumours(statusFact(8, 'suspect', 1, accuser)));

@@ -16,7 +16,7 @@ export function suspicionTicks(
   return Math.max(minTicks, Math.round(maxTicks - (maxTicks - minTicks) * share));
 }
 
-/** One member under suspicion, with those who accuse it. */
+/** A suspected member, and its accusers. */
 export class Suspicion {
   private readonly accusers = new Set<MemberId>();
   private readonly first: MemberId;

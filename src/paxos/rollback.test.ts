@@ -28,7 +28,7 @@ class Trio {
     for (const id of IDS) this.start(id);
   }
 
-  /** With an empty log, as on the first day. */
+  /** With an empty log, as in a new ensemble. */
   start(id: number, saved?: HardState): Paxos {
     const lone = loneOptions(testChain);
     const { configuration } = lone.state;

@@ -56,7 +56,7 @@ export class TestStore {
   }
 }
 
-/** A connection that remembers what it was told. */
+/** A connection that records its notifications. */
 export class TestClient implements Client {
   readonly watched: Set<PathWatch> = new Set();
   lastTrigger = 0;
@@ -113,7 +113,7 @@ export class TestGroup {
   readonly disputes: [id: number, slot: number | null][] = [];
   /** Replicas that get no ticks. They answer messages but initiate nothing. */
   readonly asleep: Set<number> = new Set();
-  /** What a replica hands over to be sent, and when it has it leave. */
+  /** The messages that a replica queues, and when it flushes them. */
   onSend: (from: number, message: Message) => void = () => {};
   onFlush: (from: number) => void = () => {};
   /** `from>to` of links that lose everything. */
@@ -154,7 +154,7 @@ export class TestGroup {
     return [...this.members.keys()].filter((id) => id !== leader) as [number, number];
   }
 
-  /** Loses everything on the way, or on both ways. */
+  /** Drops all messages on a link, in one direction or both. */
   cutLink(from: number, to: number): void {
     this.cut.add(`${from}>${to}`);
   }

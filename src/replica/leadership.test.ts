@@ -15,7 +15,7 @@ const TICK_MS = 100;
 const TIMEOUT_MS = 4_000;
 const FIRST_NUMBER = 1_000;
 
-/** A leader whose quorum, log and clock are the test's. */
+/** A leader whose quorum, log and clock the test controls. */
 class Bench {
   readonly clock: SimClock = new SimClock();
   readonly state: State;
@@ -281,7 +281,7 @@ describe('ages of sessions', () => {
     expect(bench.age(1)).toBe(0);
   });
 
-  it('are not logged again and again while nothing is decided', () => {
+  it('are not logged repeatedly while nothing is decided', () => {
     const bench = new Bench();
     for (let low = 1; low <= 1_000; low++) bench.session(low);
     bench.lead();

@@ -70,7 +70,7 @@ class Bench {
     return this.silent.has(id);
   }
 
-  /** What the leader makes of it, and what it then comes to on every replica. */
+  /** The leader's decision on a request, and the result of applying it. */
   propose({ joining, leaving, identities = SUPER, sequence, version = -1 }: Asked): Proposal {
     const request = new Writer();
     encodeRecord(request, 'ReconfigRequest', {
@@ -170,7 +170,7 @@ describe('a reconfig becomes', () => {
     expect(bench.propose({ joining: moved }).kind).toBe(EntryKind.configuration);
     bench.isGone(3);
     expect(bench.propose({ joining: moved }).kind).toBe(EntryKind.batch);
-    // With the one that takes its place there are enough.
+    // With its replacement, there is a quorum.
     expect(bench.propose({ joining: 'replace.3' }).kind).toBe(EntryKind.configuration);
   });
 

@@ -15,8 +15,8 @@ describe('replicas that decide together', () => {
     expect(group.has(3, '/0-4')).toBe(true);
   });
 
-  it('tell the others what is decided before they apply it themselves', () => {
-    // Of five, the leader and one other are no quorum: they have to be told.
+  it('announce a decision to their peers before they apply it', () => {
+    // Of five, the leader and one follower are no quorum, so followers must be notified.
     const group = new TestGroup(5);
     const leader = group.leader();
     const client = group.client(leader);
@@ -52,7 +52,7 @@ describe('replicas that decide together', () => {
     const [one] = group.followers();
     const client = group.client(one);
     group.create(one, client, '/a');
-    // The leader gets it replicated, and is gone before anybody hears that it is decided.
+    // The leader replicates it, and fails before any follower learns that it is decided.
     group.clock.settle();
     group.create(one, client, '/b');
     group.cutOff(leader);
@@ -70,7 +70,7 @@ describe('replicas that decide together', () => {
     const leader = group.leader();
     const [one, two] = group.followers();
     const client = group.client(leader);
-    // Replicated, but its leader does not hear of it, and steps down.
+    // Replicated, but its leader gets no acknowledgement, and steps down.
     group.cutLink(one, leader);
     group.cutLink(two, leader);
     group.create(leader, client, '/a', 'x'.repeat(300));
@@ -142,7 +142,7 @@ describe('replicas that decide together', () => {
     const group = new TestGroup();
     group.leader();
     const [one] = group.followers();
-    // As with full disks, or states that differ: it leads on.
+    // It keeps leading, as when the followers' disks are full or their states differ.
     for (const id of group.members.keys()) group.store(id).automatic = false;
     for (let i = 0; i < 5_000; i++) {
       const client = new TestClient();

@@ -5,7 +5,7 @@ import { SimClock } from '../io/memory/clock.ts';
 import { State } from '../state/state.ts';
 import { Snapshotter } from './snapshotter.ts';
 
-/** A store that fails as it is told, and otherwise reads the image to its end. */
+/** A store that fails on demand, and otherwise reads the snapshot to its end. */
 class Store {
   bytesSinceSnapshot = 0;
   readonly slots: number[] = [];

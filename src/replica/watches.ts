@@ -44,9 +44,9 @@ export interface PathWatch {
 }
 
 /**
- * The watches of one replica's connections. They live in memory only. A write that nobody watches
- * costs one comparison; one that is watched costs a look-up of its path and, if anyone watches
- * recursively, of its ancestors.
+ * The watches of one replica's connections. They live in memory only. An unwatched write costs one
+ * comparison. A watched one costs a lookup of its path and, if there are recursive watches, of its
+ * ancestors.
  */
 export class Watches {
   private readonly paths = new Map<string, PathWatch>();

@@ -68,7 +68,7 @@ describe('a container', () => {
 });
 
 describe('a TTL node', () => {
-  it('may be reaped once nobody has written it for longer than its TTL', () => {
+  it('may be reaped once it has not been written for longer than its TTL', () => {
     const { h, c } = start();
     expect(createTTL(c, '/t', 100)).toBe(0);
     expect(h.stat('/t')?.ephemeralOwner).toBe(0n);

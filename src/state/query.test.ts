@@ -126,7 +126,7 @@ describe('each read', () => {
     expect([count('/'), count('/a'), count('/d')]).toEqual([7, 2, 0]);
   });
 
-  it('getACL is for those who may read or administer; hashes only for the latter', () => {
+  it('getACL needs READ or ADMIN, and shows hashes only with ADMIN', () => {
     const { h, c } = start();
     c.create('/admin', '', 0, ADMIN_ONLY);
     c.create('/both', '', 0, [...ADMIN_ONLY, { perms: 1, scheme: 'world', id: 'anyone' }]);
@@ -193,7 +193,7 @@ describe('multiRead', () => {
     expect(results[0]?.result).toMatchObject({ data: utf8Encode('x') });
   });
 
-  it('that names a long znode again and again is refused, and holds no memory', () => {
+  it('that names a long znode repeatedly is refused, and holds no memory', () => {
     const { h, c } = start();
     c.create('/a', 'x'.repeat(1_000_000));
     const fitting = Math.ceil(MULTI_READ_BYTES_MAX / 1_000_000);

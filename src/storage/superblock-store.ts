@@ -17,10 +17,9 @@ export interface SuperblockPlace {
 }
 
 /**
- * The superblock of an open directory. Its copies are written in place: first one, and when that is
- * durable the others at once. A crash tears either the first, with the others as before, or any of
- * the others, with the first as it should be: one good copy is left in every case, and no rename is
- * needed per vote.
+ * The superblock of an open directory. Its copies are written in place: first one, and once that is
+ * durable, the rest together. A crash tears either the first, leaving the rest old, or some of the
+ * rest, leaving the first new. One valid copy always remains, so a vote needs no rename.
  */
 export class SuperblockStore {
   private readonly place: SuperblockPlace;

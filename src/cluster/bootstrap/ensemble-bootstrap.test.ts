@@ -22,13 +22,13 @@ function identityOf(id: number): Uint8Array {
   return new Uint8Array(16).fill(id);
 }
 
-/** A blank replica, and where it listens. */
+/** An empty replica, and its address. */
 class Blank {
   readonly listener: PeerListener;
   readonly said: { message: string; fields: LogFields }[] = [];
   readonly id: number;
   readonly clock: NodeClock = new NodeClock();
-  /** Where it is said to be, too, and nobody is. */
+  /** A further address in its server line, at which nothing listens. */
   readonly deadAddresses: Peer[] = [];
   private readonly io;
 
@@ -140,7 +140,7 @@ describe('empty replicas', () => {
     expect(one.said[0]?.fields.listensOn).toBe('127.0.0.1');
   });
 
-  it('enter an ensemble that knows them, or that has no voter of their id', async () => {
+  it('join an ensemble that knows them, or that has no voter with their id', async () => {
     for (const members of [
       ensembleOf([1, 1, true], [2, 2, true]),
       ensembleOf([1, 1, true], [2, 0, false]),
@@ -189,7 +189,7 @@ describe('empty replicas', () => {
     bootstrap.stop();
   });
 
-  it('stay out of one that knows another replica under their id: its votes are not here', async () => {
+  it('refuse to join if another replica has their id, because they lack its votes', async () => {
     const [one, two] = await twoBlanks();
     const ensemble = ensembleOf([1, 1, true], [2, 22, true]);
     serveBootstrap(one.listener, () => ({ identity: identityOf(1), text: 'whatever', ensemble }));
@@ -243,7 +243,7 @@ describe('empty replicas', () => {
     expect(heardBy).toContain(3);
   });
 
-  it('enter if the latest configuration lets them in, whatever one that lags has said', async () => {
+  it('join if the latest configuration admits them, whatever a lagging peer reports', async () => {
     const [one, two] = await twoBlanks();
     const three = await new Blank(3).listen();
     const before = ensembleOf([1, 1, true], [2, 22, true], [3, 3, true]);

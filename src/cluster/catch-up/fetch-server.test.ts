@@ -123,7 +123,7 @@ test('what was read before it was decided is read again', async () => {
   expect(bench.frames).toEqual([FrameType.entries, FrameType.entries, FrameType.fetchEnd]);
 });
 
-test('a snapshot is sent to who needs more than the log has', async () => {
+test('a snapshot is sent if the log does not reach back far enough', async () => {
   const bench = new Bench([5], 4, 5);
   await bench.fetch(3);
   const { snapshot, snapshotChunk, fetchEnd } = FrameType;
@@ -142,8 +142,8 @@ test('a snapshot is written when neither the log nor the newest one helps', asyn
   expect([bench.opened, bench.written]).toEqual([0, 1]);
 });
 
-/** A member whose disk is full comes ten times a second, and reading a snapshot takes seconds. */
-test('a snapshot that somebody asks for again and again is checked, once', async () => {
+/** A member with a full disk asks ten times a second, and reading a snapshot takes seconds. */
+test('a snapshot that is requested repeatedly is verified once', async () => {
   const bench = new Bench([5], 4, 5);
   await bench.fetch(3);
   expect(bench.verified).toBe(0);
@@ -151,7 +151,7 @@ test('a snapshot that somebody asks for again and again is checked, once', async
   expect(bench.verified).toBe(1);
 });
 
-test('one that takes nothing for two minutes is let go, and the snapshot with it', async () => {
+test('a receiver that reads nothing for two minutes is disconnected, and the snapshot released', async () => {
   const bench = new Bench([5], 4, 5);
   bench.bufferedBytes = 5_000_000;
   const done = bench.fetch(3);
@@ -164,7 +164,7 @@ test('one that takes nothing for two minutes is let go, and the snapshot with it
   expect(bench.isEnded).toBe(true);
 });
 
-test('one that asks for nothing is let go, too', () => {
+test('a receiver that sends no request is disconnected too', () => {
   const bench = new Bench([5], 4, 5);
   bench.accept();
   bench.clock.advance(120_000);

@@ -62,7 +62,7 @@ test('a peer is tried at each of its addresses, and asked for what is missing', 
   expect([reader.u8(), reader.f64()]).toEqual([FrameType.fetch, 42]);
 });
 
-test('an address that swallows everything holds the others up for two seconds', () => {
+test('an address that drops all packets delays the next one by two seconds', () => {
   const { clock, network, fetcher } = fetcherOf(['a', 'b']);
   network.silent.add('a');
   network.listening.add('b');
@@ -73,7 +73,7 @@ test('an address that swallows everything holds the others up for two seconds', 
   expect(network.reached).toEqual(['a', 'b']);
 });
 
-test('when no address answers, the next peer is asked, then the first again with names anew', () => {
+test('when no address answers, the next peer is asked, then the first with a new name lookup', () => {
   const { clock, network, fetcher } = fetcherOf(['a', 'b'], ['c']);
   fetcher.start(2);
   clock.settle();
@@ -86,7 +86,7 @@ test('when no address answers, the next peer is asked, then the first again with
   expect(network.reached).toEqual(['a', 'b', 'c', '10.0.0.9', 'b']);
 });
 
-test('who is told of what it lacks all the time, and can not take it, asks each once a second', () => {
+test('a replica that keeps failing to store what it lacks asks each peer once a second', () => {
   const { clock, network, fetcher } = fetcherOf(['a'], ['b'], ['c']);
   for (let i = 0; i < 25; i++) {
     fetcher.start(3);
@@ -95,7 +95,7 @@ test('who is told of what it lacks all the time, and can not take it, asks each 
   expect(network.reached.join('')).toBe('bcabcabca');
 });
 
-test('who is told to stop dials no further', () => {
+test('a stopped fetcher dials no more', () => {
   const { clock, network, fetcher } = fetcherOf(['a', 'b']);
   fetcher.start(2);
   fetcher.stop();
@@ -103,7 +103,7 @@ test('who is told to stop dials no further', () => {
   expect(network.reached).toEqual([]);
 });
 
-test('a snapshot goes on when its own disk has stood still for long', async () => {
+test('a snapshot transfer continues after a long stall of the local disk', async () => {
   const nothing = async (): Promise<void> => {};
   const sink = { write: () => new Promise<void>(() => {}), finish: nothing, abort: nothing };
   const { clock, network, fetcher } = fetcherInto(sink, ['a']);

@@ -15,7 +15,7 @@ describe('drivers', () => {
   it.each([
     ['without a key', []],
     ['with one', [key(1)]],
-  ])('find each other %s, and nobody drops anything', async (_, keys) => {
+  ])('find each other %s, without dropped packets', async (_, keys) => {
     const machines = new Machines();
     const all = await machines.addMany(5, { keys });
     expect(await machines.until(() => everyoneKnows(all))).toBeLessThan(3_000);

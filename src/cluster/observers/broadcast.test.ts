@@ -9,7 +9,7 @@ beforeEach(() => {
   tree.isThere = true;
 });
 
-/** One that has the log from the tree. */
+/** An observer that receives the log from the broadcast tree. */
 function used(): Broadcast {
   const broadcast = new Broadcast(tree, () => nowMs);
   nowMs = 2_000;

@@ -74,7 +74,7 @@ export class Cluster implements World<Node> {
     return this.nodes[0] as Node;
   }
 
-  /** Their addresses, which everyone has from the configuration. */
+  /** Their addresses, which every member has from the configuration. */
   get voters(): string[] {
     const voters = this.nodes.filter(({ meta }) => meta.role === 'voter');
     return voters.map(({ meta }) => meta.address);
@@ -128,7 +128,7 @@ export class Cluster implements World<Node> {
     if (node.meta.role === 'voter') node.decide(this.log.length);
   }
 
-  /** Leaders let the other voters be the roots, as the driver has it. */
+  /** A leader leaves the other voters to be the roots, as in the driver. */
   private limitLeader(): void {
     const isAlone = this.options.voters === 1;
     this.leader.step((gossip) => gossip.limitFanout(isAlone ? LONE_FANOUT : 0));

@@ -3,7 +3,7 @@ import { Cluster } from './cluster.ts';
 import { LAN } from './network.ts';
 import type { Node } from './node.ts';
 
-/** Between two stalls a slow member runs for a time between these. */
+/** The range of the time for which a slow member runs between two stalls. */
 const RUNS_MS = [10, 1000] as const;
 
 export interface Slowness {
@@ -16,7 +16,7 @@ export interface Slowness {
   readonly seed: number;
 }
 
-/** What is switched on against false alarms. */
+/** The enabled defences against false alarms. */
 export interface Defence {
   readonly lifeguard: boolean;
   /** The driver detects its stalls, and reports them to its core. */

@@ -214,7 +214,7 @@ function measureCrash(
   load(cluster, 10_000);
   cluster.runUntil(() => cluster.isLevel(), 30_000);
   cluster.onDelivery = () => {};
-  // Repaired: from then on the last replica has what is committed within a second.
+  // The log counts as repaired once every replica has each new entry within a second.
   let repairedAt = at;
   for (const [slot, took] of last) {
     const committedAt = cluster.committedAt[slot] as number;

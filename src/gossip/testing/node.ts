@@ -33,7 +33,7 @@ export class Node {
   gossip: Gossip | null = null;
   /** Counts its starts, as a disk would. */
   incarnation = 1;
-  /** What it has of the log, as its disk has it. */
+  /** The part of the log that is on its disk. */
   slot = 0;
   fetches = 0;
   private readonly world: World<Node>;

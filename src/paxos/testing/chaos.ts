@@ -26,7 +26,7 @@ export interface Weights {
   readonly runAhead: number;
 }
 
-/** An entry that has to be decided everywhere, and who proposed it. */
+/** An entry that must be decided everywhere, and its proposer. */
 interface Goal {
   readonly ballot: Ballot;
   readonly slot: number;

@@ -124,7 +124,7 @@ export class Member {
     this.step((paxos) => paxos.runAhead(isAllowed));
   }
 
-  /** As its disk has it. */
+  /** The state on its disk. */
   get configurationId(): number {
     return this.storage.state.configuration.id;
   }

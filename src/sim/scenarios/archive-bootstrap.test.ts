@@ -47,7 +47,7 @@ async function lost(size = 3) {
 }
 
 describe('empty servers beside an archive', { timeout: 300_000 }, () => {
-  it.each([1, 3])('restore it again and again, with rising zxids (%i)', async (size) => {
+  it.each([1, 3])('restore it repeatedly, with rising zxids (%i)', async (size) => {
     let { site, versions, zxid } = await lost(size);
     for (const name of ['a', 'b', 'c']) {
       const next = await new Ensemble(site, name, size, [RESTORE]).start();

@@ -23,7 +23,7 @@ const NO_SPACE =
 const SILENT_MS = 4_000;
 const PATIENCE_MS = 20_000;
 
-/** Three simulated servers; the third is cut off until the others have trimmed their logs. */
+/** Three simulated servers; the third is partitioned until its peers have trimmed their logs. */
 class Scene {
   readonly world: World;
   readonly cluster: Cluster;
