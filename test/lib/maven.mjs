@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
@@ -24,6 +25,13 @@ function pom(directory, libraries) {
 `;
 }
 
+/** Some POMs name other repositories. An empty folder replaces those, so only Central is asked. */
+function centralOnly(directory) {
+  const url = pathToFileURL(join(directory, 'no-repository'));
+  const mirror = `<id>none</id><mirrorOf>*,!central</mirrorOf><url>${url}</url>`;
+  return `<settings><mirrors><mirror>${mirror}</mirror></mirrors></settings>\n`;
+}
+
 /** Fills `directory` with the jars of `libraries` (GROUP:ARTIFACT:VERSION), unless it has them. */
 export async function jarsFromMaven(directory, libraries) {
   const wanted = pom(directory, libraries);
@@ -33,6 +41,10 @@ export async function jarsFromMaven(directory, libraries) {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   writeFileSync(description, wanted);
-  await run('mvn', ['-q', '-B', '-f', description, 'dependency:copy-dependencies']);
+  // As global settings, so that a mirror in the user's own settings still applies.
+  const settings = join(directory, 'settings.xml');
+  writeFileSync(settings, centralOnly(directory));
+  const files = ['-gs', settings, '-f', description];
+  await run('mvn', ['-q', '-B', ...files, 'dependency:copy-dependencies']);
   writeFileSync(complete, wanted);
 }
