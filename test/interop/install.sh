@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs what test/interop, test/differential and test/durability need beside Node.js, on a Debian
-# machine. Only CI runs this: the tests themselves say what is MISSING and install nothing.
+# Installs the Debian packages that test/interop, test/applications, test/differential and
+# test/durability need. Only CI runs this: the tests say what is MISSING and install no package.
 set -eu
 export DEBIAN_FRONTEND=noninteractive
 
@@ -9,6 +9,7 @@ for package in \
   chromium \
   fish \
   gcc \
+  iproute2 \
   krb5-admin-server \
   krb5-kdc \
   krb5-user \

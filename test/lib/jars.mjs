@@ -50,3 +50,14 @@ export function fetchKafka() {
     'org.slf4j:slf4j-reload4j:1.7.36',
   ]);
 }
+
+export const dubboJars = join(projectRoot, '.tmp/interop-dubbo');
+
+export function fetchDubbo() {
+  return jarsFromMaven(dubboJars, [
+    'org.apache.dubbo:dubbo:3.3.6',
+    'org.apache.curator:curator-x-discovery:5.9.0',
+    'org.apache.zookeeper:zookeeper:3.9.5',
+    'org.slf4j:slf4j-simple:2.0.13',
+  ]);
+}

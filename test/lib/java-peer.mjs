@@ -11,22 +11,25 @@ export function assignments(values) {
   return Object.entries(values).map(([key, value]) => `${key}=${value}`);
 }
 
-/** `directory` gets the classes and is on the class path. The JVM ends with this process. */
-export async function startJavaPeer(name, directory, jars, properties) {
-  const sources = [name, 'Commands'].map((file) => `${projectRoot}/test/security/${file}.java`);
+/** Compiles the files `sources`, and `Commands`, into `directory`. */
+export async function compilePeer(sources, directory, jars) {
+  const commands = `${projectRoot}/test/security/Commands.java`;
   const options = [...quickStart.map((flag) => `-J${flag}`), '-proc:none', '-d', directory];
-  await promisify(execFile)('javac', [...options, '-cp', jars, ...sources]);
+  await promisify(execFile)('javac', [...options, '-cp', jars, ...sources, commands]);
+}
+
+/** The command line of a small JVM, up to the main class. */
+export function javaCommand(classPath, properties) {
   const all = { 'java.net.preferIPv4Stack': true, 'zookeeper.fips-mode': false, ...properties };
   const flags = [...quickStart, '-Xmx400m', ...assignments(all).map((one) => `-D${one}`)];
-  const logPath = `${directory}/${basename(name)}.log`;
-  const peer = Peer.start([
-    'java',
-    ...flags,
-    '-cp',
-    `${directory}:${jars}`,
-    basename(name),
-    logPath,
-  ]);
+  return ['java', ...flags, '-cp', classPath];
+}
+
+/** `directory` gets the classes and is on the class path. The JVM ends with this process. */
+export async function startJavaPeer(name, directory, jars, properties) {
+  await compilePeer([`${projectRoot}/test/security/${name}.java`], directory, jars);
+  const java = javaCommand(`${directory}:${jars}`, properties);
+  const peer = Peer.start([...java, basename(name), `${directory}/${basename(name)}.log`]);
   process.once('exit', () => peer.process.kill('SIGKILL'));
   return peer;
 }

@@ -1,34 +1,17 @@
 // Service and Balancer with a real Dubbo provider and consumer: main.mjs HOST:PORT CLASSPATH DIR.
 import { deepEqual, equal } from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { hostname } from 'node:os';
-import { join } from 'node:path';
 import { Balancer, connect, Service, serviceFetch } from 'quoll';
+import { javaCommand } from '../../lib/java-peer.mjs';
 import { check, eventually, runAll } from '../lib/checks.mjs';
 import { Peer } from '../lib/peer.mjs';
+import { dubboProperties, HOST } from './properties.mjs';
 
 const [server, classPath, workDirectory] = process.argv.slice(2);
 
-// Given "localhost" or 127.x, Dubbo listens on all interfaces. It binds to any other name as
-// resolved, so the JVM gets a hosts file of its own in which every name is loopback.
-const HOST = 'dubbo.test';
-const hostsFile = join(workDirectory, 'dubbo-hosts');
-writeFileSync(hostsFile, `127.0.0.1 localhost ${HOST} ${hostname()}\n`);
-
-const JAVA = [
-  'java',
-  '-Xmx256m',
-  '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
-  `-Djdk.net.hosts.file=${hostsFile}`,
-  `-DDUBBO_IP_TO_BIND=${HOST}`,
-  `-DDUBBO_IP_TO_REGISTRY=${HOST}`,
-  `-Duser.home=${workDirectory}`,
-  '-Ddubbo.network.interface.ignored=.*',
-  '-Ddubbo.application.service-discovery.migration=FORCE_INTERFACE',
-  '-Ddubbo.service.shutdown.wait=100',
-  '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-];
+const JAVA = javaCommand(classPath, {
+  ...dubboProperties(workDirectory),
+  'org.slf4j.simpleLogger.defaultLogLevel': 'error',
+});
 
 function fetchOnLoopback(target, request) {
   const url = new URL(target);
@@ -77,7 +60,7 @@ check(
   "Quoll calls Dubbo's provider, and Dubbo's consumer follows Quoll's registrations",
   async (root) => {
     const zk = await connect(server);
-    const dubbo = Peer.start([...JAVA, '-cp', classPath, 'interop.DubboPeer']);
+    const dubbo = Peer.start([...JAVA, 'interop.DubboPeer']);
     const roots = [`${root}-dubbo`, `${root}-quoll`];
     const [theirs, ours] = roots.map(
       (one) => new Service(zk, `${one}/interop.Greeter`, { layout: 'dubbo' }),

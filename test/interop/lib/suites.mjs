@@ -3,21 +3,13 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { fetchKafka, kafkaJars } from '../../lib/jars.mjs';
-import { jarsFromMaven } from '../../lib/maven.mjs';
+import { dubboJars, fetchDubbo, fetchKafka, kafkaJars } from '../../lib/jars.mjs';
 import { classPath, projectRoot } from '../../lib/servers.mjs';
 
 const run = promisify(execFile);
 const here = join(projectRoot, 'test/interop');
 const cShell = '/usr/lib/zookeeper/bin/cli_mt';
 const nodeClient = 'node-zookeeper-client@1.1.3';
-
-const dubboLibraries = [
-  'org.apache.dubbo:dubbo:3.3.4',
-  'org.apache.curator:curator-x-discovery:5.7.1',
-  'org.slf4j:slf4j-simple:1.7.36',
-];
-const dubboJars = join(projectRoot, '.tmp/interop-dubbo');
 
 const javaJars = [
   'zookeeper',
@@ -237,7 +229,7 @@ export const suites = [
       needProgram('mvn', 'maven'),
       clientNeed,
     ],
-    fetch: () => jarsFromMaven(dubboJars, dubboLibraries),
+    fetch: fetchDubbo,
     fetchedBy: `mvn -f ${dubboJars}/pom.xml dependency:copy-dependencies`,
     prepare: compileDubboPeer,
     command: (workDirectory, server) => [
