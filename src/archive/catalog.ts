@@ -90,8 +90,9 @@ export class Catalog {
   }
 
   /**
-   * Joins the two sides of a lost object if one run of a server wrote both, so that a reader
-   * reports the loss instead of two histories. No hash proves this, so nothing is deleted by it.
+   * Joins the two sides of a lost object if one run of a server has objects on both, so that a
+   * reader reports the loss instead of two histories. No hash proves this, so nothing is deleted
+   * by it.
    */
   joinAcrossLosses(): void {
     for (const head of this.heads) {

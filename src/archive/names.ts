@@ -9,7 +9,7 @@ export const POINT_HASH_BYTES = 8;
 export const WRITER_ID_BYTES = 4;
 const SLOT_DIGITS = 14;
 const INDEX_NAME =
-  /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){9})\.(log|snapshot|gap|link|mark)$/;
+  /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){9})\.(log|snapshot|gap|link|handover|mark)$/;
 
 /** A log position as names give it: a slot, and the start of its hash in hexadecimal. */
 export interface Point {
@@ -23,10 +23,10 @@ export const GENESIS: Point = { slot: 0, hash: '00'.repeat(POINT_HASH_BYTES) };
 export interface ObjectFields {
   /**
    * log: the entries after `from`, up to `to`. snapshot: the state at `from`. gap: the entries
-   * between were never uploaded. link: nothing more. mark: a server was running, and the archive
-   * ended at `to`.
+   * between were never uploaded. link: nothing more. handover: the writer's log has `to`, where
+   * the uploader changed. mark: a server was running, and the archive ended at `to`.
    */
-  readonly kind: 'log' | 'snapshot' | 'gap' | 'link' | 'mark';
+  readonly kind: 'log' | 'snapshot' | 'gap' | 'link' | 'handover' | 'mark';
   readonly from: Point;
   readonly to: Point;
   /** A point that the object can restore: at the snapshot, or at or shortly before `to`. */

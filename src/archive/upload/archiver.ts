@@ -4,7 +4,7 @@ import { Seldom } from '../../io/seldom.ts';
 import { GENESIS, type IndexObject, pointOf } from '../names.ts';
 import { Follower } from './follower.ts';
 import { LogUpload } from './log-upload.ts';
-import { loadOutageNote, removeOutageNote, saveOutageNote } from './outage-note.ts';
+import { OutageNote } from './outage-note.ts';
 import type { UploadOptions } from './source.ts';
 import { Trail } from './trail.ts';
 import { Upkeep } from './upkeep.ts';
@@ -51,6 +51,7 @@ export class Archiver implements ArchiveStatus {
   private readonly follower: Follower;
   private readonly log: LogUpload;
   private readonly upkeep: Upkeep;
+  private readonly note: OutageNote;
   private readonly warnings: Seldom;
   private stopTimer: () => void = () => {};
   private isRunning = false;
@@ -58,8 +59,6 @@ export class Archiver implements ArchiveStatus {
   private isFlushing = false;
   private wantsCheckpoint = false;
   private wasLeader = false;
-  /** Whether the outage note exists; null until it has been read. */
-  private hasNote: boolean | null = null;
   private failuresInRow = 0;
   private lastError: string | null = null;
   private mark: IndexObject | null = null;
@@ -78,6 +77,7 @@ export class Archiver implements ArchiveStatus {
     this.follower = new Follower(options, this.trail, this.writer);
     this.log = new LogUpload(options, this.trail, this.writer);
     this.upkeep = new Upkeep(options, this.trail, this.writer, (error) => this.report(error));
+    this.note = new OutageNote(options, this.trail, (error) => this.report(error));
     this.warnings = new Seldom(options.clock, WARN_EVERY_MS);
   }
 
@@ -136,6 +136,7 @@ export class Archiver implements ArchiveStatus {
     this.isUploader = false;
     this.stopTimer();
     this.upkeep.stop();
+    this.note.stop();
     this.options.objects.store.close();
   }
 
@@ -152,6 +153,7 @@ export class Archiver implements ArchiveStatus {
   private tick(): void {
     if (this.options.source.isApplying()) this.wantsCheckpoint = true;
     else this.takeCheckpoint();
+    this.note.tick();
     // Maintenance would find the archive incomplete before the first mark.
     this.upkeep.tick(this.isUploader && this.mark !== null && !this.isFlushing);
     if (this.isBusy || this.trail.newest === null || this.nowMs < this.retryMs) return;
@@ -164,7 +166,7 @@ export class Archiver implements ArchiveStatus {
   }
 
   private async step(): Promise<void> {
-    this.hasNote ??= await loadOutageNote(this.options, this.trail);
+    if (!this.note.isLoaded) await this.note.load();
     const { source } = this.options;
     const isLeader = source.isLeader();
     const isPromoted = isLeader && !this.wasLeader;
@@ -173,7 +175,7 @@ export class Archiver implements ArchiveStatus {
     if (this.isUploader) await this.checkRivals();
     else await this.watch();
     if (this.isUploader) await this.upload();
-    if (this.isCaughtUp) await this.recover();
+    if (this.isCaughtUp) this.recover();
   }
 
   private get hasPreferred(): boolean {
@@ -218,7 +220,7 @@ export class Archiver implements ArchiveStatus {
     const { rival } = await this.look();
     // After an outage every server is overdue, so the wait by rank starts again.
     if (isFirst || rival !== null) this.quietMs = this.nowMs;
-    if (rival !== null) await this.recover();
+    if (rival !== null) this.recover();
     if (!this.isOverdue || !this.isRunning) return;
     this.isUploader = true;
     this.mark = null;
@@ -263,10 +265,11 @@ export class Archiver implements ArchiveStatus {
     if (trail.tip === null && this.canContinue) trail.advance(GENESIS);
     const waitMs = this.isFlushing || this.mark === null ? 0 : options.intervalMs;
     const isDue = this.nowMs >= (trail.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
+    if (isDue) await this.follower.recordHandover();
     const result =
       trail.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(trail.tip));
     if (result === 'unavailable') await this.restartFromSnapshot();
-    if (result === 'uploaded') await this.recover();
+    if (result === 'uploaded') this.recover();
     // Backlogs continue at once.
     if (result === 'uploaded') options.clock.afterTurn(() => this.isRunning && this.tick());
     if (this.nowMs - this.markedMs >= options.tuning.markMs) await this.putMark();
@@ -302,18 +305,14 @@ export class Archiver implements ArchiveStatus {
     if (previous !== null) this.options.objects.store.remove(previous.key).catch(() => {});
   }
 
-  private async recover(): Promise<void> {
-    if (this.failuresInRow > 0) {
-      this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
-      this.failuresInRow = 0;
-      this.upkeep.checkSoon();
-    }
-    if (this.hasNote !== true || !this.isRunning) return;
-    this.hasNote = false;
-    await removeOutageNote(this.options);
+  private recover(): void {
+    if (this.failuresInRow === 0) return;
+    this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
+    this.failuresInRow = 0;
+    this.upkeep.checkSoon();
   }
 
-  private async fail(error: Error): Promise<void> {
+  private fail(error: Error): void {
     if (!this.isRunning) return;
     this.report(error);
     this.failuresInRow++;
@@ -322,9 +321,7 @@ export class Archiver implements ArchiveStatus {
     this.lookedMs = null;
     if (this.failuresInRow >= FAILURES_BEFORE_STANDBY && this.options.source.preferred() !== null)
       this.standBy('its uploads fail');
-    if (this.failuresInRow > 1 || this.hasNote === null) return;
-    this.hasNote = true;
-    await saveOutageNote(this.options, this.trail).catch((cause) => this.report(errorOf(cause)));
+    if (this.failuresInRow === 1) this.note.request();
   }
 
   private report({ message }: Error): void {

@@ -50,17 +50,13 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
     ...snapshots.flatMap((one) => [one.key, ...partKeys(catalog.cluster, one)]),
     ...[...obsolete]
       .filter(({ kind }) => kind !== 'snapshot')
-      .sort((a, b) => a.from.slot - b.from.slot || rankOf(a) - rankOf(b))
+      // A mark goes before the log that starts at it, or it would be left as a history of its own.
+      .sort((a, b) => a.from.slot - b.from.slot || a.to.slot - b.to.slot)
       .map(({ key }) => key),
     ...abandonedKeys(catalog, nowMs),
   ];
   const kept = chain.objects.filter((one) => !obsolete.has(one));
   return { remove, merge: mergeRuns(input, kept, shared) };
-}
-
-/** A mark goes before the log that starts at it, or it would be left as a history of its own. */
-function rankOf({ kind }: IndexObject): number {
-  return kind === 'mark' ? 0 : 1;
 }
 
 /**

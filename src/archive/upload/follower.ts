@@ -1,4 +1,4 @@
-import { type IndexObject, listIndex, type Point, samePoint } from '../names.ts';
+import { type IndexObject, listIndex, type Point, pointText, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
@@ -20,6 +20,8 @@ export class Follower {
   private seen = new Set<string>();
   /** The tip after the last look. */
   private fromSlot: number | null = null;
+  /** The object of another run that ended at the tip in the last look. */
+  private predecessor: IndexObject | null = null;
 
   constructor(options: UploadOptions, trail: Trail, writer: ObjectWriter) {
     this.options = options;
@@ -27,11 +29,12 @@ export class Follower {
     this.writer = writer;
   }
 
-  /** Advances the tip, and links this server's last upload to it if another has gone past that. */
+  /** Advances the tip, after linking every earlier object of this history to it. */
   async look(): Promise<News> {
     const { objects, source } = this.options;
     const { trail, writer } = this;
-    const fromSlot = this.fromSlot ?? trail.tip?.slot ?? source.storage.log.firstSlot - 1;
+    const oldestSlot = Math.min(trail.floorSlot, source.storage.log.firstSlot - 1);
+    const fromSlot = this.fromSlot ?? trail.tip?.slot ?? oldestSlot;
     const appliedSlot = trail.newest?.slot ?? 0;
     const listed: IndexObject[] = [];
     let ahead: IndexObject | null = null;
@@ -43,14 +46,15 @@ export class Follower {
       listed.push(object);
     }
     let rival: IndexObject | null = null;
+    let { tip } = trail;
     for (const object of listed.filter(({ key }) => !this.seen.has(key)).reverse()) {
       if (!(await trail.has(object.to))) continue;
-      trail.advance(object.to);
-      if (object.writer === writer.id) continue;
+      if (object.to.slot > (tip?.slot ?? 0)) tip = object.to;
+      if (object.writer === writer.id || object.kind === 'handover') continue;
       rival = object;
       break;
     }
-    await this.linkOwnEnd(listed);
+    if (tip !== null) await this.advance(tip, listed);
     const tipSlot = trail.tip?.slot ?? null;
     this.fromSlot = tipSlot;
     this.seen = new Set(listed.filter(({ to }) => to.slot === tipSlot).map(({ key }) => key));
@@ -59,13 +63,38 @@ export class Follower {
     return { rival, hasObjects: listed.length > 0, isOvertaken };
   }
 
-  private async linkOwnEnd(listed: readonly IndexObject[]): Promise<void> {
+  /**
+   * Records that this run continues another. If the objects on either side are lost, a reader can
+   * still tell that both belong to one history.
+   */
+  async recordHandover(): Promise<void> {
+    const { predecessor, writer } = this;
+    if (predecessor === null) return;
+    const fields = { kind: 'handover', from: predecessor.to, to: predecessor.to } as const;
+    const ids = [predecessor.writer, writer.id];
+    await Promise.all(ids.map((id) => writer.putIndex({ ...fields, writer: id })));
+    this.predecessor = null;
+  }
+
+  /**
+   * The server that continued after a gap may never have had the slot at which the archive ended,
+   * so each server that has it writes the link. Advancing gives up the hashes that prove it.
+   */
+  private async advance(tip: Point, listed: readonly IndexObject[]): Promise<void> {
     const { writer, trail } = this;
-    const end = listed.findLast((one) => one.writer === writer.id && one.kind !== 'link')?.to;
-    const { tip } = trail;
-    if (end === undefined || tip === null || tip.slot <= end.slot) return;
-    if (listed.some((one) => continues(one, end))) return;
-    await writer.putIndex({ kind: 'link', from: end, to: tip });
+    const reached = new Set([pointText(tip)]);
+    for (const { from, to } of listed.toReversed()) {
+      if (!reached.has(pointText(to))) {
+        if (to.slot >= tip.slot || !(await trail.has(to))) continue;
+        await writer.putIndex({ kind: 'link', from: to, to: tip });
+      }
+      reached.add(pointText(to)).add(pointText(from));
+    }
+    trail.advance(tip);
+    const atTip = listed.filter(({ to }) => samePoint(to, tip));
+    const isOwn = atTip.some((one) => one.writer === writer.id && one.kind !== 'mark');
+    const last = atTip.find(({ kind }) => kind === 'log') ?? atTip[0];
+    this.predecessor = isOwn ? null : (last ?? null);
   }
 }
 

@@ -1,80 +1,194 @@
-import { equalBytes, hexOf } from '../../base/bytes.ts';
+import { equalBytes } from '../../base/bytes.ts';
+import { errorOf } from '../../base/error-of.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { takeBytes } from '../../cluster/transport/fields.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../../storage/files.ts';
-import { POINT_HASH_BYTES } from '../names.ts';
+import type { Anchor } from '../../storage/types.ts';
+import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
 
-/** `crc32:i32 version:u8 clusterId:16 replicaId:16 slot:i64 tipHash:ustring hash:8*` */
+/**
+ * `crc32:i32 version:u8 clusterId:16 replicaId:16 floorSlot:i64 tipHash:ustring
+ * (slot:i64 hash:8)*`. The tip's hash is empty if the server had not seen the archive yet.
+ */
 const NAME = 'archive-position';
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;
+/** A working store answers sooner, and a backlog moves the tip many times in this period. */
+const SETTLE_MS = 1_000;
 
-/**
- * Saves where the archive ended when its store failed, and the hashes that follow. If the log is
- * trimmed and the server restarts before the store returns, only this shows that the archived
- * history is its own, and may be continued and expired.
- */
-export async function saveOutageNote(options: UploadOptions, trail: Trail): Promise<void> {
-  const { tip } = trail;
-  if (tip === null) return;
-  const writer = new Writer();
-  writer.i32(0);
-  writer.raw(headerOf(options));
-  writer.i64(tip.slot);
-  writer.ustring(tip.hash);
-  for (let slot = tip.slot + 1; trail.hashAt(slot) !== null; slot++)
-    writer.raw(trail.hashAt(slot) as Uint8Array);
-  const { checksums } = options.objects.io;
-  writer.patchI32(0, checksums.crc32(writer.bytes, CHECKSUM_BYTES, writer.at, 0) | 0);
-  const { own } = pathsOf(options.dataDir);
-  await createWhole(options.disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+interface Content {
+  readonly floorSlot: number;
+  readonly tip: Point | null;
+  readonly hashes: readonly Anchor[];
 }
 
-/** Ignores a note that is corrupt or another replica's. Returns whether there is a file. */
-export async function loadOutageNote(options: UploadOptions, trail: Trail): Promise<boolean> {
-  try {
-    const bytes = await withFile(options.disk, pathOf(options), async (file) => {
-      const content = new Uint8Array(await file.size());
-      return content.subarray(0, await file.read(content, 0));
-    });
-    const reader = new Reader(bytes);
-    const expected = headerOf(options);
-    const crc = reader.i32();
-    if (crc !== (options.objects.io.checksums.crc32(bytes, CHECKSUM_BYTES, bytes.length, 0) | 0))
-      return true;
-    if (!equalBytes(takeBytes(reader, expected.length), 0, expected, 0, expected.length))
-      return true;
-    const tip = { slot: reader.i64(), hash: reader.ustring() ?? '' };
-    const appliedSlot = trail.newest?.slot ?? 0;
-    // A log that was rolled back may have gone another way since.
-    const stored = await trail.storedAt(tip.slot);
-    if (tip.slot > appliedSlot || (stored && !hexOf(stored.hash).startsWith(tip.hash))) return true;
-    trail.advance(tip);
-    for (let slot = tip.slot + 1; reader.remaining > 0 && slot <= appliedSlot; slot++) {
-      const hash = takeBytes(reader, POINT_HASH_BYTES);
-      if (trail.hashAt(slot) === null) trail.applied(slot, hash);
+/**
+ * Keeps the hashes of the slots at which the archive may end in a file, for as long as the log may
+ * be trimmed past them. After a restart, only they prove that the archived history is this
+ * replica's own, and may be continued and expired.
+ */
+export class OutageNote {
+  isLoaded = false;
+  private readonly options: UploadOptions;
+  private readonly trail: Trail;
+  private readonly onFailure: (error: Error) => void;
+  /** What the file has; null if there is none. */
+  private saved: { readonly tip: Point | null; readonly count: number } | null = null;
+  private snapshotSlot: number;
+  private isWanted = false;
+  private isBusy = false;
+  private isStopped = false;
+  /** Monotonic time of the start, or of the last change of the file. */
+  private changedMs: number;
+
+  constructor(options: UploadOptions, trail: Trail, onFailure: (error: Error) => void) {
+    this.options = options;
+    this.trail = trail;
+    this.onFailure = onFailure;
+    this.snapshotSlot = options.source.storage.snapshots.newestSlot;
+    this.changedMs = options.clock.monotonicMs();
+  }
+
+  /** Gives the trail what the file has. Call it after the trail's first checkpoint. */
+  async load(): Promise<void> {
+    const { trail } = this;
+    const bytes = await this.read();
+    const content = bytes === null ? null : this.decode(bytes);
+    if (content !== null && (await this.isOfThisLog(content))) {
+      const appliedSlot = trail.newest?.slot ?? 0;
+      trail.startSlot = content.floorSlot;
+      if (content.tip !== null) trail.advance(content.tip);
+      for (const { slot, hash } of content.hashes) {
+        if (slot <= appliedSlot && trail.hashAt(slot) === null) trail.applied(slot, hash);
+      }
     }
-    return true;
-  } catch (error) {
-    if (isDiskError(error, 'ENOENT')) return false;
-    if (error instanceof DecodeError || isDiskError(error, 'EIO')) return true;
-    throw error;
+    // What was ignored must not be believed after the next restart, when the log is longer.
+    if (bytes !== null) await this.save().catch((error) => this.onFailure(errorOf(error)));
+    this.isLoaded = true;
+  }
+
+  /** Call it when the store begins to fail. */
+  request(): void {
+    this.isWanted = true;
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  /** Does not depend on the store, whose requests may hang while the log is trimmed. */
+  tick(): void {
+    if (!this.isLoaded || this.isBusy) return;
+    const { source, clock } = this.options;
+    const { saved, trail } = this;
+    const { newestSlot } = source.storage.snapshots;
+    const isAtRisk = trail.floorSlot < newestSlot;
+    // Trimming follows a snapshot, but keeps the log after the earlier ones.
+    if (newestSlot !== this.snapshotSlot && isAtRisk) this.isWanted = true;
+    this.snapshotSlot = newestSlot;
+    const isOutdated = saved === null ? trail.tip === null : !sameTip(saved.tip, trail.tip);
+    const isSettled = clock.monotonicMs() - this.changedMs >= SETTLE_MS;
+    if (!this.isWanted && !(isOutdated && isSettled)) return;
+    const keeps = this.isWanted || isAtRisk || trail.tip === null;
+    this.isWanted = false;
+    this.isBusy = true;
+    (keeps ? this.save() : this.remove())
+      .catch((error: unknown) => this.onFailure(errorOf(error)))
+      .finally(() => {
+        this.isBusy = false;
+        this.changedMs = clock.monotonicMs();
+      });
+  }
+
+  private async save(): Promise<void> {
+    const { options, trail, saved } = this;
+    await trail.readMissingHashes();
+    // The directory may belong to the next instance by now.
+    if (this.isStopped) return;
+    const { tip, floorSlot } = trail;
+    const hashes = trail.hashesFromFloor();
+    if (saved !== null && sameTip(saved.tip, tip) && saved.count === hashes.length) return;
+    const writer = new Writer();
+    writer.i32(0);
+    writer.raw(this.header);
+    writer.i64(floorSlot);
+    writer.ustring(tip?.hash ?? '');
+    for (const { slot, hash } of hashes) {
+      writer.i64(slot);
+      writer.raw(hash);
+    }
+    writer.patchI32(0, this.crcOf(writer.written()));
+    const { own } = pathsOf(options.dataDir);
+    await createWhole(options.disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+    this.saved = { tip, count: hashes.length };
+  }
+
+  private async remove(): Promise<void> {
+    await removeIfThere(this.options.disk, this.path);
+    this.saved = null;
+  }
+
+  /** Null if there is no file, and empty if it is unreadable. */
+  private async read(): Promise<Uint8Array | null> {
+    try {
+      return await withFile(this.options.disk, this.path, async (file) => {
+        const content = new Uint8Array(await file.size());
+        return content.subarray(0, await file.read(content, 0));
+      });
+    } catch (error) {
+      if (isDiskError(error, 'ENOENT')) return null;
+      if (isDiskError(error, 'EIO')) return new Uint8Array(0);
+      throw error;
+    }
+  }
+
+  /** Null if the file is corrupt or another replica's. */
+  private decode(bytes: Uint8Array): Content | null {
+    const { header } = this;
+    const reader = new Reader(bytes);
+    try {
+      if (reader.i32() !== this.crcOf(bytes)) return null;
+      if (!equalBytes(takeBytes(reader, header.length), 0, header, 0, header.length)) return null;
+      const floorSlot = reader.i64();
+      const tipHash = reader.ustring() ?? '';
+      const hashes: Anchor[] = [];
+      while (reader.remaining > 0)
+        hashes.push({ slot: reader.i64(), hash: takeBytes(reader, POINT_HASH_BYTES) });
+      return { floorSlot, tip: tipHash === '' ? null : { slot: floorSlot, hash: tipHash }, hashes };
+    } catch (error) {
+      if (error instanceof DecodeError) return null;
+      throw error;
+    }
+  }
+
+  /** In a copy of a running server's directory, the file may be newer than the log. */
+  private async isOfThisLog({ floorSlot, tip, hashes }: Content): Promise<boolean> {
+    const appliedSlot = this.trail.newest?.slot ?? 0;
+    if (floorSlot > appliedSlot) return false;
+    const known = hashes.findLast(({ slot }) => slot <= appliedSlot);
+    const last = known === undefined ? tip : pointOf(known);
+    const stored = last === null ? null : await this.trail.storedAt(last.slot);
+    return last === null || stored === null || samePoint(pointOf(stored), last);
+  }
+
+  private crcOf(bytes: Uint8Array): number {
+    return this.options.objects.io.checksums.crc32(bytes, CHECKSUM_BYTES, bytes.length, 0) | 0;
+  }
+
+  private get path(): string {
+    return `${pathsOf(this.options.dataDir).own}/${NAME}`;
+  }
+
+  private get header(): Uint8Array {
+    const { clusterId, replicaId } = this.options.source.storage.identity;
+    return Uint8Array.of(VERSION, ...clusterId, ...replicaId);
   }
 }
 
-export function removeOutageNote(options: UploadOptions): Promise<void> {
-  return removeIfThere(options.disk, pathOf(options));
-}
-
-function pathOf({ dataDir }: UploadOptions): string {
-  return `${pathsOf(dataDir).own}/${NAME}`;
-}
-
-function headerOf({ source }: UploadOptions): Uint8Array {
-  const { clusterId, replicaId } = source.storage.identity;
-  return Uint8Array.of(VERSION, ...clusterId, ...replicaId);
+function sameTip(a: Point | null, b: Point | null): boolean {
+  return a === null || b === null ? a === b : samePoint(a, b);
 }

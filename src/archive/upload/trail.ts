@@ -8,6 +8,7 @@ import type { Checkpoint } from './source.ts';
 /** More slots than the objects have that a peer may have uploaded since this server last looked. */
 const HASHES_MAX = 65_536;
 const CHECKPOINTS_MAX = 1_024;
+const READ_BYTES = 262_144;
 
 interface Pending extends Checkpoint {
   /** Monotonic time at which the first slot after the previous checkpoint may have been applied. */
@@ -25,9 +26,11 @@ export class Trail {
   newest: Checkpoint | null = null;
   /** The last checkpoint at or before the tip. */
   archived: Checkpoint | null = null;
+  /** Stands in for the tip until the store has answered. */
+  startSlot: number | null = null;
   private readonly storage: Storage;
   private pending: Pending[] = [];
-  /** The hashes that follow the tip, which outlast the log if the store is down for long. */
+  /** The hashes that follow the floor, which outlast the log if the store is down for long. */
   private readonly slots = new Float64Array(HASHES_MAX);
   private readonly hashes = new Uint8Array(HASHES_MAX * POINT_HASH_BYTES);
   /** The local log has only decided entries up to here. */
@@ -42,10 +45,16 @@ export class Trail {
     return this.pending[0]?.sinceMs ?? null;
   }
 
+  /** The archive is expected to end at this slot, or not long after it. */
+  get floorSlot(): number {
+    return this.tip?.slot ?? this.startSlot ?? 0;
+  }
+
   /** Runs for every slot. */
   applied(slot: number, hash: Uint8Array): void {
-    if (this.tip !== null && slot > this.tip.slot + HASHES_MAX) return;
     const index = slot % HASHES_MAX;
+    if (this.startSlot !== null && slot >= this.floorSlot + HASHES_MAX) return;
+    if (slot < (this.slots[index] as number) && slot < this.floorSlot) return;
     this.slots[index] = slot;
     for (let i = 0; i < POINT_HASH_BYTES; i++)
       this.hashes[index * POINT_HASH_BYTES + i] = hash[i] as number;
@@ -53,6 +62,8 @@ export class Trail {
 
   add(checkpoint: Checkpoint, sinceMs: number): void {
     if (checkpoint.slot <= (this.newest?.slot ?? 0)) return;
+    // The previous run left the archive a little behind, and peers may have taken it further.
+    this.startSlot ??= Math.max(this.storage.log.firstSlot - 1, checkpoint.slot - HASHES_MAX / 2);
     this.newest = checkpoint;
     this.pending.push({ ...checkpoint, sinceMs });
     if (this.pending.length < CHECKPOINTS_MAX) return;
@@ -101,11 +112,38 @@ export class Trail {
     return isKnown ? this.hashes.subarray(at, at + POINT_HASH_BYTES) : null;
   }
 
+  /** The starts of the hashes in memory, from the floor on. */
+  hashesFromFloor(): Anchor[] {
+    const hashes: Anchor[] = [];
+    for (let slot = this.floorSlot; slot <= this.lastKeptSlot; slot++) {
+      const hash = this.hashAt(slot);
+      if (hash !== null) hashes.push({ slot, hash });
+    }
+    return hashes;
+  }
+
+  /** Adds the hashes that only the disk has, such as those of an earlier run. */
+  async readMissingHashes(): Promise<void> {
+    const { storage } = this;
+    for (const { slot, hash } of storage.snapshots.list()) this.applied(slot, hash);
+    const toSlot = Math.min(await this.readableSlot(), this.lastKeptSlot);
+    for (let slot = this.floorSlot; slot <= toSlot; slot++) {
+      if (slot < storage.log.firstSlot || this.hashAt(slot) !== null) continue;
+      for (const entry of (await storage.readLog(slot, READ_BYTES)) ?? []) {
+        if (entry.slot <= toSlot) this.applied(entry.slot, entry.hash);
+      }
+    }
+  }
+
   /** The position of a slot on the local disk; null if it has been trimmed. */
   async storedAt(slot: number): Promise<Anchor | null> {
     if (slot === 0) return { slot, hash: GENESIS_HASH };
     const known = this.storage.snapshots.list().find((one) => one.slot === slot);
     return known ?? (await this.storage.readLog(slot, 1))?.[0] ?? null;
+  }
+
+  private get lastKeptSlot(): number {
+    return Math.min(this.newest?.slot ?? 0, this.floorSlot + HASHES_MAX - 1);
   }
 
   private async isStored(point: Point): Promise<boolean> {

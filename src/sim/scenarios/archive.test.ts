@@ -34,6 +34,18 @@ async function drain(site: Site, ensemble: Ensemble) {
   expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
 }
 
+/** Needs the short retention. */
+async function expectOneHistoryThatExpires(site: Site, ensemble: Ensemble) {
+  await site.wait(6);
+  expect((await site.read()).histories).toHaveLength(1);
+  ensemble.write();
+  await site.wait(45);
+  await drain(site, ensemble);
+  expect((await site.read()).histories.map(({ ranges }) => ranges.length)).toEqual([1]);
+  for (const { disk } of ensemble.servers)
+    expect(disk.paths().filter((path) => path.includes('archive-position'))).toEqual([]);
+}
+
 describe('the uploader', () => {
   test('is one follower, and the archive has every write within 5 s', async () => {
     const { site, ensemble } = await writing(3);
@@ -150,6 +162,88 @@ describe('a failing store', () => {
     site.bucket.fault = null;
     await drain(site, await ensemble.start());
     expect((await site.read()).histories.map(({ ranges }) => ranges.length)).toEqual([2]);
+  });
+
+  test.each(['down', 'hung'] as const)(
+    'that is %s from one start to the next, while the log is trimmed, leaves one history',
+    async (fault) => {
+      const { site, ensemble } = await writing(1, [SMALL_LOG, SHORT]);
+      ensemble.kill();
+      site.bucket.fault = fault;
+      for (let run = 0; run < 3; run++) {
+        (await ensemble.start()).write();
+        await site.wait(5);
+        ensemble.kill();
+      }
+      site.bucket.fault = null;
+      await expectOneHistoryThatExpires(site, await ensemble.start());
+    },
+  );
+
+  test('leaves one history if a server that never had its last slot continues it', async () => {
+    const { site, ensemble } = await writing(3, [SMALL_LOG, SHORT]);
+    const [first] = ensemble.uploaders as [SimServer];
+    site.bucket.fault = 'down';
+    first.kill();
+    first.wipe();
+    await site.wait(45);
+    await ensemble.start();
+    const others = ensemble.servers.filter((one) => one !== first);
+    for (const { name } of others) site.bucket.blocked.add(name);
+    site.bucket.fault = null;
+    await site.wait(15);
+    expect((await site.read()).histories).toHaveLength(2);
+    for (const server of others) {
+      server.kill();
+      await ensemble.start();
+    }
+    site.bucket.blocked.clear();
+    await site.wait(10);
+    expect(ensemble.uploaders).toEqual([first]);
+    await expectOneHistoryThatExpires(site, ensemble);
+  });
+
+  test('does not let a clone that went another way during the gap continue its source', async () => {
+    const { site, ensemble } = await writing(1, [SMALL_LOG]);
+    const clone = ensemble.clone('c', [SMALL_LOG, SHORT]);
+    await site.wait(3);
+    await drain(site, ensemble);
+    ensemble.kill();
+    site.bucket.fault = 'down';
+    (await clone.start()).write();
+    await site.wait(20);
+    clone.kill();
+    site.bucket.fault = null;
+    (await clone.start()).write();
+    await site.wait(60);
+    expect((await site.read()).candidates).toHaveLength(2);
+    expect(await ensemble.ranges()).toContainEqual({ from: 0, to: ensemble.lastSlot });
+  });
+
+  test('that loses log objects where the uploader changed shows one history', async () => {
+    const { site, ensemble } = await writing(3, ['quoll.archive.intervalMs=500']);
+    (ensemble.uploaders[0] as SimServer).kill();
+    await site.wait(7);
+    ensemble.kill();
+    await site.wait(1);
+    const logs = (await site.read()).choose().objects.filter(({ kind }) => kind === 'log');
+    const at = logs.findIndex(({ writer }) => writer === logs.at(-1)?.writer);
+    expect(at).toBeGreaterThan(2);
+    const { objects } = site.bucket;
+    const all = [...objects];
+    for (const [before, after] of [
+      [1, 0],
+      [0, 1],
+      [2, 2],
+    ] as const) {
+      const lost = logs.slice(at - before, at + after);
+      for (const { key } of lost) objects.delete(key);
+      const { histories } = await site.read();
+      expect(histories.map(({ ranges }) => ranges[0]?.break)).toMatchObject([
+        { kind: 'missing', fromSlot: (lost[0]?.from.slot ?? 0) + 1 },
+      ]);
+      for (const [key, bytes] of all) objects.set(key, bytes);
+    }
   });
 
   test('leaves one history if two servers continue from different snapshots', async () => {
@@ -298,8 +392,3 @@ test.each(Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i))(
   'the archive is exact and catches up under random faults, seed %i',
   (seed) => expect(runArchive(seed)).resolves.toBeUndefined(),
 );
-
-// See "Continuous backup" in docs/reference/known-issues.md.
-test('an uploader that cannot prove its ancestry after a gap leaves a second history', async () => {
-  await expect(runArchive(240_503_662)).rejects.toThrow('archive: 2 histories');
-}, 120_000);
