@@ -5,6 +5,7 @@ import { unusable } from '../datadir/unusable.ts';
 import { StorageError } from '../storage/errors.ts';
 import { ArchivedLog } from './archived-log.ts';
 import { Catalog } from './catalog.ts';
+import { type Claim, listClaims } from './claim.ts';
 import { type History, hasId, historiesOf, replaces } from './history.ts';
 import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
 import type { Objects } from './objects.ts';
@@ -19,8 +20,10 @@ export class Archive {
   readonly objects: Objects;
   /** The one with the latest upload comes last. */
   readonly histories: readonly History[];
+  readonly claims: readonly Claim[];
 
-  private constructor(objects: Objects, histories: readonly History[]) {
+  private constructor(objects: Objects, histories: readonly History[], claims: readonly Claim[]) {
+    this.claims = claims;
     this.objects = objects;
     this.histories = histories;
   }
@@ -43,6 +46,7 @@ export class Archive {
     return new Archive(
       objects,
       histories.sort((a, b) => a.writtenMs - b.writtenMs),
+      await listClaims(store),
     );
   }
 
@@ -50,9 +54,15 @@ export class Archive {
     return this.objects.store.name;
   }
 
-  /** Of all histories; 0 if there is none. */
+  /** Of all histories and claims; 0 if there is none. */
   get highestEpoch(): number {
-    return Math.max(0, ...this.histories.map(({ highestEpoch }) => highestEpoch));
+    return this.highestEpochWithout('');
+  }
+
+  /** Ignores the claims of one writer. */
+  highestEpochWithout(writer: string): number {
+    const claimed = this.claims.filter((one) => one.writer !== writer).map(({ epoch }) => epoch);
+    return Math.max(0, ...claimed, ...this.histories.map(({ highestEpoch }) => highestEpoch));
   }
 
   /** The histories that no other has replaced. */

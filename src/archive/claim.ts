@@ -1,26 +1,28 @@
-import type { History } from './history.ts';
-import { indexObject } from './names.ts';
-import type { Objects } from './objects.ts';
+import type { ObjectStore } from '../io/object-store.ts';
+import { listNames, ROOT } from './names.ts';
 
-export interface Claim {
-  readonly writer: string;
-  /** The epoch of the restored state. */
-  readonly epoch: number;
-  readonly nowMs: number;
-}
+const DIRECTORY = `${ROOT}/claims`;
 
 /**
  * Records a restore before its ensemble serves. Later restores then take higher epochs even if that
  * ensemble never uploads, and of two at once, at least one sees the other in its next listing.
  */
-export function putClaim(objects: Objects, history: History, claim: Claim): Promise<void> {
-  const { cluster, head, writtenMs } = history;
-  const { writer, epoch, nowMs } = claim;
-  const { key } = indexObject(cluster, {
-    ...{ kind: 'mark', from: head, to: head, zxid: 0, timeMs: nowMs, epoch, writer },
-    // With a later time, the history would seem to have run after its successor began.
-    writtenMs,
-    ...{ serverId: 0, keyId: objects.keyId, bytes: 0, partBytes: 0 },
+export interface Claim {
+  /** The epoch of the restored state. */
+  readonly epoch: number;
+  readonly writtenMs: number;
+  readonly writer: string;
+}
+
+export function claimKey({ epoch, writtenMs, writer }: Claim): string {
+  return `${DIRECTORY}/${epoch.toString(16)}-${Math.floor(writtenMs).toString(16)}-${writer}.claim`;
+}
+
+export async function listClaims(store: ObjectStore): Promise<Claim[]> {
+  return (await listNames(store, DIRECTORY)).flatMap((name) => {
+    const [, epoch = '', time = '', writer] =
+      /^([0-9a-f]{1,8})-([0-9a-f]{1,13})-([0-9a-f]+)\.claim$/.exec(name) ?? [];
+    if (writer === undefined) return [];
+    return { epoch: Number.parseInt(epoch, 16), writtenMs: Number.parseInt(time, 16), writer };
   });
-  return objects.put(key, new Uint8Array(0));
 }

@@ -1,6 +1,7 @@
 import type { OnProgress } from '../datadir/progress.ts';
 import { unusable } from '../datadir/unusable.ts';
 import { type Archive, SILENCE_MS } from './archive.ts';
+import { claimKey } from './claim.ts';
 import type { History } from './history.ts';
 import { originKey, partKeys } from './names.ts';
 
@@ -25,6 +26,7 @@ export async function removeHistory(
       .toSorted((a, b) => a.to.slot - b.to.slot)
       .flatMap((one) => [...(one.kind === 'snapshot' ? partKeys(cluster, one) : []), one.key]),
     ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
+    ...archive.claims.filter(({ epoch }) => epoch <= history.highestEpoch).map(claimKey),
   ];
   for (const [done, key] of keys.entries()) {
     onProgress({ step: `removing history ${id}`, done, total: keys.length });

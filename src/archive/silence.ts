@@ -1,4 +1,5 @@
-import type { History } from './history.ts';
+import type { Archive } from './archive.ts';
+import { claimKey } from './claim.ts';
 import { pointText } from './names.ts';
 
 /** Measures for how long an archive has had no upload, from one listing to the next. */
@@ -19,17 +20,17 @@ export class Silence {
   }
 
   /** Call it after each listing. */
-  listed(histories: readonly History[], monotonicMs: number, wallMs: number): void {
-    const marks = histories
-      .flatMap(({ objects }) => objects)
-      .filter(({ kind, writer }) => kind === 'mark' && writer !== this.writer);
+  listed({ histories, claims }: Archive, monotonicMs: number, wallMs: number): void {
+    const marks = histories.flatMap(({ objects }) => objects).filter(({ kind }) => kind === 'mark');
+    const rivals = claims.filter(({ writer }) => writer !== this.writer);
     // Not the time of the last upload, which stands still after one from a clock that was ahead.
     const version = [
       ...histories.map(({ head }) => pointText(head)),
       ...marks.map(({ key }) => key),
+      ...rivals.map(claimKey),
     ].join();
-    // A mark with a recent state time may be the claim of another restore.
-    if (marks.some(({ timeMs }) => wallMs - timeMs < 3 * this.markMs)) this.isDisturbed = true;
+    if (rivals.some(({ writtenMs }) => wallMs - writtenMs < 3 * this.markMs))
+      this.isDisturbed = true;
     if (this.listedMs !== null && version !== this.version) this.interrupt();
     // A slow listing may have waited for an outage to end.
     this.observedMs += Math.min(monotonicMs - (this.listedMs ?? monotonicMs), this.markMs);

@@ -5,19 +5,25 @@ import { unusable } from './unusable.ts';
 
 const EPOCH = 2 ** 32;
 
-/**
- * Moves a restored state's zxids well above `epoch`, because clients use them as fencing tokens,
- * and the lost history may have had elections that nothing has recorded. `name` is for the error.
- */
+/** Moves a restored state's zxids well above `epoch`. `name` is for the error. */
 export function raiseAbove(state: State, epoch: number, name: string): void {
-  const first = Math.max(Math.floor(state.zxid / EPOCH), epoch + EPOCHS_MISSED_MAX);
+  const first = epochAbove(epoch, Math.floor(state.zxid / EPOCH), name);
+  state.zxid = Math.max(state.zxid, first * EPOCH);
+}
+
+/**
+ * An epoch well above `epoch`, because clients use zxids as fencing tokens, and the lost history
+ * may have had elections that nothing has recorded.
+ */
+export function epochAbove(epoch: number, least: number, name: string): number {
+  const first = Math.max(least, epoch + EPOCHS_MISSED_MAX);
   // The new ensemble needs epochs for its own elections.
   if (first + EPOCHS_MISSED_MAX >= EPOCHS_MAX) {
     throw unusable(
       name,
       `no epochs are left for zxids above epoch ${epoch}; a zxid has at most ${EPOCHS_MAX} epochs`,
-      'Check --above, and remove any history with such zxids from the archive',
+      'Check --above, and remove any history or claim with such zxids from the archive',
     );
   }
-  state.zxid = Math.max(state.zxid, first * EPOCH);
+  return first;
 }

@@ -1,4 +1,5 @@
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+import type { ArchiveView } from './archive-view.ts';
 
 /** Members of an existing ensemble dial a missing voter at least once in this time. */
 export const CONTACT_MS_MAX = 3_000;
@@ -23,7 +24,10 @@ export type Origin = 'empty' | 'restore' | 'lost';
 export interface CreationGate {
   /** It may provide data in place of what was lost. */
   readonly mayRestore: boolean;
-  allows(origin: Origin, isCreator: boolean): boolean;
+  /** `epoch`: the one that the data of a restore would begin with. */
+  allows(origin: Origin, isCreator: boolean, epoch?: number): boolean;
+  /** Polling it keeps it current. */
+  view(): ArchiveView;
 }
 
 export interface CreationView {

@@ -10,6 +10,7 @@ import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { type ArchiveView, covers } from './archive-view.ts';
 import { Commitment } from './commitment.ts';
 import {
   CONTACT_MS_MAX,
@@ -17,9 +18,10 @@ import {
   type CreationPolicy,
   type CreationView,
   mayCreate,
+  type Origin,
 } from './creation.ts';
 import { type BootstrapNote, decodeNote, type Ensemble, serveBootstrap } from './note.ts';
-import { chooseSeed, type Seed } from './seeds.ts';
+import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
 import { type OwnText, sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = 200;
@@ -96,6 +98,8 @@ export class EnsembleBootstrap {
   /** The last logged reasons for waiting. */
   private loggedReasons = '';
   private loggedSeedProblem = '';
+  /** The voters whose archives last kept this server from creating the ensemble. */
+  private otherArchives: number[] = [];
   private rounds = 0;
   private readonly startedMs: number;
   /** Members of an existing ensemble that have dialled this server, and are not in its files. */
@@ -131,7 +135,7 @@ export class EnsembleBootstrap {
     serveBootstrap(
       listener,
       // Once it has chosen an ensemble, it must not be counted for another.
-      () => (this.isOver ? null : { ...note, commitment: this.commitment }),
+      () => (this.isOver ? null : { ...note, commitment: this.commitment, archive: this.archive }),
       ({ serverId }) => {
         this.askedBy.add(serverId);
         // So is a peer whose progress this server waits for.
@@ -224,7 +228,7 @@ export class EnsembleBootstrap {
       (id) => !sameBootstrapText(this.notes.get(id)?.note.text ?? text, text, [id, serverId]),
     );
     const refused = Object.fromEntries(this.refusals);
-    const lacks = JSON.stringify([silent, unlike, refused]);
+    const lacks = JSON.stringify([silent, unlike, refused, this.otherArchives]);
     if (lacks === this.loggedReasons) return;
     this.loggedReasons = lacks;
     if (silent.length > 0) {
@@ -237,6 +241,10 @@ export class EnsembleBootstrap {
       const message =
         'bootstrap blocked: peers have different server lines, groups, weights or quorum sizes';
       io.logger.warn({ servers: unlike, here: text }, message);
+    }
+    if (this.otherArchives.length > 0) {
+      const message = 'bootstrap is waiting for servers whose archive is unread or has other data';
+      io.logger.warn({ servers: this.otherArchives }, message);
     }
   }
 
@@ -331,12 +339,31 @@ export class EnsembleBootstrap {
     const hasData = [...seeds.values()].some(({ kind }) => kind !== 'spent');
     if (seeds.size > 0 && (hasData || gate?.mayRestore !== true)) {
       if (!this.createsFromSeed(seeds, view.empty)) return false;
-      return seed?.kind !== 'restore' || (gate?.allows('restore', true) ?? true);
+      if (seed?.kind !== 'restore') return true;
+      const isAllowed = gate?.allows('restore', true, epochAfter([...seeds.values()])) ?? true;
+      return isAllowed && this.coversArchives('restore', view.empty);
     }
     const isCreator = mayCreate(view, this.options);
     // The others ask too, so that each of their logs says what the ensemble waits for.
     if (!isCreator && !view.voters.every((id) => view.empty.has(id))) return false;
-    return (gate?.allows(seeds.size === 0 ? 'empty' : 'lost', isCreator) ?? true) && isCreator;
+    const origin = seeds.size === 0 ? 'empty' : 'lost';
+    const isAllowed = gate?.allows(origin, isCreator) ?? true;
+    return isAllowed && isCreator && this.coversArchives(origin, view.empty);
+  }
+
+  /** A take-over or an import does not depend on the archive. */
+  private get archive(): ArchiveView {
+    const { gate, seed } = this.options;
+    return seed?.kind === 'take-over' || seed?.kind === 'import' ? [] : (gate?.view() ?? []);
+  }
+
+  private coversArchives(origin: Origin, present: ReadonlySet<number>): boolean {
+    const own = this.archive;
+    // In a restore by hand, the operator has chosen the point.
+    const isCovered = (id: number): boolean =>
+      covers(own, this.notes.get(id)?.note.archive ?? [], origin !== 'restore');
+    this.otherArchives = [...present].filter((id) => !isCovered(id));
+    return this.otherArchives.length === 0;
   }
 
   private seeds(): Map<number, Seed> {

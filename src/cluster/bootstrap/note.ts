@@ -8,11 +8,14 @@ import {
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, ID_BYTES, Purpose, takeId } from '../transport/hello.ts';
 import { NOT_READY, type PeerListener } from '../transport/listener.ts';
+import { type ArchiveView, decodeArchiveView, encodeArchiveView } from './archive-view.ts';
 import { Commitment } from './commitment.ts';
 import { decodeSeed, encodeSeed, type Seed } from './seeds.ts';
 
 /** No seed starts with this bit, so an older release cannot read such a note, and waits. */
 const UNCOMMITTED = 0x80;
+/** Has that bit too. It is sent only if the archive is unread or has data. */
+const ARCHIVE = 0xa0;
 
 /** The replica that has a server id in an existing ensemble. */
 export interface KnownMember {
@@ -31,6 +34,8 @@ export interface BootstrapNote {
   readonly seed?: Seed | undefined;
   /** Absent: committed. */
   readonly commitment?: Commitment;
+  /** Absent: no archive, or an empty one. */
+  readonly archive?: ArchiveView | undefined;
 }
 
 export interface Ensemble {
@@ -69,7 +74,7 @@ export function serveBootstrap(
  * note := identity:16 text:ustring isThere:bool
  *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
  *          configuration [handoff:buffer]]
- *         [[0x80+commitment:u8] seed]        (only without an ensemble)
+ *         [0xa0:u8 archive] [[0x80+commitment:u8] seed]        (only without an ensemble)
  * ```
  */
 function encodeNote(writer: Writer, note: BootstrapNote): void {
@@ -77,7 +82,11 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   writer.ustring(note.text);
   writer.bool(note.ensemble !== null);
   if (note.ensemble === null) {
-    const { seed, commitment = Commitment.committed } = note;
+    const { seed, commitment = Commitment.committed, archive = [] } = note;
+    if (archive === 'unread' || archive.length > 0) {
+      writer.u8(ARCHIVE);
+      encodeArchiveView(writer, archive);
+    }
     if (seed === undefined) return;
     if (commitment !== Commitment.committed) writer.u8(UNCOMMITTED + commitment);
     encodeSeed(writer, seed);
@@ -97,6 +106,12 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   if (handoff != null) writer.buffer(handoff);
 }
 
+function decodeArchive(reader: Reader): Pick<BootstrapNote, 'archive'> {
+  if (reader.remaining === 0 || reader.view.getUint8(reader.at) !== ARCHIVE) return {};
+  reader.skip(1);
+  return { archive: decodeArchiveView(reader) };
+}
+
 function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment'> {
   if (reader.remaining === 0) return { seed: undefined };
   const first = reader.view.getUint8(reader.at);
@@ -111,7 +126,8 @@ function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment'>
 export function decodeNote(reader: Reader): BootstrapNote {
   const identity = takeId(reader);
   const text = reader.ustring() ?? '';
-  if (!reader.bool()) return { identity, text, ensemble: null, ...decodeOffer(reader) };
+  if (!reader.bool())
+    return { identity, text, ensemble: null, ...decodeArchive(reader), ...decodeOffer(reader) };
   const clusterId = takeId(reader);
   const founder = reader.i32();
   const count = reader.i32();

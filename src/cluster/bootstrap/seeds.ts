@@ -57,6 +57,16 @@ export function chooseSeed(seeds: ReadonlyMap<number, Seed>, quorums: QuorumSpec
   return best.id;
 }
 
+/** After an election without writes, clients have seen an epoch that no log contains. */
+export function epochAfter(seeds: readonly Seed[]): number {
+  const epochs = seeds.flatMap((seed) => [
+    seed.epoch,
+    seed.acceptedEpoch,
+    Math.floor(seed.zxid / 2 ** 32),
+  ]);
+  return Math.max(...epochs) + 1;
+}
+
 /** `kind:u8 epoch:f64 acceptedEpoch:f64 zxid:f64` */
 export function encodeSeed(writer: Writer, { kind, epoch, acceptedEpoch, zxid }: Seed): void {
   writer.u8(SEED_KINDS.indexOf(kind));

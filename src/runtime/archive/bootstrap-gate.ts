@@ -1,6 +1,6 @@
 import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
-import { putClaim } from '../../archive/claim.ts';
+import { claimKey } from '../../archive/claim.ts';
 import type { History } from '../../archive/history.ts';
 import { WRITER_ID_BYTES } from '../../archive/names.ts';
 import type { Objects } from '../../archive/objects.ts';
@@ -8,9 +8,11 @@ import { Silence } from '../../archive/silence.ts';
 import { TUNING } from '../../archive/tuning.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
+import type { ArchiveView } from '../../cluster/bootstrap/archive-view.ts';
 import type { CreationGate, Origin } from '../../cluster/bootstrap/creation.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { epochAbove } from '../../datadir/epochs.ts';
 import { type Restored, restore } from '../../datadir/restore.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { epochOf, zxidText } from '../../datadir/zookeeper/format.ts';
@@ -21,6 +23,11 @@ import { abortable } from '../roles/bootstrap.ts';
 import { openArchive } from './open.ts';
 
 const CHECK_EVERY_MS = 2_000;
+const JITTER_MS = 500;
+/** Longer, so that a server which checks needs no other listing. */
+const VIEW_EVERY_MS = 3_000;
+/** Leaves time for the next listing after a clearance has expired. */
+const VIEW_MS_MAX = 10_000;
 /** A download costs more than a listing, and a corrupt object stays corrupt. */
 const RETRY_CORRUPT_MS = 60_000;
 /** An older listing may have missed an upload. */
@@ -36,10 +43,17 @@ const BLOCKED = 'bootstrap blocked: not starting an empty ensemble beside the ar
 
 /** What a new history begins with. */
 export interface Clearance {
-  /** Of all histories in the archive; null if there is none. */
-  readonly highestEpoch: number | null;
+  /** The epoch that has been claimed; null for an empty ensemble. */
+  readonly epoch: number | null;
   /** Null unless the data comes from the archive. */
   readonly restored: Restored | null;
+}
+
+interface Request {
+  readonly origin: Origin;
+  readonly isCreator: boolean;
+  /** The lowest epoch that a restored directory may begin with. */
+  readonly epoch: number;
 }
 
 interface Watch {
@@ -49,7 +63,7 @@ interface Watch {
 
 /**
  * Holds back the creation of an ensemble until the archive has been read. It does nothing until
- * `allows` is called, so a server that has data, or joins an ensemble, never waits for the store.
+ * it is polled, and a server that has data, or joins an ensemble, never waits for the store.
  */
 export class BootstrapGate implements CreationGate {
   /** Set while `allows` returns true. */
@@ -63,12 +77,16 @@ export class BootstrapGate implements CreationGate {
   private objects: Objects | null = null;
   private refusal: StorageError | null = null;
   private downloaded: { readonly restored: Restored; readonly version: string } | null = null;
-  private claimed: Restored | null = null;
-  private checked = { origin: '', atMs: 0 };
+  private claimedEpoch = 0;
+  private listed: { readonly view: ArchiveView; readonly atMs: number } | null = null;
+  private listings = 0;
+  private checked: { origin: Origin | null; atMs: number; view: ArchiveView } = {
+    origin: null,
+    atMs: 0,
+    view: 'unread',
+  };
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private logged = { message: '', atMs: 0 };
-  /** The last listing found no history. */
-  private isEmpty = false;
   private isStopped = false;
 
   private constructor(config: BootstrapGate['config'], io: Io) {
@@ -83,53 +101,74 @@ export class BootstrapGate implements CreationGate {
     return archive == null ? null : new BootstrapGate({ ...config, archive }, io);
   }
 
-  allows(origin: Origin, isCreator: boolean): boolean {
+  allows(origin: Origin, isCreator: boolean, epoch = 0): boolean {
     const nowMs = this.io.clock.monotonicMs();
-    const isFresh = this.checked.origin === origin && nowMs - this.checked.atMs < CLEARANCE_MS_MAX;
-    if (isFresh && this.clearance !== null) return true;
-    if (nowMs >= this.nextCheckMs && !this.isStopped) void this.check(origin, isCreator);
+    if (this.isCleared && this.checked.origin === origin) return true;
+    if (nowMs >= this.nextCheckMs && !this.isStopped) void this.check({ origin, isCreator, epoch });
     return false;
   }
 
+  view(): ArchiveView {
+    // The creator must compare its peers' views with the listing that it acts on.
+    if (this.isCleared) return this.checked.view;
+    const ageMs = this.io.clock.monotonicMs() - (this.listed?.atMs ?? Number.NEGATIVE_INFINITY);
+    if (ageMs > VIEW_EVERY_MS && this.listings === 0 && !this.isStopped)
+      this.list().catch((error: unknown) => this.report(error));
+    return this.listed !== null && ageMs < VIEW_MS_MAX ? this.listed.view : 'unread';
+  }
+
   /** For a standalone server, which has no peer to wait for: a refusal ends its start. */
-  async pass(origin: Origin, ifEmpty?: Error): Promise<Clearance> {
+  async pass(origin: Origin, ifEmpty?: Error, epoch = 0): Promise<Clearance> {
     const { clock, stopped } = this.io;
-    while (!this.allows(origin, true) || this.clearance === null) {
-      if (this.refusal !== null) throw (this.isEmpty && ifEmpty) || this.refusal;
+    while (!this.allows(origin, true, epoch) || this.clearance === null) {
+      const isEmpty = this.listed?.view.length === 0;
+      if (this.refusal !== null) throw (isEmpty && ifEmpty) || this.refusal;
       await abortable(stopped, sleep(clock, POLL_MS));
     }
     return this.clearance;
   }
 
+  /** The epoch that a standalone server's restored directory begins with: at least `epoch`. */
+  async passRestored(epoch: number): Promise<number | null> {
+    return (await this.pass('restore', undefined, epoch)).epoch;
+  }
+
   stop(): void {
     this.isStopped = true;
     this.objects?.store.close();
-    this.objects = this.clearance = this.downloaded = this.claimed = null;
+    this.objects = this.clearance = this.downloaded = null;
   }
 
-  private async check(origin: Origin, isCreator: boolean): Promise<void> {
+  private async check(request: Request): Promise<void> {
     const { clock } = this.io;
     this.nextCheckMs = Number.POSITIVE_INFINITY;
-    let pauseMs = CHECK_EVERY_MS;
     this.clearance = null;
     const watch = this.watch ?? this.beginWatch();
+    // Two restores that keep outbidding each other must fall out of step.
+    let pauseMs = CHECK_EVERY_MS - (Number.parseInt(watch.writer, 16) % JITTER_MS);
     try {
-      const clearance = await this.decide(origin, isCreator, watch);
+      const clearance = await this.decide(request, watch);
       if (this.isStopped) return;
       this.clearance = clearance;
-      this.checked = { origin, atMs: clock.monotonicMs() };
+      this.checked = {
+        origin: request.origin,
+        atMs: clock.monotonicMs(),
+        view: this.listed?.view ?? 'unread',
+      };
     } catch (error) {
       if (this.isStopped) return;
       if (error instanceof StorageError) {
         this.refusal = error;
         if (error.kind !== 'foreign') pauseMs = RETRY_CORRUPT_MS;
-        this.log('error', BLOCKED, error.message);
-      } else {
-        watch.silence.interrupt();
-        this.log('warn', UNREACHABLE, errorOf(error).message);
       }
+      this.report(error);
     }
     this.nextCheckMs = clock.monotonicMs() + pauseMs;
+  }
+
+  private get isCleared(): boolean {
+    const ageMs = this.io.clock.monotonicMs() - this.checked.atMs;
+    return this.clearance !== null && ageMs < CLEARANCE_MS_MAX;
   }
 
   private get markMs(): number {
@@ -142,19 +181,28 @@ export class BootstrapGate implements CreationGate {
     return this.watch;
   }
 
-  private async decide(
-    origin: Origin,
-    isCreator: boolean,
-    watch: Watch,
-  ): Promise<Clearance | null> {
+  private async list(): Promise<Archive> {
     const { config, io } = this;
+    let view: ArchiveView = 'unread';
+    this.listings++;
+    try {
+      this.objects ??= openArchive(config.archive, config, io);
+      const archive = await Archive.read(this.objects);
+      view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
+      return archive;
+    } finally {
+      this.listings--;
+      this.listed = { view, atMs: io.clock.monotonicMs() };
+    }
+  }
+
+  private async decide(request: Request, watch: Watch): Promise<Clearance | null> {
+    const { io } = this;
+    const { origin, isCreator } = request;
     const { silence } = watch;
-    this.objects ??= openArchive(config.archive, config, io);
-    const archive = await Archive.read(this.objects);
-    this.isEmpty = archive.histories.length === 0;
-    const highestEpoch = this.isEmpty ? null : archive.highestEpoch;
-    if (origin === 'restore') return { highestEpoch, restored: null };
-    silence.listed(archive.histories, io.clock.monotonicMs(), io.clock.wallMs());
+    const archive = await this.list();
+    if (origin === 'restore') return this.claimAbove(archive, request.epoch, watch);
+    silence.listed(archive, io.clock.monotonicMs(), io.clock.wallMs());
     const plan = planBootstrap({
       candidates: archive.candidates,
       obstacle: this.obstacle,
@@ -165,7 +213,7 @@ export class BootstrapGate implements CreationGate {
     });
     switch (plan.kind) {
       case 'start-empty':
-        if (origin === 'empty') return { highestEpoch, restored: null };
+        if (origin === 'empty') return { epoch: null, restored: null };
         throw unusable(
           archive.name,
           LOST,
@@ -178,27 +226,51 @@ export class BootstrapGate implements CreationGate {
         return null;
       case 'restore':
         if (!isCreator || this.isStopped) return null;
-        if (await this.prepare(archive, plan.history, watch))
-          return { highestEpoch, restored: this.claimed };
-        return this.isStopped ? null : this.decide(origin, isCreator, watch);
+        return (
+          (await this.prepare(archive, plan.history, watch)) ??
+          (this.isStopped ? null : this.decide(request, watch))
+        );
     }
   }
 
-  /** Downloads or claims, after which the listing must be repeated. True if both are done. */
-  private async prepare(archive: Archive, history: History, watch: Watch): Promise<boolean> {
+  /** Null if another restore has claimed the epoch meanwhile. */
+  private async claimAbove(
+    archive: Archive,
+    least: number,
+    watch: Watch,
+  ): Promise<Clearance | null> {
+    const epochFor = (listed: Archive): number =>
+      epochAbove(listed.highestEpochWithout(watch.writer), least, listed.name);
+    const epoch = epochFor(archive);
+    const isNew = await this.claim(archive, epoch, watch);
+    if (isNew && (this.isStopped || epochFor(await this.list()) !== epoch)) return null;
+    return { epoch, restored: null };
+  }
+
+  /** Downloads or claims, after which the listing must be repeated. Null until both are done. */
+  private async prepare(
+    archive: Archive,
+    history: History,
+    watch: Watch,
+  ): Promise<Clearance | null> {
     const { version } = watch.silence;
     if (this.downloaded?.version !== version) {
-      this.downloaded = this.claimed = null;
+      this.downloaded = null;
       this.downloaded = { version, restored: await this.download(archive, history) };
-      return false;
+      return null;
     }
     const { restored } = this.downloaded;
-    if (this.claimed === restored) return true;
     const epoch = epochOf(restored.state.zxid);
-    const nowMs = this.io.clock.wallMs();
-    await putClaim(archive.objects, history, { writer: watch.writer, epoch, nowMs });
-    this.claimed = restored;
-    return false;
+    return (await this.claim(archive, epoch, watch)) ? null : { epoch, restored };
+  }
+
+  /** False if this server has claimed the epoch already. */
+  private async claim({ objects }: Archive, epoch: number, { writer }: Watch): Promise<boolean> {
+    if (epoch === this.claimedEpoch) return false;
+    const key = claimKey({ epoch, writer, writtenMs: this.io.clock.wallMs() });
+    await objects.put(key, new Uint8Array(0));
+    this.claimedEpoch = epoch;
+    return true;
   }
 
   private get obstacle(): string | null {
@@ -215,6 +287,16 @@ export class BootstrapGate implements CreationGate {
     const fields = { zxid: zxidText(restored.zxid), znodes: restored.state.tree.count };
     logger.info(fields, 'restored the data from the archive');
     return restored;
+  }
+
+  private report(error: unknown): void {
+    if (this.isStopped) return;
+    if (error instanceof StorageError) {
+      this.log('error', BLOCKED, error.message);
+      return;
+    }
+    this.watch?.silence.interrupt();
+    this.log('warn', UNREACHABLE, errorOf(error).message);
   }
 
   private log(level: 'warn' | 'error', message: string, reason: string): void {

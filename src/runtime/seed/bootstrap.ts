@@ -1,9 +1,8 @@
 import { Writer } from '../../base/writer.ts';
 import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import type { Ensemble } from '../../cluster/bootstrap/note.ts';
-import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
+import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { raiseAbove } from '../../datadir/epochs.ts';
 import { replayAll, withStorage } from '../../datadir/offline.ts';
 import { beginHistory, discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
@@ -58,7 +57,7 @@ export async function seedStandalone(
   const { dataDir } = config;
   const { seed, state, stage } = offer;
   const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.replicaId() };
-  const firstZxid = epochAfter([seed]);
+  const firstZxid = epochAfter([seed]) * EPOCH;
   if (stage !== undefined) {
     const staged = await stage.create({ lastZxid: seed.zxid, firstZxid, genesis: null }, seed.zxid);
     await seedOwnDirectory(io, config, identity, staged);
@@ -67,12 +66,12 @@ export async function seedStandalone(
     state.zxid = firstZxid;
     await seedOwnDirectory(io, config, identity, state);
   } else if (seed.kind !== 'spent') {
-    const clearance = seed.kind === 'restore' ? await gate?.pass('restore') : undefined;
-    const highestEpoch = clearance?.highestEpoch ?? null;
-    if (highestEpoch !== null) {
+    const epoch = seed.kind === 'restore' ? await gate?.passRestored(seed.acceptedEpoch) : null;
+    // Otherwise the snapshot has that epoch already.
+    if (epoch != null && epoch > seed.acceptedEpoch) {
       await withStorage(io, config, null, async (storage) => {
         const stored = await replayAll(storage, io);
-        raiseAbove(stored.state, highestEpoch, dataDir);
+        stored.state.zxid = Math.max(stored.state.zxid, epoch * EPOCH);
         await beginHistory(io, storage, stored.state);
       });
     }
@@ -115,7 +114,7 @@ async function bootstrapMember(
     return;
   }
   logger.info({ zxid }, 'creating the ensemble from the data of this server');
-  const firstZxid = epochAfter(result.seeds);
+  const firstZxid = Math.max(role.gate?.clearance?.epoch ?? 0, epochAfter(result.seeds)) * EPOCH;
   const identity = { clusterId: io.secrets.randomBytes(16), replicaId: role.identity };
   if (stage !== undefined) {
     const genesis = role.genesisBody(identity.clusterId, result);
@@ -131,8 +130,6 @@ async function bootstrapMember(
   }
   const addMembers = (first: State, clusterId: Uint8Array): State => {
     first.zxid = Math.max(first.zxid, firstZxid);
-    const highestEpoch = role.gate?.clearance?.highestEpoch ?? null;
-    if (highestEpoch !== null) raiseAbove(first, highestEpoch, config.dataDir);
     role.applyGenesis(first, clusterId, result);
     return first;
   };
@@ -216,14 +213,4 @@ async function whileCurrent<T>({ clock }: Io, { verify }: Offer, task: Promise<T
     await verify();
   }
   return task;
-}
-
-/** After an election without writes, clients have seen an epoch that no log contains. */
-function epochAfter(seeds: readonly Seed[]): number {
-  const epochs = seeds.flatMap((seed) => [
-    seed.epoch,
-    seed.acceptedEpoch,
-    Math.floor(seed.zxid / EPOCH),
-  ]);
-  return (Math.max(...epochs) + 1) * EPOCH;
 }

@@ -34,6 +34,11 @@ const SMALL: Tuning = {
 const PLATFORM = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
 const ciphers = new NodeCiphers();
 
+export const ARCHIVE_URL = 'quoll.archive.url=s3://bucket';
+
+/** Settings besides the URL, or those of each server with its URL, if it has one. */
+type Lines = readonly string[] | ((id: number) => readonly string[]);
+
 /** What the servers of an ensemble had after a slot. */
 interface Applied extends Point {
   readonly atUs: number;
@@ -46,6 +51,8 @@ export class Site {
   readonly world: World;
   readonly network: NetworkWorld;
   readonly bucket: Bucket;
+  /** The machines for which the URL leads to another bucket. */
+  readonly otherBuckets: Map<string, Bucket> = new Map();
   tuning: Tuning = SMALL;
   /** Those of the checkers. */
   keys: ArchiveKeys = NO_ENCRYPTION;
@@ -83,15 +90,16 @@ export class Ensemble {
   private client: SimProcess | null = null;
   private clients = 0;
 
-  constructor(site: Site, name: string, size: number, lines: readonly string[] = []) {
+  constructor(site: Site, name: string, size: number, lines: Lines = []) {
     this.site = site;
     this.name = name;
     const ids = Array.from({ length: size }, (_, i) => i + 1);
-    const all = [
-      ...['tickTime=200', 'gossip.enabled=false', 'quoll.archive.url=s3://bucket', ...lines],
+    const all = (id: number): string[] => [
+      ...['tickTime=200', 'gossip.enabled=false'],
+      ...(typeof lines === 'function' ? lines(id) : [ARCHIVE_URL, ...lines]),
       ...(size > 1 ? ids.map((id) => `server.${id}=${name}${id}:2888:3888;${CLIENT_PORT}`) : []),
     ];
-    this.servers = ids.map((id) => this.addServer(id, all));
+    this.servers = ids.map((id) => this.addServer(id, all(id)));
   }
 
   get lastSlot(): number {
@@ -213,7 +221,7 @@ export class Ensemble {
   }
 
   private addServer(id: number, lines: readonly string[]): SimServer {
-    const { world, network, bucket, tuning } = this.site;
+    const { world, network, bucket, otherBuckets, tuning } = this.site;
     const name = `${this.name}${id}`;
     const server: SimServer = new SimServer(
       { world, network, ...PLATFORM },
@@ -224,7 +232,8 @@ export class Ensemble {
           messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
           ciphers,
           archiveTuning: tuning,
-          openS3: () => bucket.connect(server.process as SimProcess, name),
+          openS3: () =>
+            (otherBuckets.get(name) ?? bucket).connect(server.process as SimProcess, name),
           onStatus: (status) => this.statuses.set(server, status),
         },
         hooks: {

@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { History } from '../../archive/history.ts';
 import { type IndexObject, indexObject } from '../../archive/names.ts';
-import { restore } from '../../datadir/restore.ts';
+import { type LogSource, restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Ensemble, Site } from '../archive/site.test-helper.ts';
+import { Bucket } from '../archive/bucket.test-helper.ts';
+import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints } from './migration.test-helper.ts';
 
 const RESTORE = 'quoll.archive.restoreAtBootstrap=true';
+const OTHER_ARCHIVE = 'whose archive is unread or has other data';
 const epochOf = (zxid: number) => Math.floor(zxid / 2 ** 32);
 const count = (site: Site, text: string) => site.said.filter((line) => line.includes(text)).length;
 const launch = ({ servers }: Ensemble, ids = servers.map(({ id }) => id)) => {
@@ -44,6 +46,20 @@ async function lost(size = 3) {
   expect(written.versions).not.toContain(null);
   old.kill();
   return { site, old, ...written };
+}
+
+/** Runs `quoll restore` on the first server. */
+async function restoreInto(site: Site, { servers }: Ensemble, from: LogSource) {
+  const { disk } = servers[0] as SimServer;
+  const { io } = (await site.read()).objects;
+  disk.schedule = queueMicrotask;
+  await restore({ ...io, disk, clock: new SimClock(), from, into: '/data' });
+}
+
+/** Leaves the archive as if only that cluster had ever uploaded. */
+function dropUploads({ bucket: { objects } }: Site, except: string) {
+  for (const key of objects.keys())
+    if (!key.startsWith(`v1/${except}/`) && !key.endsWith('.claim')) objects.delete(key);
 }
 
 describe('empty servers beside an archive', { timeout: 300_000 }, () => {
@@ -160,8 +176,7 @@ describe('empty servers beside an archive', { timeout: 300_000 }, () => {
     const first = await new Ensemble(site, 'a', 1, [RESTORE]).start();
     const { zxid } = await write(site, first);
     first.kill();
-    const { objects } = site.bucket;
-    for (const key of objects.keys()) if (!key.startsWith(`v1/${cluster}/`)) objects.delete(key);
+    dropUploads(site, cluster);
     const second = await new Ensemble(site, 'b', 1, [RESTORE]).start();
     expect(epochOf(stateOf(second).zxid)).toBeGreaterThan(epochOf(zxid));
   });
@@ -175,9 +190,7 @@ describe('empty servers beside an archive', { timeout: 300_000 }, () => {
     const archive = await site.read();
     const from = archive.source(archive.histories.find(({ head }) => clone.has(head)) as History);
     const staging = new Ensemble(site, 't', 1);
-    const { disk } = staging.servers[0] as SimServer;
-    disk.schedule = queueMicrotask;
-    await restore({ ...archive.objects.io, disk, clock: new SimClock(), from, into: '/data' });
+    await restoreInto(site, staging, from);
     await write(site, await staging.start());
     expect((await site.read()).candidates.some(({ head }) => old.has(head))).toBe(true);
   });
@@ -240,9 +253,7 @@ it.each([1, 3])(
     let zxid = 0;
     for (const name of ['a', 'b']) {
       const next = new Ensemble(site, name, size);
-      const { disk } = next.servers[0] as SimServer;
-      disk.schedule = queueMicrotask;
-      await restore({ ...archive.objects.io, disk, clock: new SimClock(), from, into: '/data' });
+      await restoreInto(site, next, from);
       await next.start();
       expect(epochOf(stateOf(next).zxid)).toBeGreaterThanOrEqual(epochOf(zxid) + 1_000);
       ({ zxid } = await write(site, next));
@@ -251,3 +262,92 @@ it.each([1, 3])(
   },
   120_000,
 );
+
+describe('a restore by hand', { timeout: 300_000 }, () => {
+  it.each([1, 3])('repeats no zxid of one that has archived nothing (%i)', async (size) => {
+    const { site } = await lost(1);
+    const archive = await site.read();
+    const history = archive.choose();
+    let zxid = 0;
+    const all: Ensemble[] = [];
+    for (const name of ['a', 'b', 'c']) {
+      const next = new Ensemble(site, name, size);
+      await restoreInto(site, next, archive.source(history));
+      all.push(next);
+    }
+    for (const [i, next] of all.entries()) {
+      // The last finds no history at all, as after two restores of a backup file.
+      dropUploads(site, i < 2 ? history.cluster : '');
+      await next.start();
+      expect(epochOf(stateOf(next).zxid)).toBeGreaterThan(epochOf(zxid) + 900);
+      ({ zxid } = await write(site, next));
+      next.kill();
+      await site.wait(1);
+    }
+  });
+
+  it('takes other epochs than one that forms at the same time', async () => {
+    const { site } = await lost(1);
+    const archive = await site.read();
+    const both = ['a', 'b'].map((name) => new Ensemble(site, name, 1));
+    for (const one of both) await restoreInto(site, one, archive.source(archive.choose()));
+    for (const one of both) launch(one);
+    await site.until(() => both.every(serving));
+    const [a = 0, b = 0] = both.map((one) => epochOf(stateOf(one).zxid));
+    expect(Math.abs(a - b)).toBeGreaterThanOrEqual(1_000);
+  });
+});
+
+describe('voters that differ in their archive', { timeout: 300_000 }, () => {
+  const exceptFirst = (id: number) => (id === 1 ? [] : [ARCHIVE_URL, RESTORE]);
+
+  async function expectWaiting(site: Site, next: Ensemble, ids?: number[]) {
+    launch(next, ids);
+    await site.wait(30);
+    expect([serving(next), count(site, OTHER_ARCHIVE)]).toEqual([0, 1]);
+  }
+
+  it('start no empty tree if the creator has no URL', async () => {
+    const { site } = await lost(1);
+    await expectWaiting(site, new Ensemble(site, 'n', 3, exceptFirst));
+  });
+
+  it('start no empty tree with a majority either', async () => {
+    const { site } = await lost(1);
+    const lines = (id: number) => [...exceptFirst(id), 'quoll.bootstrap=majority'];
+    await expectWaiting(site, new Ensemble(site, 'n', 3, lines), [1, 2]);
+  });
+
+  it('do not serve a restored directory below the zxids of the archive', async () => {
+    const { site } = await lost(1);
+    const archive = await site.read();
+    const next = new Ensemble(site, 'n', 3, exceptFirst);
+    await restoreInto(site, next, archive.source(archive.choose()));
+    await expectWaiting(site, next);
+  });
+
+  it('start empty once every archive is known to be empty', async () => {
+    const site = new Site();
+    const next = new Ensemble(site, 'n', 3, exceptFirst);
+    site.bucket.blocked.add('n3');
+    await expectWaiting(site, next);
+    site.bucket.blocked.clear();
+    await next.start();
+  });
+
+  it.each(['empty', 'older'])("restore only when the creator's is no longer %s", async (kind) => {
+    const { site, old } = await lost(1);
+    const other = new Bucket(site.world);
+    const copy = () => {
+      for (const [key, bytes] of site.bucket.objects) other.objects.set(key, bytes);
+    };
+    if (kind === 'older') copy();
+    const { versions } = await write(site, await old.start());
+    old.kill();
+    site.otherBuckets.set('n1', other);
+    const next = new Ensemble(site, 'n', 3, [RESTORE]);
+    await expectWaiting(site, next);
+    copy();
+    expect(versionsIn(await next.start())).toEqual(versions);
+  });
+});
