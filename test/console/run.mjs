@@ -204,6 +204,8 @@ test('shows the members and charts', async () => {
     .waitFor();
   await see(/Reads [1-9]/, card('Requests per second'));
   for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MB)/, card(name));
+  const tile = page.locator('.tiles > div', { hasText: 'Archive lag' });
+  await see(/^\d[\d.]* ?m?s$/, tile);
   // Gives the charts enough history for a picture.
   if (options.screenshots !== undefined) await pauseMs(20_000);
   await screenshot('ensemble');

@@ -1,5 +1,5 @@
 // An ensemble with HTTP ports, and example data and traffic for it.
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { freePort } from '../lib/servers.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
@@ -7,10 +7,12 @@ import { pauseMs } from '../lib/waiting.mjs';
 export async function createEnsemble(joined) {
   const settings = { 'admin.enableServer': true, 'admin.serverAddress': '127.0.0.1' };
   const ensemble = await Ensemble.create('console', { size: 3, joined, sealed: true, settings });
+  const archive = `${ensemble.directory}/archive`;
+  mkdirSync(archive);
   const urls = new Map();
   for (const { id, configPath } of ensemble.members.values()) {
     const port = await freePort();
-    appendFileSync(configPath, `\nadmin.serverPort=${port}\n`);
+    appendFileSync(configPath, `\nadmin.serverPort=${port}\nquoll.archive.url=${archive}\n`);
     urls.set(id, `http://127.0.0.1:${port}/`);
   }
   return { ensemble, urls };
