@@ -8,8 +8,8 @@ export const NEXT_ROOT = 'v2';
 export const POINT_HASH_BYTES = 8;
 export const WRITER_ID_BYTES = 4;
 const SLOT_DIGITS = 14;
-const INDEX_NAME =
-  /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){9})\.(log|snapshot|gap|link|handover|mark)$/;
+const INDEX_NAME = /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){10})\.(\w+)$/;
+const KINDS = ['log', 'snapshot', 'gap', 'link', 'handover', 'mark'] as const;
 
 /** A log position as names give it: a slot, and the start of its hash in hexadecimal. */
 export interface Point {
@@ -26,7 +26,7 @@ export interface ObjectFields {
    * between were never uploaded. link: nothing more. handover: the writer's log has `to`, where
    * the uploader changed. mark: a server was running, and the archive ended at `to`.
    */
-  readonly kind: 'log' | 'snapshot' | 'gap' | 'link' | 'handover' | 'mark';
+  readonly kind: (typeof KINDS)[number];
   readonly from: Point;
   readonly to: Point;
   /** A point that the object can restore: at the snapshot, or at or shortly before `to`. */
@@ -43,6 +43,8 @@ export interface ObjectFields {
   readonly bytes: number;
   /** Of a snapshot's parts, except the last. */
   readonly partBytes: number;
+  /** Of the server that wrote it. No other server removes it sooner. */
+  readonly retentionMs: number;
 }
 
 export interface IndexObject extends ObjectFields {
@@ -88,20 +90,23 @@ export function originsDirectory(cluster: string): string {
 
 export function indexObject(cluster: string, fields: ObjectFields): IndexObject {
   const { to, from, writer, keyId, kind } = fields;
-  const { zxid, timeMs, epoch, writtenMs, serverId, bytes, partBytes } = fields;
-  const numbers = [zxid, timeMs, epoch, writtenMs, serverId, bytes, partBytes].map(hex);
+  const { zxid, timeMs, epoch, writtenMs, serverId, bytes, partBytes, retentionMs } = fields;
+  const numbers = [zxid, timeMs, epoch, writtenMs, serverId, bytes, partBytes, retentionMs].map(
+    hex,
+  );
   const name = [pointText(to), hex(from.slot), from.hash, ...numbers, writer, keyId].join('-');
   return { ...fields, key: `${indexDirectory(cluster)}/${name}.${kind}` };
 }
 
 /** Null for a name that is not part of this format. */
 export function parseIndexName(cluster: string, name: string): IndexObject | null {
-  const [, toSlot, toHash = '', fromSlot, fromHash = '', rest, kind] = INDEX_NAME.exec(name) ?? [];
-  if (rest === undefined || !/^[0-9a-f-]+\./.test(name)) return null;
+  const [, toSlot, toHash = '', fromSlot, fromHash = '', rest, end] = INDEX_NAME.exec(name) ?? [];
+  const kind = KINDS.find((one) => one === end);
+  if (rest === undefined || kind === undefined || !/^[0-9a-f-]+\./.test(name)) return null;
   const fields = rest.slice(1).split('-');
   const object: IndexObject = {
     key: `${indexDirectory(cluster)}/${name}`,
-    kind: kind as ObjectFields['kind'],
+    kind,
     from: { slot: numberOf(fromSlot), hash: fromHash },
     to: { slot: numberOf(toSlot), hash: toHash },
     zxid: numberOf(fields[0]),
@@ -111,8 +116,9 @@ export function parseIndexName(cluster: string, name: string): IndexObject | nul
     serverId: numberOf(fields[4]),
     bytes: numberOf(fields[5]),
     partBytes: numberOf(fields[6]),
-    writer: fields[7] as string,
-    keyId: fields[8] as string,
+    retentionMs: numberOf(fields[7]),
+    writer: fields[8] as string,
+    keyId: fields[9] as string,
   };
   const isValid =
     object.from.slot <= object.to.slot && (kind !== 'snapshot' || object.partBytes > 0);

@@ -32,14 +32,20 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
   const { catalog, chain, nowMs, retentionMs, tuning } = input;
   const shared = sharedObjects(input);
   const bases = rangesOf(catalog, chain).flatMap((range) => range.bases);
+  // A copy of a stopped ensemble continues its history, and may have a shorter retention.
+  const isHeld = (one: IndexObject): boolean =>
+    one.retentionMs > retentionMs && nowMs - one.writtenMs < one.retentionMs;
+  const heldSlot = chain.objects.find(isHeld)?.to.slot ?? Number.POSITIVE_INFINITY;
   // The newest snapshot before the window restores all of it. Without one, nothing has expired.
   const oldest = bases.findLast(
-    ({ snapshot }) => snapshot !== null && snapshot.writtenMs <= nowMs - retentionMs,
+    ({ slot, snapshot }) =>
+      snapshot !== null && slot < heldSlot && snapshot.writtenMs <= nowMs - retentionMs,
   )?.snapshot;
   const covered = coveredLogs(chain.objects);
   const isObsolete = (object: IndexObject): boolean => {
-    if (object.kind === 'mark') return nowMs - object.writtenMs > tuning.maintenanceMs;
-    if (covered.has(object)) return true;
+    if (object.kind === 'mark')
+      return !isHeld(object) && nowMs - object.writtenMs > tuning.maintenanceMs;
+    if (covered.has(object)) return !isHeld(object);
     if (oldest == null) return false;
     if (object.kind !== 'snapshot') return object.to.slot <= oldest.from.slot;
     return (object.from.slot - oldest.from.slot || object.writtenMs - oldest.writtenMs) < 0;
@@ -99,7 +105,7 @@ function abandonedKeys({ cluster, objects, parts, temporaries }: Catalog, nowMs:
 }
 
 function mergeRuns(
-  { nowMs, tuning, keyId }: CleanupInput,
+  { nowMs, tuning, keyId, retentionMs }: CleanupInput,
   kept: readonly IndexObject[],
   shared: ReadonlySet<IndexObject>,
 ): IndexObject[][] {
@@ -111,6 +117,8 @@ function mergeRuns(
   for (const log of kept) {
     const isSettled = nowMs - log.writtenMs > tuning.maintenanceMs;
     if (log.kind !== 'log' || !isSettled || shared.has(log) || log.keyId !== keyId) continue;
+    // A merged object has this server's retention.
+    if (log.retentionMs > retentionMs) continue;
     const run = runs.at(-1) ?? [];
     const last = run.at(-1);
     const fits = bytes + log.bytes <= tuning.objectBytes && run.length < MERGED_OBJECTS_MAX;

@@ -26,7 +26,7 @@ export class ObjectWriter {
   }
 
   async putIndex(fields: Fields, content: Uint8Array = EMPTY): Promise<IndexObject> {
-    const { objects, clock, source } = this.options;
+    const { objects, clock, source, retentionMs } = this.options;
     const object = indexObject(this.cluster, {
       zxid: 0,
       timeMs: 0,
@@ -37,6 +37,7 @@ export class ObjectWriter {
       keyId: objects.keyId,
       bytes: content.length,
       partBytes: 0,
+      retentionMs: Math.min(retentionMs, Number.MAX_SAFE_INTEGER),
       ...fields,
     });
     await this.put(object.key, content);

@@ -322,6 +322,25 @@ describe('retention', () => {
     expect(ensemble.lastSlot).toBe(lastSlot);
   });
 
+  test('of a clone removes nothing of its stopped source before the source would', async () => {
+    const { site, ensemble } = await writing(1, ['quoll.archive.retention=120s']);
+    await drain(site, ensemble);
+    ensemble.kill();
+    await site.wait(1);
+    const before = new Map(site.bucket.objects);
+    const clone = await ensemble.clone('c', [SHORT]).start();
+    clone.write(500);
+    // Longer than the source's last write is retained, but not than its last mark.
+    await site.wait(110);
+    for (const [key, bytes] of before) expect(site.bucket.objects.get(key), key).toEqual(bytes);
+    expect(await ensemble.ranges()).toEqual([{ from: 0, to: ensemble.lastSlot }]);
+    await site.wait(30);
+    expect((await clone.ranges())[0]?.from).toBeGreaterThan(clone.slotBefore(45));
+    await drain(site, await ensemble.start());
+    await drain(site, clone);
+    expect((await site.read()).candidates).toHaveLength(2);
+  });
+
   test('leaves no earlier state as the newest if a removal is interrupted', async () => {
     const { site, ensemble } = await writing(1);
     await drain(site, ensemble);
