@@ -1,21 +1,16 @@
 // Old volumes return after a rescue, with and without later writes. Then the quorum is lost, and a
 // running survivor recovers it.
-import { execFile } from 'node:child_process';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { projectRoot } from '../../lib/servers.mjs';
+import { join } from 'node:path';
+import { runQuoll } from '../../lib/commands.mjs';
 import { eventually } from '../../lib/waiting.mjs';
 import { configAt, copyDirectory, create, expectNoWrite, expectZnodes } from '../lib/accidents.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
 
-const execute = promisify(execFile);
 const OPTIONS = { size: 3, settings: { standaloneEnabled: false } };
 
 async function quoll(ensemble, args, input = '') {
-  const program = resolve(projectRoot, ensemble.binary);
-  const running = execute(process.execPath, [program, ...args], { timeout: 60_000 });
-  running.child.stdin.end(input);
-  const { code = 0, stdout, stderr } = await running.catch((error) => error);
+  const options = { binary: ensemble.binary, input, timeout: 60_000 };
+  const { code, stdout, stderr } = await runQuoll(args, options);
   return { code, text: stdout + stderr };
 }
 
