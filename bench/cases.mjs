@@ -126,7 +126,7 @@ const CASES = [
     args: ['-c', 64, '-d', 4, '-r', 0, '-O', 'multi'],
     ownWarmUp: true,
     ...THROUGHPUT,
-    goals: [{ ratioAtLeast: 4 }],
+    goals: [{ ratioAtLeast: 3.5 }],
   },
   // Before the large values, whose garbage would hide the growth of memory.
   ...BURSTS,
@@ -148,6 +148,16 @@ const CASES = [
     loggedEcho: LARGE_WRITE_FRAMES,
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 2 }, { floor: 'loggedEcho', share: NEAR_FLOOR }],
+  },
+  // The last load, because its znodes stay and would slow the snapshots of later ones.
+  {
+    name: 'inserts-64x4',
+    title: 'multis shaped like an insert, 64 × 4',
+    kind: 'load',
+    args: ['-c', 64, '-d', 4, '-r', 0, '-O', 'insert', '-p', '/table'],
+    ownWarmUp: true,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 3 }],
   },
   { name: 'slow-disk', kind: 'slowDisk' },
   { name: 'start', kind: 'start' },

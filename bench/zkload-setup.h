@@ -111,16 +111,16 @@ static int key_exists(Connection *c, int key) {
   write_all(c);
   return read_reply(c->fd) == 0;
 }
-static void create_root(Connection *c) {
+static void create_parent(Connection *c, const char *suffix) {
   size_t body = begin_frame(&c->out, 0);
   put_i32(&c->out, 1);
   put_i32(&c->out, OP_CREATE);
-  put_string(&c->out, options.root);
+  put_child_path(&c->out, suffix);
   put_create_tail(&c->out, 0, PERSISTENT);
   end_frame(&c->out, body);
   write_all(c);
   int err = read_reply(c->fd);
-  if (err && err != ERR_NODE_EXISTS) fail(2, "creating %s: error %d", options.root, err);
+  if (err && err != ERR_NODE_EXISTS) fail(2, "creating %s%s: error %d", options.root, suffix, err);
 }
 static int send_creates(Connection *c, int key) {
   int count = SETUP_MULTI_BYTES / (options.value_bytes + REQUEST_OVERHEAD);
@@ -142,7 +142,7 @@ static int send_creates(Connection *c, int key) {
 /* A multi whose keys are there already fails as a whole, which does no harm; what counts is that
  * the last key exists at the end. */
 static void create_keys(Connection *c) {
-  create_root(c);
+  create_parent(c, "");
   if (key_exists(c, options.keys - 1)) return;
   int in_flight = 0;
   for (int key = 0; key < options.keys;) {
@@ -151,6 +151,22 @@ static void create_keys(Connection *c) {
   }
   while (in_flight--) read_reply(c->fd);
   if (!key_exists(c, options.keys - 1)) fail(2, "could not create the keys");
+}
+/* The first connections stand for a table's replicas, which watch its log. */
+static void prepare_inserts(void) {
+  const char *const parents[] = {"/blocks", "/parts", "/log"};
+  for (int i = 0; i < 3; i++) create_parent(&connections[0], parents[i]);
+  for (int i = 0; i < INSERT_WATCHERS && i < options.connections; i++) {
+    Connection *c = &connections[i];
+    size_t body = begin_frame(&c->out, 0);
+    put_i32(&c->out, 1);
+    put_i32(&c->out, OP_ADD_WATCH);
+    put_child_path(&c->out, "/log");
+    put_i32(&c->out, 0); /* persistent, not recursive */
+    end_frame(&c->out, body);
+    write_all(c);
+    if (read_reply(c->fd)) fail(2, "could not watch %s/log", options.root);
+  }
 }
 static int is_idle(const Connection *c) { return !options.echo && c->sent == c->answered; }
 static void request_close(Connection *c) {

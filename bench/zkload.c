@@ -12,8 +12,10 @@
  *   -v N     value bytes (100)            -t S   measured seconds (5)
  *   -w S     warm-up seconds (2)          -n N   stop after N ops instead of -t
  *   -o OP    read op: get|exists|ls|ls2|ping (get); ls2 = getChildren2
- *   -O OP    write op: set|create|cd|multi (set)
+ *   -O OP    write op: set|create|cd|multi|insert (set)
  *            cd = create then delete of an ephemeral; multi = 10 sets in one
+ *            insert = a multi of two checks, two creates and a sequential create, whose parent
+ *            three connections watch
  *   -p PATH  root node (/zkload)          -s     setup only (create the keys)
  *   -W       one watch per read           -q     one line of key=value output
  *   -T MS    session timeout (30000)
@@ -69,9 +71,9 @@ static uint64_t quantile_us(double fraction) {
 
 /* ---- requests ---- */
 
-static void put_unique_path(Buffer *b, char kind, const Connection *c, uint64_t name) {
+static void put_unique_path(Buffer *b, const char *kind, const Connection *c, uint64_t name) {
   char path[ROOT_BYTES_MAX + 64];
-  snprintf(path, sizeof path, "%s/%c%d-%llu", options.root, kind, c->id, (unsigned long long)name);
+  snprintf(path, sizeof path, "%s/%s%d-%llu", options.root, kind, c->id, (unsigned long long)name);
   put_string(b, path);
 }
 static uint64_t unique_name(Connection *c) {
@@ -91,15 +93,34 @@ static void put_read(Buffer *b) {
 static void put_create_or_delete(Buffer *b, Connection *c) {
   if (c->pending_delete) {
     put_i32(b, OP_DELETE);
-    put_unique_path(b, 'e', c, c->pending_delete);
+    put_unique_path(b, "e", c, c->pending_delete);
     put_i32(b, -1);
     c->pending_delete = 0;
   } else {
     c->pending_delete = unique_name(c);
     put_i32(b, OP_CREATE);
-    put_unique_path(b, 'e', c, c->pending_delete);
+    put_unique_path(b, "e", c, c->pending_delete);
     put_create_tail(b, options.value_bytes, EPHEMERAL);
   }
+}
+/* What ClickHouse sends to commit a part of a replicated table. */
+static void put_insert(Buffer *b, Connection *c) {
+  uint64_t name = unique_name(c);
+  put_i32(b, OP_MULTI);
+  for (int i = 0; i < 2; i++) {
+    put_multi_header(b, OP_CHECK, 0);
+    put_key_path(b, random_key());
+    put_i32(b, 0);
+  }
+  for (int i = 0; i < 2; i++) {
+    put_multi_header(b, OP_CREATE, 0);
+    put_unique_path(b, i ? "parts/" : "blocks/", c, name);
+    put_create_tail(b, options.value_bytes, PERSISTENT);
+  }
+  put_multi_header(b, OP_CREATE, 0);
+  put_child_path(b, "/log/log-");
+  put_create_tail(b, options.value_bytes, SEQUENTIAL);
+  put_multi_header(b, -1, 1);
 }
 static void put_write(Buffer *b, Connection *c) {
   switch (options.write_op) {
@@ -110,11 +131,14 @@ static void put_write(Buffer *b, Connection *c) {
       break;
     case WRITE_CREATE:
       put_i32(b, OP_CREATE);
-      put_unique_path(b, 'c', c, unique_name(c));
+      put_unique_path(b, "c", c, unique_name(c));
       put_create_tail(b, options.value_bytes, PERSISTENT);
       break;
     case WRITE_CREATE_DELETE:
       put_create_or_delete(b, c);
+      break;
+    case WRITE_INSERT:
+      put_insert(b, c);
       break;
     case WRITE_MULTI:
       put_i32(b, OP_MULTI);
@@ -131,7 +155,7 @@ static uint32_t xid_of(uint32_t request) {
 }
 static void put_request(Connection *c, uint64_t at_ns) {
   int is_read = (int)(next_random() % 100) < options.read_percent;
-  int values = options.write_op == WRITE_MULTI ? OPS_PER_MULTI : 1;
+  int values = options.write_op >= WRITE_MULTI ? OPS_PER_MULTI : 1;
   size_t body = begin_frame(&c->out, is_read ? 0 : values);
   put_i32(&c->out, xid_of(c->sent));
   if (is_read) put_read(&c->out);
@@ -184,7 +208,8 @@ static void take_reply(Connection *c, const uint8_t *body, uint64_t now) {
   int32_t xid = get_u32(body);
   if (xid == -1) return; /* a watch event */
   if (!in_flight(c) || xid != (int32_t)xid_of(c->answered)) fail(2, "xid %d out of order", xid);
-  count_reply(c, (int)get_u32(body + 12), now);
+  int failed = options.write_op == WRITE_INSERT && c->body_bytes == FAILED_INSERT_BYTES;
+  count_reply(c, failed || get_u32(body + 12), now);
 }
 static size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
 /* Keeps each reply's header and only counts the bytes of its body. */
@@ -326,7 +351,7 @@ static int index_of(const char *word, const char *const *words) {
 }
 static void set_option(int letter, const char *argument) {
   static const char *const read_ops[] = {"get", "exists", "ls", "ls2", "ping", NULL};
-  static const char *const write_ops[] = {"set", "create", "cd", "multi", NULL};
+  static const char *const write_ops[] = {"set", "create", "cd", "multi", "insert", NULL};
   switch (letter) {
     case 'c': options.connections = atoi(argument); break;
     case 'd': options.depth = atoi(argument); break;
@@ -383,6 +408,7 @@ int main(int argc, char **argv) {
   if (!options.echo && options.read_op != READ_PING) create_keys(&connections[0]);
   /* A new session is ordered after the keys, so every server has them when the load starts. */
   open_connections(1, options.connections);
+  if (options.write_op == WRITE_INSERT) prepare_inserts();
   if (!options.setup_only) run_load();
   close_sessions();
   return errors != 0;

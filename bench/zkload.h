@@ -20,17 +20,20 @@ enum { SETUP_MULTI_BYTES = 512 << 10, SESSIONS_PER_BATCH = 40 };
 /* Length, xid, zxid and error code. Discarding a large body is cheaper than copying it. */
 enum { REPLY_HEADER_BYTES = 20, LARGE_BODY_BYTES = 8192 };
 enum { REQUEST_OVERHEAD = 512, ROOT_BYTES_MAX = 200, FRAME_BYTES_MAX = 64 << 20 };
+/* A failed multi is answered with ok, 13 bytes for each operation, and a last header. */
+enum { OPS_PER_INSERT = 5, FAILED_INSERT_BYTES = OPS_PER_INSERT * 13 + 9, INSERT_WATCHERS = 3 };
 enum { BUCKETS_PER_OCTAVE = 1024, BUCKETS = 1 << 16 };
 
 enum Opcode {
   OP_CREATE = 1, OP_DELETE = 2, OP_EXISTS = 3, OP_GET_DATA = 4, OP_SET_DATA = 5,
-  OP_GET_CHILDREN = 8, OP_PING = 11, OP_GET_CHILDREN2 = 12, OP_MULTI = 14, OP_CLOSE_SESSION = -11
+  OP_GET_CHILDREN = 8, OP_PING = 11, OP_GET_CHILDREN2 = 12, OP_CHECK = 13, OP_MULTI = 14,
+  OP_ADD_WATCH = 106, OP_CLOSE_SESSION = -11
 };
 enum Xid { XID_PING = -2, XID_CLOSE = 0x7fffffff };
 enum Err { ERR_NODE_EXISTS = -110 };
-enum CreateFlags { PERSISTENT = 0, EPHEMERAL = 1 };
+enum CreateFlags { PERSISTENT = 0, EPHEMERAL = 1, SEQUENTIAL = 2 };
 enum ReadOp { READ_GET, READ_EXISTS, READ_LS, READ_LS2, READ_PING };
-enum WriteOp { WRITE_SET, WRITE_CREATE, WRITE_CREATE_DELETE, WRITE_MULTI };
+enum WriteOp { WRITE_SET, WRITE_CREATE, WRITE_CREATE_DELETE, WRITE_MULTI, WRITE_INSERT };
 
 typedef struct {
   int connections, depth, read_percent, keys, value_bytes, session_timeout_ms;
@@ -161,6 +164,10 @@ static void put_key_path(Buffer *b, int key) {
   memcpy(path + length, "/k", 2);
   for (int i = 6; i >= 0; i--, key /= 10) path[length + 2 + i] = '0' + key % 10;
   put_bytes(b, path, length + 9);
+}
+static void put_child_path(Buffer *b, const char *suffix) {
+  char path[ROOT_BYTES_MAX + 16];
+  put_bytes(b, path, stpcpy(stpcpy(path, options.root), suffix) - path);
 }
 static void put_multi_header(Buffer *b, int opcode, int done) {
   put_i32(b, opcode);
