@@ -28,9 +28,11 @@ const rules = [
   [/^bytes_received_count$/, growsAlike(4)],
   // These include the membership text, and the launcher's probes for readiness.
   [
-    /^(approximate_data_size|packets_received|diff_count)$|revalidate_count$|^connection_\w+_count$/,
+    /^(approximate_data_size|packets_received)$|revalidate_count$|^connection_\w+_count$/,
     growsAlike(0),
   ],
+  // While ZooKeeper's ensemble forms, timing decides whether a follower gets a snapshot or a diff.
+  [/^(diff|snap)_count$/, growsAlike(0)],
   [/^(cnt_connection_token_deficit|connection_rejected)$/, growsAlike(0)],
   [/./, (name, ours, theirs) => ours.after.get(name) === theirs.after.get(name)],
 ];
