@@ -1,5 +1,7 @@
+import { equalBytes } from '../base/bytes.ts';
 import type { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
+import { lastSlash } from '../protocol/paths.ts';
 import { type Acl, AclTable } from './acl.ts';
 import { AclRequests } from './acl-requests.ts';
 import { grantedPerms, permitsAnyone } from './acl-rules.ts';
@@ -54,6 +56,10 @@ export class Context {
   failedIndex = -1;
   /** The total length of the paths that this command's recursive deletes visited. */
   deletedPathBytes = 0;
+  /** The parent of the znode that `find` returned last, or 0, and its path in the command. */
+  private lastParent: Row = 0;
+  private lastParentFrom = 0;
+  private lastParentLength = 0;
   private readonly identitiesCache = new IdentitiesCache();
   private readonly aclRequests = new AclRequests();
   /** The caller's identities, decoded on first use. */
@@ -85,6 +91,7 @@ export class Context {
     if (Number.isSafeInteger(header.timeMs) && header.timeMs >= 0) this.timeMs = header.timeMs;
     this.aclRequests.begin();
     this.asker = null;
+    this.lastParent = 0;
     if (this.grants.size > 0) this.grants.clear();
     outcome.verdict = 0;
     outcome.kind = header.kind;
@@ -120,6 +127,34 @@ export class Context {
 
   get hasEpochsLeft(): boolean {
     return this.zxid < (EPOCHS_MAX - 1) * TWO_32;
+  }
+
+  /**
+   * The row of a path in the command, or 0. The paths of a multi often have the same parent, which
+   * is then not hashed and verified again.
+   */
+  find(from: number, to: number): Row {
+    const { tree, bytes } = this;
+    if (this.multiIndex < 0) return tree.find(bytes, from, to);
+    const slash = lastSlash(bytes, from, to);
+    const length = slash - from;
+    if (
+      this.lastParent !== 0 &&
+      length === this.lastParentLength &&
+      equalBytes(bytes, from, bytes, this.lastParentFrom, length)
+    ) {
+      return tree.findChild(this.lastParent, bytes, from, slash, to);
+    }
+    const row = tree.find(bytes, from, to);
+    this.lastParent = row === 0 ? 0 : tree.parent(row);
+    this.lastParentFrom = from;
+    this.lastParentLength = length;
+    return row;
+  }
+
+  /** Call when a znode is removed, because its row may be reused for another path. */
+  forget(row: Row): void {
+    if (row === this.lastParent) this.lastParent = 0;
   }
 
   hasFlag(flag: number): boolean {

@@ -23,7 +23,7 @@ export function create(c: Context): number {
   if (slash < 0 || hasNul(bytes, from, to)) return Err.badArguments;
   const acl = c.requestedAcl();
   if (acl === null) return Err.invalidACL;
-  const parent = tree.find(bytes, from, slash);
+  const parent = c.find(from, slash);
   if (parent === 0) return Err.noNode;
   if (!c.allows(parent, Perm.create)) return Err.noAuth;
 

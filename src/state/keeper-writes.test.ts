@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
-import { Err, Op } from '../protocol/constants.ts';
+import { Err, Op, Perm } from '../protocol/constants.ts';
 import { decodeMultiReply } from '../protocol/multi.ts';
 import { TRAITS } from '../protocol/traits.ts';
 import { CommandKind } from './command.ts';
@@ -65,6 +65,16 @@ describe('a recursive delete', () => {
     expect(decodeMultiReply(new Reader(body)).map(({ err }) => err)).toEqual([0, Err.notEmpty]);
     expect(harness.state.tree.count).toBe(count - 1);
     expect(client.send(recursive('/a')).changes).toHaveLength(RECURSIVE_DELETE_ZNODES_MAX);
+  });
+
+  it("does not reveal a subtree's size to a caller without permission", () => {
+    const { client } = start();
+    fill(client, '/a', 3);
+    const acl = [{ perms: Perm.admin, scheme: 'world', id: 'anyone' }];
+    expect(client.send({ opcode: Op.setACL, path: '/a', acl }).error).toBe(Err.ok);
+    for (const limit of [1, 4]) {
+      expect(client.send({ ...recursive('/a'), limit }).error).toBe(Err.noAuth);
+    }
   });
 
   it('fails whole if the paths together are too long', () => {

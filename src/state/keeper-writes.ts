@@ -22,7 +22,7 @@ export function checkNotExists(c: Context): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
-  const row = tree.find(bytes, from, to);
+  const row = c.find(from, to);
   if (row === 0) return Err.ok;
   if (!c.allows(row, Perm.read)) return Err.noAuth;
   return matchesVersion(request.version, tree.version(row)) ? Err.nodeExists : Err.ok;
@@ -34,7 +34,7 @@ export function checkStat(c: Context): number {
   if (error !== Err.ok) return error;
   const { tree, bytes, request } = c;
   stat.clear();
-  tree.writeStat(tree.find(bytes, request.pathFrom, request.pathTo), stat);
+  tree.writeStat(c.find(request.pathFrom, request.pathTo), stat);
   let at = 0;
   for (const size of STAT_FIELD_BYTES) {
     const wanted = request.statFrom + at;
@@ -66,6 +66,8 @@ export function tryRemove(c: Context): number {
 export function removeRecursive(c: Context): number {
   const top = findDeletable(c);
   if (top < 0) return top === Err.noNode ? unchanged(c) : top;
+  // Before the limit, which would tell the subtree's size to a caller without permission.
+  if (!c.allows(top, Perm.delete)) return Err.noAuth;
   const { outcome } = c;
   const count = c.tree.descendantCount(top) + 1;
   if (count > c.request.limit || outcome.visitedZnodes + count > RECURSIVE_DELETE_ZNODES_MAX) {

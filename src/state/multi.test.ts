@@ -123,6 +123,25 @@ describe('a multi', () => {
     }
   });
 
+  it('with a malformed part is MarshallingError and changes nothing, whatever came before', () => {
+    const { h, c } = start();
+    const malformed = create('/b', 99);
+    for (const before of [create('/a'), check('/missing')]) {
+      const result = c.multi(before, malformed);
+      expect(result).toMatchObject({ error: Err.marshallingError, changes: [] });
+      expect(result.body).toHaveLength(0);
+      expect(h.children('/')).toEqual(['zookeeper']);
+    }
+  });
+
+  it('does not find a znode under the path of a deleted parent whose row was reused', () => {
+    const { c } = start();
+    c.multi(create('/a'), create('/a/x'));
+    const replaceParent = [remove('/a/x'), remove('/a'), create('/b'), create('/b/x')];
+    const result = c.multi(check('/a/x'), ...replaceParent, check('/a/x'));
+    expect(codes(result)).toEqual([0, 0, 0, 0, 0, Err.noNode]);
+  });
+
   it('that fails brings back the ACLs, the lists and the usage of quotas', () => {
     const { h, c } = start();
     const own = [{ perms: 31, scheme: 'digest', id: 'a:b' }];

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { Reader } from '../base/reader.ts';
+import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { lastSlash } from '../protocol/paths.ts';
@@ -11,11 +11,17 @@ import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
 /**
  * Applies all operations under one zxid, or none. As in ZooKeeper, a failed multi is answered with
  * ok and one result per operation. It leaves the state unchanged.
+ *
+ * Each operation is decoded when its turn comes, so a multi that succeeds is decoded once. A
+ * malformed one is rolled back, and MarshallingError takes precedence over an earlier failure.
  */
 export function multi(c: Context, body: Reader): number {
-  const count = countMulti(body, c.request, c.ensemble.level);
-  if (count < 0) return Err.marshallingError;
-  if (c.hasFlag(CommandFlag.enforceQuota)) reserveRooms(c, body);
+  const { outcome, request } = c;
+  const from = body.at;
+  if (c.hasFlag(CommandFlag.enforceQuota)) {
+    if (countMulti(body, request, c.ensemble.level) < 0) return Err.marshallingError;
+    reserveRooms(c, body);
+  }
   c.tree.begin();
   c.acls.begin();
   const failure = executeAll(c, body);
@@ -24,28 +30,45 @@ export function multi(c: Context, body: Reader): number {
     c.tree.commit();
     c.acls.commit();
   } else {
-    c.tree.rollback();
-    c.acls.rollback();
-    c.effects?.rollback();
-    c.outcome.changes.clear();
+    rollBack(c);
+    body.at = from;
+    const count = countMulti(body, request, c.ensemble.level);
+    if (count < 0) {
+      outcome.exceeded.what = '';
+      return Err.marshallingError;
+    }
     writeFailure(c, count, failure);
   }
-  writeMultiEnd(c.outcome.body);
+  writeMultiEnd(outcome.body);
   return Err.ok;
+}
+
+function rollBack(c: Context): void {
+  c.tree.rollback();
+  c.acls.rollback();
+  c.effects?.rollback();
+  c.outcome.changes.clear();
+  c.outcome.body.clear();
 }
 
 /** Executes up to the first failure and returns its code; `c.failedIndex` says which failed. */
 function executeAll(c: Context, body: Reader): number {
   const { request, outcome } = c;
-  for (c.multiIndex = 0; request.decodeOfMulti(body); c.multiIndex++) {
-    writeMultiHeader(outcome.body, resultType(request.opcode), Err.ok);
-    const error = execute(c);
-    if (error !== Err.ok) {
-      c.failedIndex = c.multiIndex;
-      return error;
+  const { level } = c.ensemble;
+  try {
+    for (c.multiIndex = 0; request.decodeOfMulti(body, level); c.multiIndex++) {
+      writeMultiHeader(outcome.body, resultType(request.opcode), Err.ok);
+      const error = execute(c);
+      if (error !== Err.ok) {
+        c.failedIndex = c.multiIndex;
+        return error;
+      }
     }
+    return Err.ok;
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return Err.marshallingError;
   }
-  return Err.ok;
 }
 
 /** Quota checks use the usage from before the first operation. */
@@ -67,7 +90,6 @@ function writeFailure(c: Context, count: number, failure: number): void {
   const { body } = c.outcome;
   const { failedIndex } = c;
   assert(failedIndex < count, 'index of the failed multi operation is out of range');
-  body.clear();
   for (let index = 0; index < count; index++) {
     const before = index < failedIndex;
     const code = before ? Err.ok : index === failedIndex ? failure : Err.runtimeInconsistency;

@@ -25,7 +25,7 @@ export function findDeletable(c: Context): Row {
   if (slash < 0 || hasNul(bytes, from, to) || isSystemPath(bytes, from, to)) {
     return Err.badArguments;
   }
-  const parent = tree.find(bytes, from, slash);
+  const parent = c.find(from, slash);
   if (parent === 0) return Err.noNode;
   if (!c.allows(parent, Perm.delete)) return Err.noAuth;
   return tree.findChild(parent, bytes, from, slash, to) || Err.noNode;
@@ -45,7 +45,7 @@ export function setData(c: Context): number {
   const { tree, bytes, request, quota } = c;
   const { pathFrom: from, pathTo: to, dataLength, version } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
-  const row = tree.find(bytes, from, to);
+  const row = c.find(from, to);
   if (row === 0) return Err.noNode;
   if (!c.allows(row, Perm.write)) return Err.noAuth;
   const growth = Math.max(dataLength, 0) - Math.max(tree.dataLength(row), 0);
@@ -77,7 +77,7 @@ export function setACL(c: Context): number {
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
   const acl = c.requestedAcl();
   if (acl === null) return Err.invalidACL;
-  const row = tree.find(bytes, from, to);
+  const row = c.find(from, to);
   if (row === 0) return Err.noNode;
   if (!c.allows(row, Perm.admin)) return Err.noAuth;
   const current = tree.aversion(row);
@@ -96,7 +96,7 @@ export function check(c: Context): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, version } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
-  const row = tree.find(bytes, from, to);
+  const row = c.find(from, to);
   if (row === 0) return Err.noNode;
   if (!c.allows(row, Perm.read)) return Err.noAuth;
   return matchesVersion(version, tree.version(row)) ? Err.ok : Err.badVersion;

@@ -337,6 +337,7 @@ export class Model {
       top,
     ];
     const paths = below(path);
+    this.require(this.node(path), Perm.delete);
     ensure(paths.length <= limit, Err.notEmpty);
     for (const each of paths) this.require(this.node(each), Perm.delete);
     for (const each of paths) this.removeNode(each);
