@@ -18,7 +18,7 @@ const SEEDED = [
   'src/state/{model,tree/image,tree/tree.property}.test.ts',
   'src/datadir/zookeeper/crash.test.ts',
   'src/storage/{torn,crash-switch,repair}.test.ts',
-  ...(process.env.QUOLL_SEEDED === 'full' ? testsContaining('/runs.test-helper.ts') : []),
+  ...(process.env.QUOLL_SEEDED ? testsContaining('/runs.test-helper.ts') : []),
 ];
 
 /** Tests that start many real servers. `npm run test:servers` runs them. */

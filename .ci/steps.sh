@@ -1,8 +1,9 @@
 # Runs named steps for .ci/run and .ci/long. A script defines `step_NAME` functions, lists their
 # names in STEPS, and calls `run_steps "$@"`. Hyphens in a name are underscores in its function.
 export CI=true FORCE_COLOR=0
-# Each commit draws its own share of the seeded tests; the same commit draws the same again.
-SEED=$((16#$(git rev-parse --short=7 HEAD) + 1))
+# Each version of src/ draws its own share of the seeded tests, so a change to the manual or to a
+# benchmark cannot change their results.
+SEED=$((16#$(git rev-parse HEAD:src | cut -c1-7) + 1))
 export QUOLL_FUZZ_SEED=$SEED
 PATH=$PWD/node_modules/.bin:$PATH
 

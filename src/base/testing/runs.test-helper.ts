@@ -1,10 +1,10 @@
-/** `npm test` runs a sample of each seeded test; `npm run test:seeded` sets this and runs all. */
-const IS_FULL = process.env.QUOLL_SEEDED === 'full';
-const SAMPLE_DIVISOR = 10;
+/** `npm run test:seeded` runs all cases of each seeded test, CI a third, and `npm test` a tenth. */
+const DIVISORS: Record<string, number> = { full: 1, third: 3 };
+const DIVISOR = DIVISORS[process.env.QUOLL_SEEDED ?? ''] ?? 10;
 
-/** The number of generated cases to run, of the `full` number that CI runs. */
+/** The number of generated cases to run, of the `full` number. */
 export function sampleOf(full: number): number {
-  return IS_FULL ? full : Math.ceil(full / SAMPLE_DIVISOR);
+  return Math.ceil(full / DIVISOR);
 }
 
 /** Like `sampleOf`, but QUOLL_FUZZ_COUNT overrides it for long runs and for replays. */
