@@ -1,11 +1,15 @@
 // Runs unchanged applications on three Quoll servers. See README.md.
 //   node test/applications/run.mjs [--install] NAME...
 import { parseArgs } from 'node:util';
+import * as bookkeeper from './bookkeeper.mjs';
 import * as dubbo from './dubbo.mjs';
+import * as hbase from './hbase.mjs';
 import * as hdfs from './hdfs.mjs';
+import * as patroni from './patroni.mjs';
 import { Site } from './site.mjs';
+import * as solr from './solr.mjs';
 
-const applications = { hdfs, dubbo };
+const applications = { hdfs, dubbo, solr, hbase, bookkeeper, patroni };
 
 async function passes(name) {
   const site = await Site.create(name);
