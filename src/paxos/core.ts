@@ -43,6 +43,8 @@ export interface PaxosOptions {
   readonly isOutside?: boolean;
   /** It starts outside elections; see `Paxos.hold`. */
   readonly isHeld?: boolean;
+  /** It waits for a tick even when the leader disconnects, so that a script decides who asks. */
+  readonly asksOnlyOnTicks?: boolean;
 }
 
 /** A message that is held back until a write is durable. */

@@ -93,12 +93,28 @@ export class Election {
 
   /**
    * Starts a pre-vote soon after the leader disconnects. It may have died, and asking is harmless.
+   * One voter asks at once and the others after a tick or two, so that they seldom compete.
    */
-  hurry(): void {
+  hurry(leader: number): void {
     if (this.phase !== 'idle') return;
-    this.acceptor.leader = null;
-    this.dueTicks =
-      this.acceptor.ticksSinceLeader + 1 + this.core.options.random(2) + this.extraTicks;
+    const { core, acceptor } = this;
+    acceptor.leader = null;
+    // The next leader may be known before the next tick, which must then restore the timeout.
+    this.hadLeader = false;
+    this.dueTicks = acceptor.ticksSinceLeader + 1 + core.options.random(2) + this.extraTicks;
+    if (!this.asksFirstAfter(leader)) return;
+    this.start();
+    // A peer that has not noticed the disconnect yet refuses, so ask again at the next tick.
+    this.ticks = core.options.heartbeatTicks - 1;
+  }
+
+  /** A replica that needs no other vote would depose a leader whose connection only broke. */
+  private asksFirstAfter(leader: number): boolean {
+    const { id, quorums, isWriting, options } = this.core;
+    if (options.asksOnlyOnTicks === true) return false;
+    if (!this.mayLead || isWriting || this.extraTicks > 0) return false;
+    const isHighest = quorums.spec.voters.every((voter) => voter.id <= id || voter.id === leader);
+    return isHighest && !quorums.isElectionQuorum(new Set([id]));
   }
 
   /**

@@ -280,7 +280,7 @@ export class Paxos {
 
   disconnected(peer: number): void {
     this.lost.add(peer);
-    if (this.leading === null && this.acceptor.leader === peer) this.election.hurry();
+    if (this.leading === null && this.acceptor.leader === peer) this.election.hurry(peer);
   }
 
   /** Starts replicating to a non-member, so that it can catch up and join. */

@@ -129,8 +129,9 @@ export class PeerInbox {
   }
 
   onDisconnected(peer: number): void {
-    const { paxos, leader } = this.options;
+    const { paxos, leader, turn } = this.options;
     leader.noteDisconnection(peer);
     paxos.disconnected(peer);
+    turn.wake();
   }
 }

@@ -1,6 +1,7 @@
 import { Prng } from '../../base/prng.ts';
 import { runBlocks } from '../../base/testing/script-blocks.ts';
 import { EntryKind } from '../entry.ts';
+import { Paxos } from '../paxos.ts';
 import { Cluster, describeMember } from './cluster.ts';
 import { ExampleTrace, withIds } from './example-trace.ts';
 import { ballotKey } from './ghost.ts';
@@ -126,7 +127,7 @@ class Script {
       electionTicks: 10,
       retainBytes: option('retain', 1000),
       chunkBytes: option('chunk', 1000),
-      hooks: HONEST,
+      hooks: { ...HONEST, create: (options) => new Paxos({ ...options, asksOnlyOnTicks: true }) },
       trace: this.example === null ? (line) => this.note(line) : null,
     });
   }

@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { IDS, running } from './trio.test-helper.ts';
+
+/** An ensemble with a leader; `first` is the follower with the higher id. */
+function start() {
+  const trio = running();
+  const [leader = 0] = trio.leaders;
+  const [second = 0, first = 0] = IDS.filter((id) => id !== leader);
+  const disconnect = (...ids: number[]): void => {
+    for (const id of ids) trio.core(id).disconnected(leader);
+    trio.exchange(10);
+  };
+  return { trio, leader, first, second, disconnect };
+}
+
+describe('when the leader disconnects', () => {
+  it('the followers elect another without waiting for a tick', () => {
+    const { trio, leader, first, second, disconnect } = start();
+    trio.down.add(leader);
+    disconnect(first, second);
+    expect(trio.leaders).toEqual([first]);
+  });
+
+  it('a follower keeps a leader that was elected between two of its ticks', () => {
+    const { trio, leader, first, second, disconnect } = start();
+    trio.down.add(leader);
+    disconnect(first, second);
+    // Until the first heartbeat is due.
+    for (let tick = 0; tick < 4; tick++) trio.core(second).tick();
+    expect([trio.core(second).role, trio.core(second).leaderId]).toEqual(['follower', first]);
+  });
+
+  it('a pre-vote that came before the peer noticed is repeated at the next tick', () => {
+    const { trio, leader, first, second, disconnect } = start();
+    trio.core(second).campaignLast();
+    trio.down.add(leader);
+    disconnect(first);
+    disconnect(second);
+    expect(trio.leaders).toEqual([]);
+    trio.core(first).tick();
+    trio.exchange(10);
+    expect(trio.leaders).toEqual([first]);
+  });
+
+  it.each(['held', 'last in turn'])('a follower that is %s does not ask first', (state) => {
+    const { trio, leader, first, second, disconnect } = start();
+    if (state === 'held') trio.core(first).hold(true);
+    else trio.core(first).campaignLast();
+    trio.down.add(leader);
+    disconnect(first, second);
+    expect([trio.leaders, trio.core(first).role]).toEqual([[], 'follower']);
+  });
+
+  it('from one follower only, it stays the leader under the same ballot', () => {
+    const { trio, leader, first, disconnect } = start();
+    const { ballot } = trio.core(leader);
+    disconnect(first);
+    trio.run(10);
+    expect([trio.leaders, trio.core(leader).ballot]).toEqual([[leader], ballot]);
+    expect(trio.core(first).leaderId).toBe(leader);
+  });
+});
