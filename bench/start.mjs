@@ -20,6 +20,7 @@ const POLL_MS = 2;
 const GIVE_UP_MS = 20_000;
 /** Servers load their logger and write their last files shortly after they begin to serve. */
 const SETTLE_MS = 400;
+const FOLLOWER_RESTARTS = 3;
 
 /** Milliseconds from `start` until each of the ports has opened a session. */
 async function timeUntilServing(ports, start) {
@@ -73,15 +74,18 @@ async function withEnsemble(binary, use) {
   }
 }
 
-/** Each returns milliseconds by the title of the figure. */
+/** Each returns one or more times in milliseconds, by the title of the figure. */
 const cases = {
   standalone: (binary) => withStandalone(binary, (ms) => ({ 'Empty standalone server': ms })),
   restart: (binary) =>
     withEnsemble(binary, async (ensemble, timeStart) => {
       const bootstrap = await timeStart(ensemble.ids);
       const [follower] = await ensemble.followers();
-      await ensemble.kill(follower);
-      const one = await timeStart([follower]);
+      const one = [];
+      while (one.length < FOLLOWER_RESTARTS) {
+        await ensemble.kill(follower);
+        one.push(await timeStart([follower]));
+      }
       await Promise.all(ensemble.ids.map((id) => ensemble.kill(id)));
       return {
         'Bootstrap of three servers': bootstrap,
@@ -135,8 +139,10 @@ for (const name of names) {
     for (const build of round % 2 === 0 ? [0, 1] : [1, 0]) {
       for (const [title, ms] of Object.entries(await cases[name](binaries[build]))) {
         if (!rows.has(title)) rows.set(title, [[], []]);
-        rows.get(title)[build].push(ms);
-        console.error(`${title}, ${build === 0 ? 'dist' : options.release}: ${ms.toFixed(0)} ms`);
+        const samples = [ms].flat();
+        rows.get(title)[build].push(...samples);
+        const text = samples.map((one) => one.toFixed(0)).join(' ');
+        console.error(`${title}, ${build === 0 ? 'dist' : options.release}: ${text} ms`);
       }
     }
   }
