@@ -186,9 +186,11 @@ export async function readSuperblocks(
   const problems: string[] = [];
   const blocks: (Superblock | null)[] = [];
   let found = false;
-  for (let copy = 0; copy < SUPERBLOCK_COPIES; copy++) {
+  const copies = Array.from({ length: SUPERBLOCK_COPIES }, async (_, copy) => {
     const path = `${directory}/${superblockName(copy)}`;
-    const bytes = await readCopy(disk, path);
+    return { path, bytes: await readCopy(disk, path) };
+  });
+  for (const { path, bytes } of await Promise.all(copies)) {
     found ||= bytes !== null;
     const block =
       bytes === null || typeof bytes === 'string'

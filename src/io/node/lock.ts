@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { lstat, readdir, rm, writeFile } from 'node:fs/promises';
+import { lstat, readdir, rm, unlink, writeFile } from 'node:fs/promises';
 import { type DirectoryLock, DiskError } from '../disk.ts';
 import { inspectHost, type LockHost, processExists, startTime } from './lock-host.ts';
 import { isRenewed, LockLease, waitForFencing } from './lock-lease.ts';
@@ -106,7 +106,7 @@ async function removeStale(directory: string, host: LockHost, claims: Claim[]): 
     const where = holder.pidScope === host.pidScope ? '' : ' of another host or container';
     throw locked(directory, `${holder.pid}${where}`);
   }
-  for (const { name } of [...others, ...leases]) await rm(`${directory}/${name}`, { force: true });
+  for (const { name } of [...others, ...leases]) await unlinkIfThere(`${directory}/${name}`);
   if (unsure.length > 0) await waitForFencing(host.renewMs);
 }
 
@@ -131,4 +131,11 @@ async function refuseLiveClaim(
 function locked(directory: string, holder: string): DiskError {
   const message = `${directory} is locked by process ${holder}. Stop it, or give this server a data directory of its own.`;
   return new DiskError('ELOCKED', directory, message);
+}
+
+/** Every start after a crash comes here, and the first use of `rm` loads a module of Node.js. */
+async function unlinkIfThere(path: string): Promise<void> {
+  await unlink(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
 }

@@ -81,20 +81,21 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
     ? null
     : await firstMissing(disk, [dataDir, dataLogDir]);
   if (missingDirectory !== null) return { ...NOTHING_FOUND, missingDirectory };
-  const own = {
-    isSettingAside: await isSettingAside(disk, dataDir),
-    ...(await readRescueMarkers(disk, dataDir)),
-    isExported: await isExported(disk, dataDir),
-    unfinishedCommand: await unfinishedCommand(disk, dataDir),
-    isFormatted: await isFormatted(disk, pathsOf(dataDir).own),
-    seed: await readSeedMarker(disk, dataDir),
-    joined: await readJoined(disk, dataDir),
-    hasRunAsMember: await hasRunAsMember(disk, dataDir),
-    inheritedLines: await readInheritedLines(disk, dataDir),
-    peerNotes: await readPeerNotes(disk, dataDir),
-    publishedLine: await readPublishedLine(disk, dataDir),
-    isCancellable: await isCancellable(disk, dataDir),
-  };
+  const { rescue, ...markers } = await allOf({
+    isSettingAside: isSettingAside(disk, dataDir),
+    rescue: readRescueMarkers(disk, dataDir),
+    isExported: isExported(disk, dataDir),
+    unfinishedCommand: unfinishedCommand(disk, dataDir),
+    isFormatted: isFormatted(disk, pathsOf(dataDir).own),
+    seed: readSeedMarker(disk, dataDir),
+    joined: readJoined(disk, dataDir),
+    hasRunAsMember: hasRunAsMember(disk, dataDir),
+    inheritedLines: readInheritedLines(disk, dataDir),
+    peerNotes: readPeerNotes(disk, dataDir),
+    publishedLine: readPublishedLine(disk, dataDir),
+    isCancellable: isCancellable(disk, dataDir),
+  });
+  const own = { ...markers, ...rescue };
   // A directory that never had to do with ZooKeeper starts even if `version-2` is unreadable.
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {
     return { ...NOTHING_FOUND, ...own };
@@ -122,4 +123,12 @@ async function firstMissing(disk: Disk, directories: readonly string[]): Promise
     }
   }
   return null;
+}
+
+/** Awaits concurrent reads. The first failure in the order of the fields is thrown. */
+async function allOf<T extends object>(reads: T): Promise<{ [K in keyof T]: Awaited<T[K]> }> {
+  await Promise.allSettled(Object.values(reads));
+  const fields: [string, unknown][] = [];
+  for (const [name, read] of Object.entries(reads)) fields.push([name, await read]);
+  return Object.fromEntries(fields) as { [K in keyof T]: Awaited<T[K]> };
 }
