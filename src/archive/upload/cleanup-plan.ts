@@ -43,9 +43,9 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
   )?.snapshot;
   const covered = coveredLogs(chain.objects);
   const isObsolete = (object: IndexObject): boolean => {
-    if (object.kind === 'mark')
-      return !isHeld(object) && nowMs - object.writtenMs > tuning.maintenanceMs;
-    if (covered.has(object)) return !isHeld(object);
+    if (isHeld(object)) return false;
+    if (object.kind === 'mark') return nowMs - object.writtenMs > tuning.maintenanceMs;
+    if (covered.has(object)) return true;
     if (oldest == null) return false;
     if (object.kind !== 'snapshot') return object.to.slot <= oldest.from.slot;
     return (object.from.slot - oldest.from.slot || object.writtenMs - oldest.writtenMs) < 0;
