@@ -50,7 +50,8 @@ export class Follower {
     for (const object of listed.filter(({ key }) => !this.seen.has(key)).reverse()) {
       if (!(await trail.has(object.to))) continue;
       if (object.to.slot > (tip?.slot ?? 0)) tip = object.to;
-      if (object.writer === writer.id || object.kind === 'handover') continue;
+      // A standby writes links too, and a handover may name another writer.
+      if (object.writer === writer.id || ['link', 'handover'].includes(object.kind)) continue;
       rival = object;
       break;
     }

@@ -1,5 +1,5 @@
 import type { Catalog } from '../catalog.ts';
-import type { Point } from '../names.ts';
+import { type Point, pointText } from '../names.ts';
 import type { Trail } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
@@ -11,9 +11,11 @@ export async function linkStrayHeads(
   catalog: Catalog,
   trail: Trail,
   writer: ObjectWriter,
+  ancestors: ReadonlySet<string>,
 ): Promise<void> {
   const own: Point[] = [];
-  for (const head of catalog.heads) if (await trail.has(head)) own.push(head);
+  for (const head of catalog.heads)
+    if (ancestors.has(pointText(head)) || (await trail.has(head))) own.push(head);
   const last = own.sort((a, b) => a.slot - b.slot).pop();
   if (last === undefined) return;
   const links = [...catalog.overlaps, ...own.map((from) => ({ from, to: last }))];

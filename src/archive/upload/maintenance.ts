@@ -3,7 +3,7 @@ import { readAncestors } from '../../datadir/ancestors.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { Catalog, type Chain } from '../catalog.ts';
 import { encodeLog, type LogContent, NO_DIGEST, readLog } from '../log-object.ts';
-import { type IndexObject, listOrigins, originKey, type Point } from '../names.ts';
+import { type IndexObject, listOrigins, originKey, type Point, pointText } from '../names.ts';
 import { type Range, rangesOf } from '../ranges.ts';
 import { planCleanup } from './cleanup-plan.ts';
 import { linkStrayHeads } from './links.ts';
@@ -30,6 +30,11 @@ export class Maintenance {
   private readonly trail: Trail;
   private readonly writer: ObjectWriter;
   private hasOrigins = false;
+  /**
+   * Where the objects began that the last run removed. If a clone removed its side of a fork at the
+   * same time, only this shows whose the objects before the fork are.
+   */
+  private cutPoints: ReadonlySet<string> = new Set();
 
   constructor(options: UploadOptions, trail: Trail, writer: ObjectWriter) {
     this.options = options;
@@ -43,7 +48,7 @@ export class Maintenance {
     await this.recordOrigins();
     const catalog = await Catalog.read(objects, writer.cluster);
     this.objectCount = catalog.objects.length;
-    await linkStrayHeads(catalog, this.trail, writer);
+    await linkStrayHeads(catalog, this.trail, writer, this.cutPoints);
     const chain = await this.ownChain(catalog, tip);
     onNeed(this.needOf(catalog, chain, tip));
     if (chain === null) {
@@ -54,6 +59,9 @@ export class Maintenance {
     const { keyId } = objects;
     const settings = { writer: writer.id, keyId, nowMs: clock.wallMs(), retentionMs, tuning };
     const { remove, merge } = planCleanup({ catalog, chain, ...settings });
+    const removed = new Set(remove);
+    const cut = chain.objects.filter(({ key }) => removed.has(key));
+    this.cutPoints = new Set(cut.map(({ from }) => pointText(from)));
     for (const key of remove) await objects.store.remove(key);
     for (const run of merge) {
       await this.merge(run).catch((error: unknown) => {

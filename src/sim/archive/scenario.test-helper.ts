@@ -7,6 +7,8 @@ const STEPS = 12;
 const RETENTION_S = 20;
 /** Longer than a timeout of the store, a takeover after a gap, and a snapshot's retries. */
 const CATCH_UP_S = 25;
+/** Longer than an idle standby waits for a mark. */
+const TAKEOVER_S = 10;
 const FAULTS: readonly StoreFault[] = ['down', 'hung', 'full', 'slow', 'flaky', 'flaky'];
 
 /** Checks that the archive never loses what it had of an ensemble, within the retention. */
@@ -19,10 +21,14 @@ class Watch {
   }
 
   /** `expiresS` is null once the ensemble has stopped: then nothing of its own may expire. */
-  async check(expiresS: number | null): Promise<void> {
+  async check(expiresS: number | null, others: readonly Watch[] = []): Promise<void> {
     const ranges = await this.ensemble.ranges();
     const oldest = expiresS === null ? 0 : this.ensemble.slotBefore(expiresS);
-    const newest = Math.max(0, ...this.known.map(({ to }) => to));
+    const last = Math.max(0, ...this.known.map(({ to }) => to));
+    const point = this.ensemble.applied[last];
+    // Until an ensemble has archived an entry after the fork, the other side cannot know of it.
+    const isShared = others.some((one) => one !== this && point && one.ensemble.has(point));
+    const newest = isShared ? Number.POSITIVE_INFINITY : last;
     for (const { from, to } of this.known) {
       for (let slot = Math.max(from, Math.min(oldest + 1, newest)); slot <= to; slot++) {
         const isKept = ranges.some((range) => range.from <= slot && slot <= range.to);
@@ -91,10 +97,11 @@ class Run {
     ]);
     const peers = ensemble.servers.filter((one) => one !== victim).map(({ name }) => name);
     site.bucket.fault = prng.chance(0.5) ? prng.pick(FAULTS) : null;
+    const shutDown = (): void => victim.shutDown();
     const end = prng.pick([
       () => victim.kill(),
       () => victim.powerOff(),
-      () => victim.shutDown(),
+      shutDown,
       () => victim.pause(),
       () => site.bucket.blocked.add(victim.name),
       () => site.network.links.split([victim.name], peers),
@@ -102,6 +109,8 @@ class Run {
     ]);
     end();
     await this.watchFor(prng.between(2, 10));
+    // The last upload may delay the end.
+    if (end === shutDown) await site.until(() => victim.process === null);
     victim.resume();
     site.bucket.blocked.clear();
     site.network.links.heal();
@@ -111,7 +120,7 @@ class Run {
   private async watchFor(seconds: number): Promise<void> {
     for (let passed = 0; passed < seconds; passed += 2) {
       await this.site.wait(2);
-      for (const watch of this.running) await watch.check(RETENTION_S);
+      for (const watch of this.running) await watch.check(RETENTION_S, this.running);
     }
     for (const watch of this.stopped) await watch.check(null);
   }
@@ -121,6 +130,9 @@ class Run {
     site.bucket.fault = null;
     for (const { ensemble } of this.running) ensemble.stopWriting();
     await this.watchFor(CATCH_UP_S);
+    // Two uploaders may have given way to each other just now.
+    const hasUploader = ({ ensemble }: Watch): boolean => ensemble.uploaders.length > 0;
+    await site.until(() => this.running.every(hasUploader), TAKEOVER_S);
     const archive = await site.read();
     for (const { ensemble } of this.running) {
       const slot = await ensemble.archivedSlot();

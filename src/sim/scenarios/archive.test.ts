@@ -341,6 +341,20 @@ describe('retention', () => {
     expect((await site.read()).candidates).toHaveLength(2);
   });
 
+  test('leaves no third history if a source and its clone expire their fork at once', async () => {
+    const lines = [SMALL_LOG, SHORT];
+    const { site, ensemble } = await writing(1, lines);
+    const both = [ensemble, await ensemble.clone('c', lines).start()];
+    for (const one of both) one.write();
+    await site.wait(10);
+    // Neither has the hash of the fork afterwards, and their maintenance runs in step.
+    for (const one of both) one.kill();
+    for (const { servers } of both) servers[0]?.start();
+    for (const one of both) one.write();
+    await site.wait(60);
+    expect((await site.read()).histories).toHaveLength(2);
+  });
+
   test('leaves no earlier state as the newest if a removal is interrupted', async () => {
     const { site, ensemble } = await writing(1);
     await drain(site, ensemble);
