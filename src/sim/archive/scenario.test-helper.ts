@@ -1,3 +1,4 @@
+import type { Archive } from '../../archive/archive.ts';
 import { verifyHistory } from '../../archive/verify.ts';
 import { assert } from '../../base/assert.ts';
 import type { StoreFault } from './bucket.test-helper.ts';
@@ -35,7 +36,13 @@ class Watch {
         assert(isKept, `archive: slot ${slot} could be restored, and no longer can`);
       }
     }
-    this.known = ranges;
+    if (expiresS !== null) this.known = ranges;
+  }
+
+  /** What it has expired itself may remain for a while, as part of its clone's history. */
+  async forgetExpired(archive: Archive): Promise<void> {
+    const own = archive.histories.filter(({ head }) => this.ensemble.has(head));
+    if (own.length > 0) this.known = await this.ensemble.ranges(own);
   }
 }
 
@@ -74,6 +81,7 @@ class Run {
       watch.ensemble.kill();
       await site.wait(1);
       await watch.check(RETENTION_S);
+      await watch.forgetExpired(await site.read());
       this.stopped.push(watch);
     }
     for (const { ensemble } of this.running) ensemble.write();

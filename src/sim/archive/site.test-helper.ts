@@ -176,10 +176,10 @@ export class Ensemble {
   }
 
   /** The ranges that hold only this ensemble's entries, cut where a clone's continue them. */
-  async ranges(): Promise<{ from: number; to: number }[]> {
+  async ranges(histories?: readonly History[]): Promise<{ from: number; to: number }[]> {
     const archive = await this.site.read();
     const found: { from: number; to: number }[] = [];
-    for (const history of archive.histories) {
+    for (const history of histories ?? archive.histories) {
       for (const range of history.ranges) {
         const to = await this.replayRange(archive, history, range);
         if (to !== null) found.push({ from: range.start.slot, to });
