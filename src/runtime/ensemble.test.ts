@@ -64,8 +64,9 @@ describe('the servers of an ensemble', () => {
     expect(await ensemble.run(one).word('mntr')).not.toContain('zk_synced_followers');
     const client = await leader.client();
     await client.create('/a');
-    const slots = [leader.figure('quoll_applied_slot'), leader.figure('quoll_decided_slot')];
-    expect(new Set(await Promise.all(slots)).size).toBe(1);
+    const decided = await leader.figure('quoll_decided_slot');
+    expect(decided).toBeGreaterThan(0);
+    await ensemble.until(async () => (await leader.figure('quoll_applied_slot')) >= decided);
     await ensemble.stopServer(two);
     await client.create('/b');
     await ensemble.until(async () => (await leader.figure('learners')) === 1);

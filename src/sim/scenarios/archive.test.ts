@@ -90,6 +90,9 @@ describe('the uploader', () => {
     await site.wait(5);
     ensemble.write(100, 200);
     await site.wait(45);
+    // The newest snapshot is then past the archive's end. More writes would trim every log.
+    while ((await ensemble.archivedSlot()) > ensemble.lastSlot - 12) await site.wait(0.1);
+    ensemble.stopWriting();
     await ensemble.start();
     await site.until(() => site.said.some((line) => line.includes('from the received snapshot')));
     (ensemble.uploaders[0] as SimServer).kill();
