@@ -4,6 +4,7 @@ import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import type { Actor } from '../actor.ts';
 import { commandsOf } from '../commands.ts';
+import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
 
@@ -144,20 +145,18 @@ describe.each(ROLES.slice(1))('the %s', (role) => {
 });
 
 describe('a stall of the servers', () => {
-  const STALLED = 500_000;
-
   it.each(['standalone', 'leader', 'follower'] as const)(
     'ends no live session if all disks hang (%s)',
     async (role) => {
       const site = await Site.open(role);
-      for (const { speed } of site.cluster.everyone) speed.slowness = STALLED;
+      // They end together: the holder knows only one server, so it could not leave a late one.
+      const resumes = site.cluster.everyone.map(({ speed }) => stall(speed));
       let isBack = false;
       void site.holder.set('/lock', 'stuck');
       const { length } = site.cluster.decided.entries;
-      await site.pass(500);
-      for (const { speed } of site.cluster.everyone) speed.slowness = 1;
-      await site.pass(2 * TIMEOUT_MS);
+      await site.pass(4 * TIMEOUT_MS);
       expect(site.cluster.decided.entries).toHaveLength(length);
+      for (const resume of resumes) resume();
       void site.holder.client.ready().then(() => {
         isBack = true;
       });
