@@ -39,9 +39,10 @@ function withRun(stored, { rows, options, versions, machine }) {
   ];
 }
 
-function tableSection(rows) {
+function tableSection(rows, setups) {
   const position = (row) => casesFor(row.servers).findIndex(({ name }) => name === row.case);
-  return manualTable(rows.toSorted((a, b) => a.servers - b.servers || position(a) - position(b)));
+  const sorted = rows.toSorted((a, b) => a.servers - b.servers || position(a) - position(b));
+  return manualTable(sorted, setups);
 }
 
 function sweepSection(rows, directory) {
@@ -58,9 +59,10 @@ function manualSection(directory, section, result) {
   mkdirSync(directory, { recursive: true });
   writeFileSync(file, `${JSON.stringify({ ...stored, [section]: rows })}\n`);
   const problems = rows.flatMap((row) => row.problems.map((text) => `- ${text}`));
+  const setups = [...new Set(rows.map(({ setup }) => setup))];
   return [
-    ...new Set(rows.map(({ setup }) => setup)),
-    section === 'sweep' ? sweepSection(rows, directory) : tableSection(rows),
+    ...setups.map((setup, i) => (setups.length > 1 ? `Setup ${i + 1}: ${setup}` : setup)),
+    section === 'sweep' ? sweepSection(rows, directory) : tableSection(rows, setups),
     problems.join('\n'),
   ].join('\n\n');
 }

@@ -40,6 +40,13 @@ test('a run replaces only its own rows of the table', () => {
   expect(page).toMatch(/^Before\n.*\nAfter\n$/s);
 });
 
+test('each row names its setup if the table has several', () => {
+  const results = [resultOf('reads-1x1', [1]), resultOf('writes-1x1', [1], { rounds: 9 })];
+  const page = publish(PAGE, results)();
+  expect(page).toMatch(/^Setup 2: .*Samples per load: 9 /m);
+  expect(page).toMatch(/^\| 1 \| reads-1x1 .*\| 1 \|\n\| 1 \| writes-1x1 .*\| 2 \|$/m);
+});
+
 test('the sweep names slower and failed points, and plots the measured ones', () => {
   const points = { 'reads-100': [100], 'reads-1000': [50], 'reads-10000': [0], 'writes-100': [] };
   const results = Object.entries(points).map((point) => resultOf(...point, { sweep: true }));

@@ -118,12 +118,14 @@ export function describeVersions(versions) {
     .join(', ');
 }
 
-/** One table for rows of several runs, each with its number of `servers`. */
-export function manualTable(rows) {
+/** One table for rows of several runs, each with its `servers` and one of the `setups`. */
+export function manualTable(rows, setups) {
   const servers = Object.keys(NAMES).filter((name) => rows.some((row) => name in row.samples));
   const counts = ['servers', ...rows.map((row) => row.servers)];
   const table = tableOf({ rows, servers }, describeSpread);
-  return markdownLines(table.map((cells, i) => [counts[i], ...cells])).join('\n');
+  const numbers = ['setup', ...rows.map((row) => setups.indexOf(row.setup) + 1)];
+  const lineOf = (cells, i) => [counts[i], ...cells, ...(setups.length > 1 ? [numbers[i]] : [])];
+  return markdownLines(table.map(lineOf)).join('\n');
 }
 
 export function markdownReport(result) {
