@@ -38,10 +38,12 @@ function isThere(name) {
 
 function install(name) {
   mkdirSync(directory, { recursive: true });
-  if (!existsSync(packages)) writeFileSync(packages, '{"private":true}');
+  if (!existsSync(packages)) {
+    writeFileSync(packages, JSON.stringify({ private: true, allowScripts: { zookeeper: true } }));
+  }
   if (!existsSync(join(directory, 'node_modules', name))) {
     const wanted = `${name}@${VERSIONS[name]}`;
-    execFileSync('npm', ['install', wanted, '--allow-scripts', name], { cwd: directory });
+    execFileSync('npm', ['install', wanted], { cwd: directory });
   }
   execFileSync(process.execPath, ['-e', `require('${name}')`], { cwd: directory });
 }
