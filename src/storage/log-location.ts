@@ -71,7 +71,7 @@ export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string
   }
   return (
     'Mount the disk of the log, or correct dataLogDir (--data-log-dir). If the log is ' +
-    'permanently lost, see "Missing log" in docs/operating/backup-and-recovery.md.'
+    'permanently lost, see "Missing log" in docs/operating/disk-faults.md.'
   );
 }
 

@@ -1,4 +1,4 @@
-/** The dump format of docs/operating/editing.md. Every later release must read versions 1 and 2. */
+/** The dump format of docs/operating/shell.md. Every later release must read versions 1 and 2. */
 import { jsonExcess, parseBoundedJson } from '../base/json-size.ts';
 import { printable } from '../base/printable.ts';
 import { TIME_MS_MAX } from '../protocol/exact.ts';

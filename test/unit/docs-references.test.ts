@@ -34,6 +34,7 @@ function anchorsOf(page: string): string[] {
   return captures(proseOf(page), /^#+ (.*)$/gm).map((heading) =>
     heading
       .toLowerCase()
+      .replace(/\]\(.*?\)/g, '')
       .replace(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-'),
   );
@@ -87,8 +88,26 @@ it('CONTRIBUTING explains every npm script and group of CI jobs', () => {
   expect(groups.filter((name) => !read('CONTRIBUTING.md').includes(`\`${name}\``))).toEqual([]);
 });
 
+/** Pages that only forward their old anchors, for bookmarks and for the messages of releases. */
+const moved = pages.filter((page) => read(page).startsWith('# Moved: '));
+
+it('no page links to a page that has moved', () => {
+  const isCurrent = (target: string) => !moved.some((page) => target.startsWith(page));
+  expect(brokenReferences(pages, linksOf, isCurrent)).toEqual([]);
+});
+
+it.each([
+  'docs/migrating/from-zookeeper.md',
+  'docs/operating/archive.md',
+  'docs/operating/backup-and-recovery.md#missing-log',
+  'docs/operating/reconfigure.md#shrink-an-ensemble',
+  'docs/operating/security.md#enable-encryption-without-downtime',
+])('%s, which a released message or chart names, exists', (target) => {
+  expect(resolves(target)).toBe(true);
+});
+
 it('the README lists every page of the manual', () => {
-  const listed = linksOf('README.md');
+  const listed = [...linksOf('README.md'), ...moved];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });
 
