@@ -56,7 +56,7 @@ type Extra = Partial<
   Pick<ConfigKey, 'property' | 'jvmOnly' | 'defaultNote' | 'harmless' | 'notice'>
 >;
 
-const INT_MAX = 2_147_483_647;
+export const INT_MAX = 2_147_483_647;
 const LONG_MAX = Number.MAX_SAFE_INTEGER;
 
 export const boolean: ValueType = { kind: 'boolean' };

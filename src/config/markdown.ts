@@ -1,4 +1,4 @@
-import type { ConfigKey, KeySection } from './key.ts';
+import { type ConfigKey, INT_MAX, type KeySection } from './key.ts';
 import { KEY_SECTIONS } from './keys.ts';
 import { allowed } from './value.ts';
 
@@ -8,7 +8,7 @@ const INTRODUCTION = `# Configuration
 
 Quoll reads ZooKeeper 3.10's \`zoo.cfg\`. Sources, from highest to lowest precedence:
 
-1. [Flags](cli.md#quoll-serve): \`quoll serve --client-port 2182\`.
+1. [Flags](cli.md#server-options): \`quoll serve --client-port 2182\`.
 2. \`-D\` on the command line, with a file key (\`-DmaxCnxns=1000\`) or a Java system property
    (\`-Djute.maxbuffer=4194304\`).
 3. \`-D\` system properties in \`JVMFLAGS\` and \`SERVER_JVMFLAGS\`. Other JVM options are ignored.
@@ -38,13 +38,12 @@ irregular value that ZooKeeper tolerates is a warning that names the value used:
 | Number out of range | The nearest equivalent, or the default |
 
 Other invalid values are errors, unless the key has no effect. \`quoll config zoo.cfg\` prints each
-effective value and its source without starting a server. Every ZooKeeper key has one status:
+effective value and its source without starting a server.
 
-- **honoured**: the key takes effect.
-- **accepted**: the key has no effect, because Quoll does not have the component that it tunes. The
-  server logs this at startup.
-
-A key's system property is its name with the prefix \`zookeeper.\`, unless the table gives another.
+Each section lists the keys that take effect (\`honoured\` in \`quoll config --keys\`), and then those
+that have none (\`accepted\`), because Quoll lacks the component that they tune. The server logs the
+latter at startup. A whole number is at most 2147483647, unless its key gives another range. A key's
+system property is its name with the prefix \`zookeeper.\`, unless the table gives another.
 `;
 
 /** docs/reference/configuration.md. */
@@ -52,19 +51,30 @@ export function configurationMarkdown(): string {
   return [INTRODUCTION, ...KEY_SECTIONS.map(sectionMarkdown)].join('\n');
 }
 
-function sectionMarkdown(section: KeySection): string {
-  const rows = section.keys.map((key) => {
-    const cells = [`\`${key.name}\``, defaultCell(key), key.status, meaningCell(key)];
-    return `| ${cells.map(escapeCell).join(' | ')} |`;
-  });
+function sectionMarkdown({ title, keys }: KeySection): string {
+  const honoured = keys
+    .filter(({ status }) => status === 'honoured')
+    .map((key) => [`\`${key.name}\``, defaultCell(key), meaningCell(key)]);
+  const namesByReason = new Map<string, string[]>();
+  for (const { name, reason } of keys) {
+    if (reason !== null)
+      namesByReason.set(reason, [...(namesByReason.get(reason) ?? []), `\`${name}\``]);
+  }
+  const accepted = [...namesByReason].map(([reason, names]) => [
+    names.join(', '),
+    `${capitalised(reason)}.`,
+  ]);
   return [
-    `## ${section.title}`,
-    '',
-    '| key | default | status | meaning |',
-    '| --- | --- | --- | --- |',
-    ...rows,
-    '',
+    `## ${title}\n`,
+    ...table(['Key', 'Default', 'Meaning'], honoured),
+    ...table(['Key without effect', 'Reason'], accepted),
   ].join('\n');
+}
+
+function table(head: readonly string[], rows: readonly string[][]): string[] {
+  if (rows.length === 0) return [];
+  const lines = [head, head.map(() => '---'), ...rows];
+  return [lines.map((cells) => `| ${cells.map(escapeCell).join(' | ')} |\n`).join('')];
 }
 
 function defaultCell(key: ConfigKey): string {
@@ -75,24 +85,36 @@ function defaultCell(key: ConfigKey): string {
 
 function meaningCell(key: ConfigKey): string {
   const parts = [key.help];
-  if (hasNotableType(key)) parts.push(`Takes ${allowed(key.type)}.`);
+  const values = valuesOf(key);
+  if (values !== null) parts.push(`Takes ${values}.`);
   if (key.property !== null && key.property !== `zookeeper.${key.name}`) {
-    if (key.property !== key.name) parts.push(`Property: \`${key.property}\`.`);
-    else if (key.jvmOnly) parts.push(`Property: \`${key.property}\`.`);
+    if (key.property !== key.name || key.jvmOnly) parts.push(`Property: \`${key.property}\`.`);
   }
-  if (key.reason !== null) parts.push(`${capitalised(key.reason)}.`);
   return parts.join(' ');
 }
 
-/** A type that accepts any text or word needs no description. */
-function hasNotableType(key: ConfigKey): boolean {
-  const { type } = key;
-  if (key.status !== 'honoured' || type.kind === 'text' || type.kind === 'secret') return false;
-  return type.kind !== 'list' || type.words !== null;
+/** Null if the key takes any text, or if its default shows what it takes. */
+function valuesOf({ type, default: defaultText }: ConfigKey): string | null {
+  switch (type.kind) {
+    case 'text':
+    case 'secret':
+      return null;
+    case 'list':
+      return type.words === null ? null : allowed(type);
+    case 'boolean':
+      return defaultText === null ? allowed(type) : null;
+    case 'integer': {
+      const range = type.max === INT_MAX ? 'or more' : `to ${type.max}`;
+      return `${type.min} ${range}${type.unit === null ? '' : ` (${type.unit})`}`;
+    }
+    default:
+      return allowed(type);
+  }
 }
 
+/** A sentence that begins with a key, such as `jute.maxbuffer`, keeps its spelling. */
 function capitalised(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
+  return /^[a-z]+[A-Z.]\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 function escapeCell(text: string): string {
