@@ -68,6 +68,21 @@ test('Object Lock gets the checksum that it requires', async () => {
   await server.stop();
 });
 
+test('in FIPS mode, which has no MD5, the checksum is SHA-256', async () => {
+  const rule = ({ kind, headers, body }) =>
+    kind === 'PUT' &&
+    (headers['x-amz-checksum-sha256'] !== createHash('sha256').update(body).digest('base64') ||
+      'content-md5' in headers) && [400, 'InvalidRequest', 'A checksum is required'];
+  // Official Node.js builds have no FIPS provider.
+  const preload = `${root}/fips.cjs`;
+  writeFileSync(preload, "require('node:crypto').getFips = () => 1;");
+  const env = { ...process.env, NODE_OPTIONS: `--require ${preload}` };
+  const server = await start('fips', (await startGateway(seaweed, { rule })).endpoint, {}, env);
+  await archive(server, '/fips');
+  assert.equal(await server.figure('quoll_archive_failures'), 0);
+  await server.stop();
+});
+
 test('a policy that demands a KMS key is reported in its own words, until the key is set', async () => {
   const rule = ({ kind, headers }) =>
     kind === 'PUT' &&
@@ -180,6 +195,9 @@ test('the store and STS are reached through HTTPS_PROXY', async (t) => {
   assert.match(refused.stderr, /^(?!.*hunter2).*proxy 127.*was refused \(HTTP 407\)\n$/);
   const untrusted = await list(url, endpoint, { NODE_EXTRA_CA_CERTS: '' });
   assert.match(untrusted.stderr, /self-signed certificate/);
+  const secure = await startProxy(gateway.port, 'me:secret', tls);
+  const overTls = await list(url, endpoint, { HTTPS_PROXY: `https://me:secret@${secure.address}` });
+  assert.deepEqual([overTls.code, secure.targets[0]], [0, target]);
   const direct = { ...wrong, NO_PROXY: '127.0.0.0/8', AWS_ENDPOINT_URL_STS: gateway.endpoint };
   assert.equal((await list(url, gateway.endpoint, direct)).code, 0);
 });

@@ -88,6 +88,14 @@ const TRANSLATIONS = [
     { QUOLL_ARCHIVE_URL: 's3://bucket/zk', QUOLL_ARCHIVE_PATH_STYLE: 'true' },
     { 'quoll.archive.url': 's3://bucket/zk', 'quoll.archive.pathStyle': 'true' },
   ],
+  [
+    {
+      QUOLL_ARCHIVE_URL: 's3://bucket/zk',
+      QUOLL_ARCHIVE_SERVER_SIDE_ENCRYPTION: 'aws:kms',
+      QUOLL_ARCHIVE_KMS_KEY_ID: 'alias/archive',
+    },
+    { 'quoll.archive.serverSideEncryption': 'aws:kms', 'quoll.archive.kmsKeyId': 'alias/archive' },
+  ],
 ];
 
 /** The error names the first variable of each. */

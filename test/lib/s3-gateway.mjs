@@ -52,9 +52,9 @@ export async function startGateway(seaweed, { rule = () => null, tls } = {}) {
 }
 
 /** An HTTP proxy that demands `login`, and connects every tunnel to `port` on loopback. */
-export async function startProxy(port, login) {
+export async function startProxy(port, login, tls = undefined) {
   const proxy = { targets: [] };
-  const server = http.createServer().on('connect', (request, socket) => {
+  const server = (tls ? https : http).createServer(tls ?? {}).on('connect', (request, socket) => {
     socket.on('error', () => {});
     if (request.headers['proxy-authorization'] !== `Basic ${btoa(login)}`) {
       socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
