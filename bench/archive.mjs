@@ -6,18 +6,14 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
+import { scratchDirectory } from '../test/lib/builds.mjs';
 import { quoll } from '../test/lib/commands.mjs';
 import { Ensemble } from '../test/lib/ensemble.mjs';
 import { startGateway } from '../test/lib/s3-gateway.mjs';
 import { BUCKET, Seaweed } from '../test/lib/seaweed.mjs';
-import {
-  fourLetterWord,
-  freePort,
-  projectRoot,
-  startServer,
-  writeConfig,
-} from '../test/lib/servers.mjs';
+import { fourLetterWord, freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { eventually, pauseMs } from '../test/lib/waiting.mjs';
+import { record } from './figures.mjs';
 import { DATA, fill } from './fill.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
 import { median } from './stats.mjs';
@@ -25,7 +21,7 @@ import { median } from './stats.mjs';
 const IN_FLIGHT = 64;
 const INTERVAL_MS = 2_000;
 const ROUND_MS = 2 * INTERVAL_MS;
-const root = `${projectRoot}/.tmp/bench-archive`;
+const root = scratchDirectory('bench-archive');
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
@@ -86,6 +82,7 @@ async function writes() {
     await pauseMs(INTERVAL_MS + 200);
   }
   const [without, archived] = sides.map(({ rates }) => rates);
+  record('writes', '/s', { without, with: archived });
   const ratio = median(archived.map((rate, i) => rate / without[i]));
   console.log(
     `writes/s: ${without.join(', ')} without the archive; ${archived.join(', ')} with it`,
@@ -142,6 +139,7 @@ async function restore() {
     }
   }
   assert.equal(outputs.size, 1);
+  record('restore', 's', { quoll: seconds[1] });
   const [local, remote] = seconds.map(median);
   console.log(`restore: ${local.toFixed(1)} s from the directory, ${remote.toFixed(1)} s from S3`);
   console.log(
@@ -207,6 +205,8 @@ async function requests() {
     const perDay = (count) => (count * 86_400_000) / (performance.now() - startedMs);
     const daily = Object.keys(PRICES).map((kind) => [kind, perDay(gateway.counts[kind] ?? 0)]);
     const dollars = daily.reduce((sum, [kind, count]) => sum + 30 * count * PRICES[kind], 0);
+    const billed = daily.reduce((sum, [kind, count]) => sum + (PRICES[kind] > 0 ? count : 0), 0);
+    record(name, '', { requests: billed, dollars });
     const counts = daily.map(([kind, count]) => `${Math.round(count)} ${kind}`).join(', ');
     console.log(`${name}: ${counts} a day; $${dollars.toFixed(2)} in 30 days (goal: $${goal})`);
   };
@@ -219,7 +219,6 @@ async function requests() {
 
 const CASES = { writes, restore, memory, requests };
 console.log(describeMachine(machineFacts(true)));
-rmSync(root, { recursive: true, force: true });
 const store = await Seaweed.start(`${root}/seaweed`);
 for (const name of positionals.length > 0 ? positionals : Object.keys(CASES)) await CASES[name]();
 await store.stop();

@@ -77,6 +77,7 @@ function rowsOf(testCase, size, details) {
     const subject = i === 0 ? ` (${testCase.what.replace('{N}', formatNumber(size))})` : '';
     return {
       case: testCase.name,
+      metric,
       title: `${testCase.name}${subject}: ${METRICS[metric].label}`,
       unit: METRICS[metric].unit,
       goals,

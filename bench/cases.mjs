@@ -230,6 +230,15 @@ const ENSEMBLE_CASES = [
     goals: [{ ratioAtLeast: 6 }],
   },
   {
+    name: 'writes-100kb',
+    title: 'writes of 100 kB, 15 × 2',
+    kind: 'load',
+    args: [...LARGE_VALUE_ARGS, '-r', 0],
+    ownWarmUp: true,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 1 }],
+  },
+  {
     name: 'leader-killed',
     title: 'write gap, client of a follower, leader killed',
     kind: 'failover',

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { killAll } from '../test/lib/commands.mjs';
 import { projectRoot } from '../test/lib/servers.mjs';
+import { record } from './figures.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { cpuSeconds, residentBytes } from './processes.mjs';
 import { OwnServer } from './servers.mjs';
@@ -143,6 +144,7 @@ async function fanOutCpuUs(name) {
 
 async function fanOut() {
   const [own, peer] = [await fanOutCpuUs('quoll'), await fanOutCpuUs('zookeeper')];
+  record('fan-out', 'µs', { quoll: own, zookeeper: peer });
   const times = `${own.toFixed(1)} µs of CPU per value, ZooKeeper ${peer.toFixed(1)} µs`;
   console.log(`${options.subscribers} subscribers: ${times}, ratio ${(own / peer).toFixed(2)}`);
 }

@@ -58,6 +58,7 @@ export async function measureFailover(bench, testCase) {
   const gap = newRow(testCase, servers, { title, unit: 'ms', goals, comparable });
   const again = newRow(testCase, servers, {
     ...{ title: `${title}: reconnects`, unit: '', goals: [{ atMost: 0 }], comparable },
+    metric: 'reconnects',
   });
   for (const { name } of servers) gap.details[name] = [];
   const rounds = testCase.slow && options.short ? options.longRounds : options.rounds;

@@ -1,5 +1,5 @@
 // Compares `quoll import` with ZooKeeper's own start on a directory that ZooKeeper wrote.
-// Usage: node bench/import.mjs [--znodes 1000000] [--runs 3] [--zookeeper 3.9.5] [--generated]
+// Usage: node bench/import.mjs [--znodes 1000000] [--runs 3] [--zookeeper VERSION] [--generated]
 // --generated imports a generated snapshot instead, and needs no JVM.
 import assert from 'node:assert/strict';
 import {
@@ -18,6 +18,7 @@ import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/ser
 import { Connection } from '../test/lib/wire.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
 import { environment, peakResidentBytes, settledResidentBytes } from './processes.mjs';
+import { ZOOKEEPER_VERSION } from './servers.mjs';
 import { median } from './stats.mjs';
 import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 
@@ -31,7 +32,7 @@ const { values } = parseArgs({
   options: {
     znodes: { type: 'string', default: '1000000' },
     runs: { type: 'string', default: '3' },
-    zookeeper: { type: 'string', default: '3.9.5' },
+    zookeeper: { type: 'string', default: ZOOKEEPER_VERSION },
     generated: { type: 'boolean' },
   },
 });

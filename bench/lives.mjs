@@ -31,7 +31,7 @@ const megabytes = (bytes) => bytes / 1e6;
 function newRow(bench, testCase, key) {
   const { keys, fullKeys = FULL_KEYS } = bench.options;
   const definition = ROWS[key];
-  const row = { case: testCase.name, unit: definition.unit, goals: definition.goals };
+  const row = { case: testCase.name, metric: key, unit: definition.unit, goals: definition.goals };
   row.title = definition.title.replace('{N}', SIZE_NAMES[keys] ?? keys.toLocaleString('en-US'));
   row.comparable = !definition.full || keys === fullKeys;
   row.samples = Object.fromEntries(bench.servers.map((server) => [server.name, []]));

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
 import { killAll } from '../test/lib/commands.mjs';
 import { applyPolicy } from '../test/tenants/policy.mjs';
+import { record } from './figures.mjs';
 import { compileGenerator, Generator, parseResult } from './generator.mjs';
 import { OwnServer } from './servers.mjs';
 import { formatNumber, median } from './stats.mjs';
@@ -79,6 +80,7 @@ console.log("| Flood | The quiet client's p99 | Goal |");
 console.log('| --- | --- | --- |');
 for (const [name, { title }] of Object.entries(CASES)) {
   const [p99Us, goalUs] = [median(samples[name]), goalsUs[name]];
+  record(name, 'µs', { quoll: samples[name] });
   const goal = goalUs === undefined ? '' : `${formatNumber(goalUs)} µs`;
   console.log(`| ${title} | ${formatNumber(p99Us)} µs | ${goal} |`);
   if (p99Us > goalUs) process.exitCode = 1;

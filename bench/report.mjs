@@ -65,6 +65,11 @@ function tableOf({ rows, servers }, remark = () => '') {
   return [head, ...rows.map((row) => cellsOf(row, servers, hasPeer, remark))];
 }
 
+export function hasErrors({ error, details }) {
+  const samples = Object.values(details).flat();
+  return error !== undefined || samples.some(({ errors }) => errors > 0);
+}
+
 /** Failed requests, and a generator that may have limited the result. */
 export function problemsOf(row) {
   const warnings = [];

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { killAll } from '../test/lib/commands.mjs';
 import { casesFor } from './cases.mjs';
 import { Ensemble } from './ensemble.mjs';
+import { record } from './figures.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { judge } from './goals.mjs';
 import { LIVES } from './lives.mjs';
@@ -13,8 +14,8 @@ import { measureLoads, sharesServers } from './loads.mjs';
 import { busyness, describeMachine, machineFacts } from './machine.mjs';
 import { writeMarkdown } from './manual.mjs';
 import { mergeRuns } from './merge.mjs';
-import { jsonReport, terminalReport } from './report.mjs';
-import { OtherServer, OwnServer } from './servers.mjs';
+import { hasErrors, jsonReport, terminalReport } from './report.mjs';
+import { OtherServer, OwnServer, ZOOKEEPER_VERSION } from './servers.mjs';
 import { SWEEP_CASES, sweepPlot, sweepVerdict } from './sweep.mjs';
 
 /**
@@ -36,7 +37,7 @@ const PRESETS = {
 const namesOf = (cases) => cases.map(({ name }) => name).join(' ');
 const USAGE = `npm run bench -- [options]
   --peer zookeeper     measure Apache ZooKeeper too, alternating, and print ratios
-  --peer-version V     a release from Maven Central (3.9.5), or 3.8 for Debian's package
+  --peer-version V     a release from Maven Central (${ZOOKEEPER_VERSION}), or 3.8 for Debian's package
   --only-peer          measure the peer alone
   --server HOST:PORT   measure a server that runs already (loads only)
   --servers N          ensembles of N servers on this machine; the goals are meant for 3
@@ -195,6 +196,8 @@ async function main() {
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
   const bench = { options, generator, servers, benchDir, workDir, progress, machine, rows: [] };
   await measureAll(bench, cases);
+  for (const row of bench.rows.filter((one) => !hasErrors(one)))
+    record(row.metric ? `${row.case}.${row.metric}` : row.case, row.unit, row.samples);
   publish(resultOf(bench), options);
 }
 

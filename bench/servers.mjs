@@ -8,7 +8,7 @@ import { fourLetterWord, freePort, startServer } from '../test/lib/servers.mjs';
 import { untilAnswered } from './client.mjs';
 import { environment } from './processes.mjs';
 
-const ZOOKEEPER_VERSION = '3.9.5';
+export const ZOOKEEPER_VERSION = '3.10.0';
 
 export function configuration(port, dataDir, serverLines = []) {
   return `tickTime=2000

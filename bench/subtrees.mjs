@@ -9,8 +9,10 @@ import { buildRelease, scratchDirectory } from '../test/lib/builds.mjs';
 import { end, launch, quoll, quollBinary } from '../test/lib/commands.mjs';
 import { freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { eventually, pauseMs } from '../test/lib/waiting.mjs';
+import { record } from './figures.mjs';
 import { DATA } from './fill.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
+import { ZOOKEEPER_VERSION } from './servers.mjs';
 
 const CHILDREN = 1_000;
 const LIMIT_MS = 600_000;
@@ -80,6 +82,7 @@ async function copy(znodes = 200_000) {
   const input = dump.replaceAll(/"counter": \d+/g, '"counter": 1000000000');
   await quoll(['load', '-', `${server.address}/counted`], { input });
   const exact = await timed(cp('/counted', '/exact', '--exact'));
+  record('copy', 'ms', { quoll: exact.ms });
   const text = ({ ms, cpuMs }) => `${seconds(ms)} (the command's CPU: ${seconds(cpuMs)})`;
   console.log(`copy of ${znodes} znodes: exact ${text(exact)}, plain in 0.2.0 ${text(plain)}`);
   console.log(`  ratio ${(exact.ms / plain.ms).toFixed(2)} (goal: at most 1)`);
@@ -109,7 +112,7 @@ async function write({ zk }, parents) {
 async function follow(znodes = 200_000) {
   for (const kind of ['zookeeper', 'quoll']) {
     const [source, target] = [
-      await serve(kind, `from-${kind}`),
+      await serve(kind === 'quoll' ? kind : `${kind}-${ZOOKEEPER_VERSION}`, `from-${kind}`),
       await serve('quoll', `to-${kind}`),
     ];
     const parents = await fill(source, znodes);
@@ -126,6 +129,8 @@ async function follow(znodes = 200_000) {
     const finalMs = performance.now() - stoppedMs;
     const lags = [...log().matchAll(/lag (\d+) ms/g)].map(([, ms]) => Number(ms));
     const diff = await timed(['diff', ...sides]);
+    record(`${kind}.lag`, 'ms', { quoll: Math.max(...lags) });
+    record(`${kind}.final`, 'ms', { quoll: finalMs });
     console.log(
       `follow from ${kind}: ${rate} writes/s, lag at most ${Math.max(...lags)} ms, last ${lags.at(-1)} ms`,
     );
@@ -154,6 +159,7 @@ async function undo(znodes = 1_000_000) {
   ];
   const { ms, cpuMs, peakMiB, pauseMs: longestMs } = await timed([...args, '--yes', '--brief']);
   assert.equal(await server.zk.getAllChildrenNumber('/app'), parents * CHILDREN);
+  record('undo', 'ms', { quoll: ms });
   console.log(
     `undo of ${znodes} znodes: ${seconds(ms)}, CPU ${seconds(cpuMs)}, peak ${Math.round(peakMiB)} MiB, longest pause ${Math.round(longestMs)} ms`,
   );

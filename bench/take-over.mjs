@@ -1,18 +1,20 @@
 // Measures the pause when three ZooKeeper servers are taken over under writes.
-// Usage: node bench/take-over.mjs [--znodes 1000000] [--zookeeper 3.9.5] [--cold] [--keep]
+// Usage: node bench/take-over.mjs [--znodes 1000000] [--zookeeper VERSION] [--cold] [--keep]
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { fourLetterWord, projectRoot } from '../test/lib/servers.mjs';
 import { keepWriting, TakeOver } from '../test/lib/take-over.mjs';
+import { record } from './figures.mjs';
 import { describeMachine, machineFacts } from './machine.mjs';
+import { ZOOKEEPER_VERSION } from './servers.mjs';
 import { zooKeeperDirectory } from './zookeeper-directory.mjs';
 
 const { values } = parseArgs({
   options: {
     znodes: { type: 'string', default: '1000000' },
-    zookeeper: { type: 'string', default: '3.9.5' },
+    zookeeper: { type: 'string', default: ZOOKEEPER_VERSION },
     cold: { type: 'boolean' },
     keep: { type: 'boolean' },
   },
@@ -46,6 +48,7 @@ assert(acknowledged.every((name) => names.has(name)));
 assert((await client.getAllChildrenNumber('/')) > znodes);
 await client.close();
 await site.stop();
+record('pause', 'ms', { quoll: pauseMs });
 const { fetches } = site;
 if (!values.keep) rmSync(directory, { recursive: true });
 console.log(

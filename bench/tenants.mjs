@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
 import { killAll } from '../test/lib/commands.mjs';
+import { record } from './figures.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { OwnServer } from './servers.mjs';
 import { formatNumber, median, spread } from './stats.mjs';
@@ -83,6 +84,7 @@ for (const { title, readPercent } of CASES) {
       samples[side].push(await sample(generator, server, readPercent, side === 1));
     }
   }
+  record(readPercent > 0 ? 'reads' : 'writes', 'µs', { without: samples[0], with: samples[1] });
   const cells = samples.map(
     (one) => `${formatNumber(median(one))} µs ±${Math.round(100 * spread(one))} %`,
   );

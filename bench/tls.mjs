@@ -1,4 +1,4 @@
-// Pipelined reads and writes over mutual TLS beside ZooKeeper 3.9, then a burst of handshakes while
+// Pipelined reads and writes over mutual TLS beside ZooKeeper, then a burst of handshakes while
 // other clients hold sessions. Exits with 1 if one of them is disconnected or a handshake fails.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -6,8 +6,10 @@ import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { connect } from '../dist/client.js';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
+import { record } from './figures.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { environment, sleep } from './processes.mjs';
+import { ZOOKEEPER_VERSION } from './servers.mjs';
 import { formatNumber, median, spread } from './stats.mjs';
 
 const CASES = [
@@ -63,7 +65,7 @@ async function measure(server, readPercent, seconds) {
 }
 
 async function compare(servers) {
-  console.log('| Case, with TLS | Quoll | ZooKeeper 3.9.5 | Ratio | Goal |');
+  console.log(`| Case, with TLS | Quoll | ZooKeeper ${ZOOKEEPER_VERSION} | Ratio | Goal |`);
   console.log('| --- | --- | --- | --- | --- |');
   for (const { title, readPercent, goal } of CASES) {
     const samples = servers.map(() => []);
@@ -72,6 +74,10 @@ async function compare(servers) {
         samples[i].push(await measure(server, readPercent, options.seconds));
       }
     }
+    record(readPercent > 0 ? 'reads' : 'writes', '/s', {
+      quoll: samples[0],
+      zookeeper: samples[1],
+    });
     const cells = samples.map(
       (one) => `${formatNumber(median(one))}/s ±${Math.round(100 * spread(one))} %`,
     );
@@ -116,7 +122,7 @@ async function burst({ securePort }) {
 const servers = [];
 try {
   await runNode('dist/quoll.cjs', 'certs', '--dir', directory);
-  for (const kind of ['quoll', 'zookeeper-3.9.5']) {
+  for (const kind of ['quoll', `zookeeper-${ZOOKEEPER_VERSION}`]) {
     servers.push(await start(kind));
     await measure(servers.at(-1), 50, options['warm-up']);
   }

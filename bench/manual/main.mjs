@@ -1,0 +1,110 @@
+// npm run bench:manual: measures every figure of the README and the manual, and writes them there.
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { projectRoot } from '../../test/lib/builds.mjs';
+import { quollBinary } from '../../test/lib/commands.mjs';
+import { busyness, machineFacts } from '../machine.mjs';
+import { measure } from './measure.mjs';
+import { PARTS } from './parts.mjs';
+import { fill, sectionsOf } from './tables.mjs';
+
+const PAGES = ['README.md', 'docs/benchmarks.md'];
+const USAGE = `npm run bench:manual -- [options] [PART...]
+
+Measures the named parts, or else those that have no saved result for this build. Prints the tables,
+and writes them into ${PAGES.join(' and ')} once every part has a result.
+
+  --write   measure nothing, and use the saved results even if their builds differ
+  --fresh   discard the saved results first
+  --smoke   tiny sizes, to see that the parts work; writes no page
+
+Parts, with their usual minutes:
+${Object.entries(PARTS)
+  .map(([name, { minutes }]) => `  ${name.padEnd(18)}${minutes}`)
+  .join('\n')}
+`;
+
+const flag = { type: 'boolean', default: false };
+const { values: options, positionals: named } = parseArgs({
+  allowPositionals: true,
+  options: { write: flag, fresh: flag, smoke: flag, help: flag },
+});
+const directory = join(projectRoot, '.tmp/bench', options.smoke ? 'manual-smoke' : 'manual');
+const resultFile = (name) => join(directory, `${name}.json`);
+const note = (text) => process.stderr.write(`${text}\n`);
+
+function savedResults() {
+  const names = Object.keys(PARTS).filter((name) => existsSync(resultFile(name)));
+  return Object.fromEntries(
+    names.map((name) => [name, JSON.parse(readFileSync(resultFile(name)))]),
+  );
+}
+
+function chooseParts({ version, build }) {
+  const unknown = named.find((name) => !Object.hasOwn(PARTS, name));
+  if (unknown !== undefined) throw new Error(`no part is called ${unknown}; see --help`);
+  if (options.write) return [];
+  if (named.length > 0) return named;
+  const saved = savedResults();
+  const isCurrent = (name) =>
+    PARTS[name].isCount ? saved[name]?.version === version : saved[name]?.build === build;
+  return Object.keys(PARTS).filter((name) => !isCurrent(name));
+}
+
+/** A part that fails costs its own rows, not the run. */
+async function measurePart(name, setup) {
+  const startedMs = performance.now();
+  const seconds = () => Math.round((performance.now() - startedMs) / 1_000);
+  rmSync(resultFile(name), { force: true });
+  try {
+    const figures = await measure(name, directory, options.smoke);
+    writeFileSync(resultFile(name), JSON.stringify({ ...setup, figures }));
+    note(`${name}: done in ${seconds()} s`);
+  } catch (error) {
+    note(`${name}: FAILED after ${seconds()} s: ${error.message}; see ${directory}/${name}.log`);
+    process.exitCode = 1;
+  }
+}
+
+function publish(results) {
+  const sections = sectionsOf(results);
+  process.stdout.write(`${Object.values(sections).join('\n\n')}\n`);
+  const timed = Object.entries(results).filter(([name]) => !PARTS[name].isCount);
+  if (new Set(timed.map(([, { build }]) => build)).size > 1)
+    note('Warning: the results are from several builds.');
+  const missing = Object.keys(PARTS).filter((name) => !(name in results));
+  if (missing.length > 0) {
+    note(`No page was written. Parts without a result: ${missing.join(' ')}`);
+    if (named.length === 0) process.exitCode = 1;
+  }
+  if (missing.length > 0 || options.smoke) return;
+  for (const page of PAGES) {
+    const path = join(projectRoot, page);
+    writeFileSync(path, fill(readFileSync(path, 'utf8'), sections));
+  }
+  note(`Wrote ${PAGES.join(' and ')}.`);
+}
+
+async function main() {
+  if (options.help) return process.stdout.write(USAGE);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130));
+  const setup = {
+    version: JSON.parse(readFileSync(join(projectRoot, 'package.json'))).version,
+    build: createHash('sha256').update(readFileSync(quollBinary)).digest('hex'),
+    machine: machineFacts(true),
+  };
+  if (options.fresh) rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const names = chooseParts(setup);
+  const busy = busyness(setup.machine);
+  if (busy && names.length > 0) note(`Warning: ${busy.message}.`);
+  for (const name of names) await measurePart(name, setup);
+  publish(savedResults());
+}
+
+main().catch((error) => {
+  note(`bench: ${error.message}`);
+  process.exit(1);
+});
