@@ -70,6 +70,20 @@ it('saves exactly the writes up to its zxid, while more arrive', async () => {
   await expect(backUp(file)).rejects.toThrow('--force');
 });
 
+it('prints the same zxid as JSON when it is made and when it is restored', async () => {
+  const [file, dataDir] = [`${run.directory}/json.qsnap`, `${run.directory}/data`];
+  const resultOf = async (...args: string[]) =>
+    JSON.parse((await runWithStdio([...args, '--json'])).out);
+  const zxid = `0x${(await client.setData('/', '')).mzxid.toString(16)}`;
+  const made = await resultOf('backup', file, '--data-dir', dataDir);
+  expect(made).toEqual({ file, zxid: expect.any(String), bytes: statSync(file).size });
+  expect(BigInt(made.zxid)).toBeGreaterThanOrEqual(BigInt(zxid));
+  const restored = await resultOf('restore', file, '--dry-run');
+  expect(restored).toMatchObject({ into: null, zxid: made.zxid, time: expect.any(String) });
+  expect(BigInt(restored.newZxidsAbove)).toBeGreaterThan(BigInt(made.zxid));
+  await expect(backUp('-', { json: true })).rejects.toThrow('name a file');
+});
+
 it('overwrites neither an overlapping backup nor a neighbouring file', async () => {
   const directory = mkdtempSync(`${run.directory}/out-`);
   const file = `${directory}/b`;

@@ -19,7 +19,7 @@ import { withProgress } from './progress.ts';
 import { openRemoteSnapshot } from './remote-snapshot.ts';
 import { parseServer } from './server-address.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
-import { bytesText, printFailure, type Terminal } from './terminal.ts';
+import { bytesText, printFailure, printJson, type Terminal } from './terminal.ts';
 
 const MIB = 1_048_576;
 /** One large fsync at the end would delay the log of a server on the same disk. */
@@ -31,6 +31,7 @@ export interface BackupArguments extends AdminTarget {
   /** MiB per second, as typed; 0 is unlimited. */
   readonly maxRate: string;
   readonly force?: boolean;
+  readonly json?: boolean;
 }
 
 export interface BackupHost extends AdminHost {
@@ -68,7 +69,8 @@ export async function runBackup(
         );
       });
       const summary = `backup at zxid 0x${zxid.toString(16)}, ${bytesText(bytes)}, verified\n`;
-      if (file === '-') terminal.err(summary);
+      if (args.json) printJson(terminal, { file, zxid: `0x${zxid.toString(16)}`, bytes });
+      else if (file === '-') terminal.err(summary);
       else terminal.out(`${file}: ${summary}`);
       return ExitCode.ok;
     } finally {
@@ -91,8 +93,9 @@ export async function runBackup(
   }
 }
 
-function checkOutput({ file, force }: BackupArguments, { stdout }: BackupHost): void {
+function checkOutput({ file, force, json }: BackupArguments, { stdout }: BackupHost): void {
   if (file === '-') {
+    if (json) throw new InvocationError('--json needs standard output; name a file for the backup');
     if (stdout.isTTY === true)
       throw new InvocationError('standard output is a terminal; redirect it, or name a file');
     return;

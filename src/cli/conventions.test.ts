@@ -38,23 +38,14 @@ const BARE_NUMBERS: Readonly<Record<string, number>> = {
   'lock --session-timeout': 120_000,
 };
 
-/** Commands that take no `--json`, because their output is not a report or has its own format. */
-const WITHOUT_JSON = [
-  ...'serve ensemble certs 4lw wait transfer-leadership shed pre-stop shell edit dump'.split(' '),
-  ...'lock backup replace recover rescue restore resolve cutover import'.split(' '),
-  ...[
-    'cancel-take-over',
-    'tenants apply',
-    'tenants off',
-    'sessions end',
-    'tenants digest',
-    'export',
-    'version',
-    'completion',
-    'archive remove',
-    'archive begin',
-  ],
-];
+/** The commands that take no `--json`, by reason. */
+const WITHOUT_JSON = {
+  'runs until it is stopped, or is interactive': 'serve, ensemble, shell, edit, lock',
+  'prints a format of its own': '4lw, dump, completion, version, tenants digest',
+  'has no result but its exit code':
+    'wait, pre-stop, shed, transfer-leadership, replace, resolve, certs, cutover, cancel-take-over, ' +
+    'tenants apply, tenants off, sessions end, archive remove, archive begin',
+};
 
 describe('every command', () => {
   it('is in a group of --help (commands/groups.ts)', () => {
@@ -77,6 +68,7 @@ describe('every command', () => {
     ['--dry-run', /^--(preview|simulate|no-?op|pretend|check-only)$/],
     ['--yes', /^--(assume-yes|no-confirm|confirm|no-prompt|non-interactive)$/],
     ['--json', /^--(format|output|output-format|ndjson|jsonl)$/],
+    ['--digest-alg', /^--(alg|algorithm|digest-algorithm|hash)$/],
     ['--until', /^--(to|end|before|at|as-of|up-to)$/],
   ])('has no other word for %s', (_, synonyms) => {
     expect(offenders(({ long = '' }) => synonyms.test(long))).toEqual([]);
@@ -85,9 +77,8 @@ describe('every command', () => {
   it('has --json, without a value, if it reports something', () => {
     const hasJson = ({ options }: Command) => options.some(({ flags }) => flags === '--json');
     const without = commands.filter(([, one]) => one.commands.length === 0 && !hasJson(one));
-    expect(without.map(([name]) => name).filter((name) => !WITHOUT_JSON.includes(name))).toEqual(
-      [],
-    );
+    const excused = Object.values(WITHOUT_JSON).flatMap((names) => names.split(', '));
+    expect(without.map(([name]) => name).sort()).toEqual(excused.sort());
   });
 
   it('takes a zxid, a time or an age for --since and --until', () => {

@@ -10,8 +10,8 @@ import type { Terminal } from './terminal.ts';
 import { VERSION } from './version.ts';
 
 const EXAMPLES = `
-What was lost? Some znodes: undo. One server's disk: replace. A majority of the disks: recover.
-All disks: restore. Old servers came back after a recover or restore: resolve.
+What was lost? Some znodes: undo. One disk: start its server empty, or else replace. A majority of
+the disks: recover. All disks: restore. Old servers came back after a recover or restore: resolve.
 
 Examples:
   quoll serve                        listen on 127.0.0.1:2181, with data in ./quoll-data

@@ -5,9 +5,10 @@ import { zxidText } from '../datadir/zookeeper/format.ts';
 import type { RecoveryReport } from '../runtime/operator/messages.ts';
 import { CommandError } from './exit-code.ts';
 import { confirm, type OperatorClient } from './operator.ts';
+import { positionFields } from './rescue.ts';
 import { sidesText } from './sides.ts';
 import type { Stdio } from './stdio.ts';
-import { columns, type Terminal } from './terminal.ts';
+import { columns, printJson, type Terminal } from './terminal.ts';
 
 const SERVING_WAIT_MS = 15_000;
 
@@ -28,24 +29,30 @@ const STATES: Readonly<Record<SurvivorState, string>> = {
 export interface RecoverArguments {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
+  readonly json?: boolean;
   /** Prefers this server's history to those that conflict with it. */
   readonly keep?: 'this' | undefined;
 }
 
 /** Makes a running survivor the first voter of a new ensemble. Throws if it is refused. */
 export async function recoverQuorum(
-  { yes, dryRun, keep }: RecoverArguments,
+  { yes, dryRun, keep, json }: RecoverArguments,
   client: OperatorClient,
-  terminal: Terminal,
+  output: Terminal,
   stdin: Stdio['stdin'],
 ): Promise<void> {
+  // Whoever confirms must still see the comparison.
+  const terminal = json ? { ...output, out: output.err } : output;
   const report = await client.send({ command: 'plan-recovery', keep });
   terminal.out(comparisonOf(report));
   if (report.sides?.length) terminal.out(`\n${sidesText(report.sides)}`);
   if (report.refusal !== null)
     throw new CommandError(`not recovered: ${printable(report.refusal)}`);
   terminal.out(`\n${lossOf(report)}`);
-  if (dryRun) return;
+  if (dryRun) {
+    if (json) printJson(output, reportFields(report));
+    return;
+  }
   const id = report.servers[0]?.serverId;
   if (!yes) await confirm(`Start a new ensemble from the data of server ${id}?`, terminal, stdin);
   const before = await client.send({ command: 'recover', confirmed: report.fingerprint, keep });
@@ -71,6 +78,29 @@ export async function recoverQuorum(
       ? `Server ${id} is serving, and the other servers are joining it. Check with "quoll status".\n`
       : `Server ${id} serves once a quorum of the voters in its file answers. Start the lost servers with empty data directories, or remove their lines and restart it.\n`,
   );
+  if (json)
+    printJson(output, { ...reportFields(report), isServing, setAside: setAside.at(-1) ?? null });
+}
+
+function reportFields({
+  zxid,
+  timeMs,
+  mayLoseWrites,
+  uncompared,
+  servers,
+}: RecoveryReport): object {
+  return {
+    zxid: zxidText(zxid),
+    time: timeMs > 0 ? new Date(timeMs).toISOString() : null,
+    mayLoseWrites,
+    uncompared,
+    servers: servers.map(({ serverId, isVoter, state, position }) => ({
+      serverId,
+      isVoter,
+      state,
+      position: position === null ? null : positionFields(position),
+    })),
+  };
 }
 
 function comparisonOf({ servers }: RecoveryReport): string {

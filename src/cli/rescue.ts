@@ -1,19 +1,26 @@
 import { printable } from '../base/printable.ts';
 import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
+import type { Position } from '../cluster/lineage/position.ts';
 import { rescue } from '../datadir/rescue.ts';
 import { ExitCode } from './exit-code.ts';
 import { offlineIo } from './offline.ts';
-import type { Terminal } from './terminal.ts';
+import { printJson, type Terminal } from './terminal.ts';
 
 export interface RescueArguments {
   readonly into: string;
   readonly dataLogDir?: string;
+  readonly json?: boolean;
+}
+
+/** An array, so that a script can rank positions by comparing them, as jq's `max_by` does. */
+export function positionFields({ configurationId, ballot, slot }: Position): number[] {
+  return [configurationId, ballot.round, ballot.replica, slot];
 }
 
 /** Turns one member's data into a standalone server's. The exit code is 0, or it throws. */
 export async function runRescue(
   dataDir: string,
-  { into, dataLogDir }: RescueArguments,
+  { into, dataLogDir, json }: RescueArguments,
   terminal: Terminal,
 ): Promise<number> {
   const io = offlineIo();
@@ -22,15 +29,19 @@ export async function runRescue(
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
   });
-  const standing = `configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}`;
+  const addresses = (await loadPeerNotes(io, dataDir))?.used.current ?? [];
+  if (json) {
+    const position = positionFields({ configurationId, ballot, slot });
+    printJson(terminal, { into, position, znodes, addresses, isLogCorrupt: isDamaged });
+    return ExitCode.ok;
+  }
   terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
   terminal.out(
-    `Position: ${standing}, slot ${slot}. If several servers survive, use the highest.\n`,
+    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. If several servers survive, use the highest.\n`,
   );
-  const addresses = (await loadPeerNotes(io, dataDir))?.used.current.join(', ');
-  if (addresses)
+  if (addresses.length > 0)
     terminal.out(
-      `Last used with ${printable(addresses)}. A clone's position cannot be compared.\n`,
+      `Last used with ${printable(addresses.join(', '))}. A clone's position cannot be compared.\n`,
     );
   if (isDamaged) {
     terminal.out(

@@ -66,6 +66,10 @@ export function printProblems(terminal: Terminal, problems: readonly Problem[]):
   }
 }
 
+export function printJson(terminal: Terminal, result: object): void {
+  terminal.out(`${JSON.stringify(result, null, 2)}\n`);
+}
+
 export function printWarning(terminal: Terminal, message: string): void {
   terminal.err(`${paint(terminal.errColours, 'yellow', 'warning')}: ${message}\n`);
 }

@@ -27,7 +27,8 @@ export function registerBackup(program: Command, { terminal, setExitCode }: Comm
       'client address of any server (default: that of --data-dir, or the first in QUOLL_SERVER)',
     )
     .option('--max-rate <MiB/s>', 'limit of the transfer rate; 0: no limit', '32')
-    .option('--force', 'replace an existing file');
+    .option('--force', 'replace an existing file')
+    .option('--json', 'print the result as JSON');
   addConnectionOptions(command)
     .addHelpText('after', HELP)
     .action(async (file: string, options: Omit<BackupArguments, 'file'> & ConnectionArguments) => {

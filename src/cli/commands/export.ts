@@ -7,7 +7,8 @@ import { sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
-import { printWarning, type Terminal } from '../terminal.ts';
+import { positionFields } from '../rescue.ts';
+import { printJson, printWarning, type Terminal } from '../terminal.ts';
 
 const HELP = `
 Writes a data directory that ZooKeeper 3.8 to 3.10 start on. The source keeps its data, but must
@@ -26,7 +27,8 @@ target not empty.`;
 interface ExportArguments {
   readonly into: string;
   readonly fence: boolean;
-  readonly dropPolicy: boolean;
+  readonly dropPolicy?: boolean;
+  readonly json?: boolean;
   readonly dataLogDir?: string;
 }
 
@@ -38,14 +40,15 @@ export function registerExport(program: Command, { terminal }: CommandContext): 
     .requiredOption('--into <dir>', "ZooKeeper's new dataDir: must be empty or absent")
     .option('--data-log-dir <dir>', "Quoll's dataLogDir, when the log is kept elsewhere")
     .option('--no-fence', 'for a rehearsal: let Quoll start on the source again')
-    .option('--drop-policy', 'export although ZooKeeper will not enforce the tenant policy', false)
+    .option('--drop-policy', 'export although ZooKeeper will not enforce the tenant policy')
+    .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP)
     .action((source: string, options: ExportArguments) => runExport(source, options, terminal));
 }
 
 async function runExport(
   source: string,
-  { into, dataLogDir, fence, dropPolicy }: ExportArguments,
+  { into, dataLogDir, fence, dropPolicy = false, json }: ExportArguments,
   terminal: Terminal,
 ): Promise<void> {
   if (into === '') throw new InvocationError('--into needs a directory');
@@ -53,23 +56,26 @@ async function runExport(
   const result = await withProgress((onProgress) =>
     exportZooKeeper({ ...offlineIo(), from, into, fence, dropPolicy, onProgress }),
   );
-  const { znodes, sessions, zxid, configurationId, ballot, slot, requiredFlags } = result;
-  terminal.out(
-    `${into}: exported at zxid ${zxidText(zxid)} (znodes: ${znodes}, sessions: ${sessions})\n`,
-  );
-  terminal.out(
-    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. In an ensemble, give every ZooKeeper the highest export.\n`,
-  );
-  terminal.out(
-    "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
-  );
-  if (fence)
+  const { znodes, sessions, configurationId, ballot, slot, requiredFlags, guarded } = result;
+  const zxid = zxidText(result.zxid);
+  if (json) {
+    const position = positionFields(result);
+    const found = { requiredFlags, guarded, isLogCorrupt: result.isDamaged };
+    printJson(terminal, { into, zxid, position, znodes, sessions, ...found });
+  } else {
     terminal.out(
-      `Quoll will not start on the source while ${from.dataDir}/quoll/exported exists.\n`,
+      `${into}: exported at zxid ${zxid} (znodes: ${znodes}, sessions: ${sessions})\n` +
+        `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. In an ensemble, give every ZooKeeper the highest export.\n` +
+        "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
     );
+    if (fence)
+      terminal.out(
+        `Quoll will not start on the source while ${from.dataDir}/quoll/exported exists.\n`,
+      );
+  }
   if (requiredFlags.length > 0)
     printWarning(terminal, `this data needs ZooKeeper to run with ${requiredFlags.join(' ')}`);
-  for (const path of result.guarded)
+  for (const path of guarded)
     printWarning(terminal, printable(`an interrupted undo, copy or move left ${path} incomplete`));
   if (result.isDamaged)
     printWarning(

@@ -70,6 +70,19 @@ describe('quoll import and export', () => {
     expect(readFileSync(`${root}/back/myid`, 'utf8')).toBe('7\n');
   });
 
+  it('print their results as JSON, with the position that recover reports', async () => {
+    const { root, config, into } = await site();
+    const resultOf = async (...args: string[]) => JSON.parse((await quoll(...args, '--json')).out);
+    const imported = await resultOf('import', config, '--into', into);
+    expect(imported).toMatchObject({ into, epoch: 2, verifiedZxid: '0x200000005' });
+    await (await TestRun.start([], { directory: root })).server.close();
+    const recovered = await resultOf('recover', into, '--into', `${root}/new`);
+    const exported = await resultOf('export', into, '--into', `${root}/back`);
+    expect(exported.position).toEqual(Array(4).fill(expect.any(Number)));
+    const { position, znodes } = exported;
+    expect(recovered).toMatchObject({ position, znodes, isLogCorrupt: false });
+  });
+
   it('fence the source of an export, unless it is a rehearsal', async () => {
     const { root, config, into } = await site();
     await quoll('import', config, '--into', into);

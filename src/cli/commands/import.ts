@@ -9,7 +9,7 @@ import { sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
 import { offlineIo, offlineTreeBytes } from '../offline.ts';
 import { withProgress } from '../progress.ts';
-import { bytesText, columns, printWarning, type Terminal } from '../terminal.ts';
+import { bytesText, columns, printJson, printWarning, type Terminal } from '../terminal.ts';
 
 const HELP = `
 Reads the snapshots and logs of ZooKeeper 3.4 to 3.10, and keeps every znode, stat, ACL, quota and
@@ -28,6 +28,7 @@ interface ImportArguments {
   readonly into?: string;
   readonly dataLogDir?: string;
   readonly dryRun?: boolean;
+  readonly json?: boolean;
   readonly ignoreDigest?: boolean;
   readonly dropSessions?: boolean;
 }
@@ -42,6 +43,7 @@ export function registerImport(program: Command, { terminal }: CommandContext): 
     .option('-n, --dry-run', 'read and verify everything, but write nothing')
     .option('--ignore-digest', 'only warn about a digest mismatch, as ZooKeeper does')
     .option('--drop-sessions', 'leave out sessions and their ephemeral znodes')
+    .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP)
     .action((source: string, options: ImportArguments) => runImport(source, options, terminal));
 }
@@ -68,12 +70,29 @@ async function runImport(
     }),
   );
   for (const warning of data.warnings) printWarning(terminal, warning);
+  if (options.json) return printJson(terminal, { into, ...summaryFields(data) });
   terminal.out(summary(data));
   terminal.out(
     into === null
       ? 'Dry run: nothing was written.\n'
       : `Imported. Start Quoll with dataDir=${into}\n`,
   );
+}
+
+function summaryFields(data: ZooKeeperStatus): object {
+  const { snapshot, transactions, verifiedZxid, znodes, sessions, aclSchemes } = data;
+  return {
+    snapshot,
+    transactions,
+    epoch: data.currentEpoch,
+    zxid: zxidText(data.zxid),
+    verifiedZxid: verifiedZxid === null ? null : zxidText(verifiedZxid),
+    znodes,
+    memoryBytes: data.bytesUsed,
+    sessions,
+    shortestSessionTimeoutMs: sessions === 0 ? null : data.shortestSessionTimeoutMs,
+    aclSchemes,
+  };
 }
 
 function summary(data: ZooKeeperStatus): string {

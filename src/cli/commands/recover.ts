@@ -51,7 +51,8 @@ export function registerRecover(program: Command, { terminal, stdio }: CommandCo
     .option('--into <dir>', 'with [dir]: the dataDir of the new server; must be empty or absent')
     .option('--data-log-dir <dir>', 'with [dir]: the dataLogDir, when the log is kept elsewhere')
     .addOption(keep.choices(['this']))
-    .option('-n, --dry-run', 'only compare the servers and say what may be lost');
+    .option('-n, --dry-run', 'only compare the servers and say what may be lost')
+    .option('--json', 'print the result as JSON');
   addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'))
     .addHelpText('after', RECOVER_HELP)
     .action(async (dir: string | undefined, options: Arguments) => {

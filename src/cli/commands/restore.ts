@@ -5,7 +5,7 @@ import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { parseLogPosition, parseZxid, pointText } from '../log-position.ts';
 import { restoreFrom, type SourceArguments } from '../restore-source.ts';
-import { columns, printWarning } from '../terminal.ts';
+import { columns, printJson, printWarning } from '../terminal.ts';
 
 const HELP = `
 Creates a data directory for a standalone server or a member. For an ensemble, stop all old servers,
@@ -24,6 +24,7 @@ or target not empty.`;
 interface RestoreArguments extends SourceArguments {
   readonly into?: string;
   readonly dryRun?: boolean;
+  readonly json?: boolean;
 }
 
 export function registerRestore(program: Command, { terminal }: CommandContext): void {
@@ -38,7 +39,8 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
     .option('--until <zxid|time>', 'the last transaction to keep from a log', parseLogPosition)
     .option('--above <zxid>', 'make all new zxids higher than this one', parseZxid)
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
-    .option('-n, --dry-run', 'read and verify everything, but write nothing');
+    .option('-n, --dry-run', 'read and verify everything, but write nothing')
+    .option('--json', 'print the result as JSON');
   addArchiveOptions(command)
     .addHelpText('after', HELP)
     .action(async (source: string, options: RestoreArguments) => {
@@ -55,10 +57,20 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
         printWarning(terminal, `${end}; any writes in between are not restored`);
       }
       // The first state of a history has no time.
-      const time = timeMs === 0 ? '' : `, ${new Date(timeMs).toISOString()}`;
+      const time = timeMs === 0 ? null : new Date(timeMs).toISOString();
+      if (options.json) {
+        return printJson(terminal, {
+          into,
+          zxid: zxidText(zxid),
+          time,
+          newZxidsAbove: zxidText(state.zxid),
+          znodes: state.tree.count,
+          expiredSessions,
+        });
+      }
       terminal.out(
         columns([
-          ['Position', `zxid ${zxidText(zxid)}${time}`],
+          ['Position', `zxid ${zxidText(zxid)}${time === null ? '' : `, ${time}`}`],
           ['New zxids', `above ${zxidText(state.zxid)}`],
           ['Znodes', String(state.tree.count)],
           ['Sessions', `${expiredSessions} expired`],

@@ -12,6 +12,7 @@ import {
   show,
   type TenantsArguments,
 } from '../tenants/actions.ts';
+import { digestOption } from '../znodes/acl.ts';
 import { readInput } from '../znodes/input.ts';
 
 const HELP = `
@@ -67,10 +68,10 @@ export function registerTenants(program: Command, context: CommandContext): void
     .command('digest')
     .description('print the member for a digest user, whose password is on standard input')
     .argument('<user>')
-    .option('--algorithm <name>', "the servers' DigestAuthenticationProvider.digestAlg", 'SHA1')
-    .action(async (user: string, { algorithm }: { algorithm: string }) => {
+    .addOption(digestOption())
+    .action(async (user: string, { digestAlg = 'SHA1' }: { digestAlg?: string }) => {
       const input = await readInput('-', streams().stdin, PASSWORD_LIMIT);
-      terminal.out(`${digestMember(user, decodeTextFile(input).replace(/\n$/, ''), algorithm)}\n`);
+      terminal.out(`${digestMember(user, decodeTextFile(input).replace(/\n$/, ''), digestAlg)}\n`);
     });
 }
 
@@ -82,10 +83,6 @@ function parseVersion(text: string): number {
 function digestMember(user: string, password: string, algorithm: string): string {
   if (!/^[^:\p{Cc}]+$/u.test(user)) throw new InvocationError('pass only the user name');
   if (password === '') throw new InvocationError('no password on standard input');
-  try {
-    const hash = createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
-    return `digest:${user}:${hash.update(`${user}:${password}`).digest('base64')}`;
-  } catch {
-    throw new InvocationError('--algorithm: expected a name such as SHA1 or SHA-256');
-  }
+  const hash = createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
+  return `digest:${user}:${hash.update(`${user}:${password}`).digest('base64')}`;
 }

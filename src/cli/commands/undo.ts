@@ -16,7 +16,9 @@ subtree: after an interruption, run the command again with the same zxid, or wit
 Examples:
   quoll undo /app --from /var/lib/quoll --until 0x200000a41
   quoll undo /app/config --from s3://backups/quoll --until 15m --dry-run
-  quoll undo /app --from monday.qsnap --keep-new`;
+  quoll undo /app --from monday.qsnap --keep-new
+
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source corrupt or incomplete.`;
 
 export function registerUndo(program: Command, context: CommandContext): void {
   const command = program
