@@ -1,4 +1,4 @@
-// npm run bench:manual: measures every figure of the README and the manual, and writes them there.
+// Measures every figure of the README and the manual, and writes them there. See ../README.md.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
