@@ -27,7 +27,7 @@ export const ensemble: KeySection = {
       'server.<id>',
       text,
       null,
-      "`host:port:port[:role][|…][;[clientHost:]clientPort[;[tlsHost:]tlsPort]]`; the client port may be empty before a TLS port. One line per server, identical on all servers, except that a server may use the host 0.0.0.0 in its own line. Ids range from 0 to 2147483647. The first port is the quorum port (consensus and bulk transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With fewer than two voters the server runs standalone (see standaloneEnabled).",
+      "`host:port:port[:role][|…][;[clientHost:]clientPort[;[tlsHost:]tlsPort]]`; the client port may be empty before a TLS port. One line per server, identical on all servers, except for the addresses in its own line, which only say where a server binds. Ids range from 0 to 2147483647. The first port is the quorum port (consensus and bulk transfer); the second is the gossip port (UDP and TCP). `<dataDir>/myid` selects this server's line and client port. With fewer than two voters the server runs standalone (see standaloneEnabled).",
       fileKey,
     ),
     honoured(
