@@ -32,12 +32,17 @@ export interface CleanupPlan {
 /** Chooses only among objects that the hash chain assigns to this history and to no other. */
 export function planCleanup(input: CleanupInput): CleanupPlan {
   const { catalog, chain, nowMs, retentionMs, tuning } = input;
-  const shared = sharedObjects(input);
+  const mark = recentMarkOfAnother(input);
+  const shared = sharedObjects(input, mark);
   const bases = rangesOf(catalog, chain).flatMap((range) => range.bases);
   // A copy of a stopped ensemble continues its history, and may have a shorter retention.
   const isHeld = (one: IndexObject): boolean =>
     one.retentionMs > retentionMs && nowMs - one.writtenMs < one.retentionMs;
-  const heldSlot = chain.objects.find(isHeld)?.to.slot ?? Number.POSITIVE_INFINITY;
+  const heldSlot = Math.min(
+    chain.objects.find(isHeld)?.to.slot ?? Number.POSITIVE_INFINITY,
+    // What precedes the mark stays, so removing later objects would look like a loss.
+    mark?.to.slot ?? Number.POSITIVE_INFINITY,
+  );
   // The newest snapshot before the window restores all of it. Without one, nothing has expired.
   const oldest = bases.findLast(
     ({ slot, snapshot }) =>
@@ -54,8 +59,7 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
   };
   const obsolete = new Set(chain.objects.filter((one) => !shared.has(one) && isObsolete(one)));
   const remove = [...obsolete]
-    // A mark goes before the log that starts at it, or it would be left as a history of its own.
-    .sort((a, b) => a.from.slot - b.from.slot || a.to.slot - b.to.slot || a.writtenMs - b.writtenMs)
+    .sort((a, b) => removalRank(a) - removalRank(b) || a.from.slot - b.from.slot)
     .flatMap((one) => [
       one.key,
       ...(one.kind === 'snapshot' ? partKeys(catalog.cluster, one) : []),
@@ -68,17 +72,29 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
   };
 }
 
-/**
- * What another history needs: everything before a fork, and everything before a recent mark of
- * another server, which may be an idle ensemble of which this one is a clone.
- */
-function sharedObjects({ catalog, chain, writer, nowMs, tuning }: CleanupInput): Set<IndexObject> {
-  const mark = chain.objects.findLast(
-    (one) =>
-      one.kind === 'mark' && one.writer !== writer && nowMs - one.writtenMs <= tuning.maintenanceMs,
+/** An object goes before every log that it needs to reach the head, or to be replayed. */
+function removalRank({ kind, from, to }: IndexObject): number {
+  return kind === 'snapshot' ? from.slot + 0.5 : to.slot;
+}
+
+/** Its writer may belong to an idle ensemble of which this one is a clone. */
+function recentMarkOfAnother({ chain, writer, nowMs, tuning }: CleanupInput): IndexObject | null {
+  const isRecent = ({ writtenMs }: IndexObject): boolean =>
+    nowMs - writtenMs <= tuning.maintenanceMs;
+  return (
+    chain.objects.findLast(
+      (one) => one.kind === 'mark' && one.writer !== writer && isRecent(one),
+    ) ?? null
   );
+}
+
+/** What another history needs: everything before a fork, and everything before the mark. */
+function sharedObjects(
+  { catalog, chain }: CleanupInput,
+  mark: IndexObject | null,
+): Set<IndexObject> {
   const others = catalog.chains().filter(({ head }) => !samePoint(head, chain.head));
-  const marked = mark === undefined ? [] : catalog.leadingTo(mark.to);
+  const marked = mark === null ? [] : catalog.leadingTo(mark.to);
   return new Set([...others.flatMap(({ objects }) => objects), ...marked]);
 }
 

@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest';
+import { Catalog } from '../catalog.ts';
+import { historiesOf } from '../history.ts';
+import { GENESIS, type IndexObject, indexObject, partKeys } from '../names.ts';
+import type { Objects } from '../objects.ts';
+import { TUNING } from '../tuning.ts';
+import { planCleanup } from './cleanup-plan.ts';
+
+const CLUSTER = 'c0ffee';
+const [EARLIER, WRITER, KEY_ID] = ['0000000a', '0000000b', '00000000'];
+const RETENTION_MS = 60_000;
+
+const point = (slot: number) =>
+  slot === 0 ? GENESIS : { slot, hash: slot.toString(16).padStart(16, '0') };
+
+/** There is one slot each second. */
+function object(kind: IndexObject['kind'], from: number, to: number, writer = WRITER) {
+  return indexObject(CLUSTER, {
+    ...{ kind, from: point(from), to: point(to), writer, keyId: KEY_ID, serverId: 1 },
+    ...{ zxid: to, timeMs: 0, epoch: 0, bytes: 1, partBytes: 1 },
+    writtenMs: to * 1_000,
+    retentionMs: RETENTION_MS,
+  });
+}
+
+const OBJECTS = [
+  object('log', 0, 10, EARLIER),
+  object('mark', 10, 10, EARLIER),
+  object('handover', 10, 10, EARLIER),
+  object('handover', 10, 10),
+  object('log', 10, 20),
+  object('snapshot', 15, 30),
+  object('log', 20, 30),
+  object('log', 30, 40),
+  object('snapshot', 40, 40),
+  object('log', 40, 50),
+];
+
+function catalogWithout(removed: readonly string[]): Promise<Catalog> {
+  const keys = OBJECTS.flatMap((one) => [
+    one.key,
+    ...(one.kind === 'snapshot' ? partKeys(CLUSTER, one) : []),
+  ]).filter((key) => !removed.includes(key));
+  async function* list(directory: string) {
+    const below = keys.filter((key) => key.startsWith(`${directory}/`));
+    yield below.map((key) => key.slice(directory.length + 1)).sort();
+  }
+  return Catalog.read({ store: { list } } as unknown as Objects, CLUSTER);
+}
+
+async function removalsAt(nowMs: number): Promise<readonly string[]> {
+  const catalog = await catalogWithout([]);
+  const [chain] = catalog.chains();
+  if (chain === undefined) throw new Error('no chain');
+  const settings = { writer: WRITER, keyId: KEY_ID, retentionMs: RETENTION_MS, tuning: TUNING };
+  return planCleanup({ catalog, chain, nowMs, ...settings }).remove;
+}
+
+it('leaves one history without a loss, wherever the removal is interrupted', async () => {
+  const remove = await removalsAt(3_600_000);
+  expect((await catalogWithout(remove)).objects).toEqual(OBJECTS.slice(-2));
+  for (let done = 0; done <= remove.length; done++) {
+    const catalog = await catalogWithout(remove.slice(0, done));
+    catalog.joinAcrossLosses();
+    expect(historiesOf(catalog, []).map(({ losses }) => losses)).toEqual([[]]);
+  }
+});
+
+it("expires nothing after another writer's recent mark", async () => {
+  expect(await removalsAt(2 * RETENTION_MS)).toEqual([]);
+});
