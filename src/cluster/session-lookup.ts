@@ -10,8 +10,7 @@ import { Purpose, sameId } from './transport/hello.ts';
 import type { PeerIo, PeerListener } from './transport/listener.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
-/** A question may take a second of measuring. */
-const QUESTION_TIMEOUT_MS = 3_000;
+const TIMEOUT_MS = 2_000;
 const SESSIONS_MAX = 1_000;
 /** Lookups must not crowd out the handshakes of consensus connections at a peer. */
 const IN_FLIGHT_PER_PEER_MAX = 4;
@@ -41,8 +40,6 @@ export interface SessionLookupOptions {
 
 /** Asks and answers on the quorum port, with one short connection per question. */
 export class SessionLookup {
-  /** Answers a peer's `askAbout`. Both values travel as JSON. */
-  onQuestion: (question: unknown) => Promise<unknown> = async () => null;
   private readonly options: SessionLookupOptions;
   private readonly asker: Asker;
   private readonly inFlight = new Set<{ readonly toServerId: number }>();
@@ -77,37 +74,9 @@ export class SessionLookup {
     ids: readonly SessionId[],
     observer: Peer | null,
   ): Promise<ConnectedSession[]> {
-    const found = await this.send(toServerId, observer, {
-      onWelcome: (frames) => sendList(frames, FrameType.findSessions, ids, putId),
-      replyType: FrameType.foundSessions,
-      decode: (payload) => takeList(payload, takeSession),
-    });
-    return found ?? [];
-  }
-
-  /** Resolves to null if the peer does not answer, as versions before 0.3.0 do. */
-  askAbout(toServerId: number, question: unknown, observer: Peer | null): Promise<unknown> {
-    return this.send(toServerId, observer, {
-      onWelcome: (frames) => sendJson(frames, FrameType.aboutClients, question),
-      replyType: FrameType.clientsReport,
-      decode: takeJson,
-      timeoutMs: QUESTION_TIMEOUT_MS,
-    });
-  }
-
-  /** The configured servers. */
-  members(): readonly PeerAddress[] {
-    return this.options.members();
-  }
-
-  private async send<T>(
-    toServerId: number,
-    observer: Peer | null,
-    parts: Omit<Question<T>, 'hello'>,
-  ): Promise<T | null> {
     const { self, clusterId, members } = this.options;
     const pending = [...this.inFlight].filter((hello) => hello.toServerId === toServerId);
-    if (pending.length >= IN_FLIGHT_PER_PEER_MAX) return null;
+    if (pending.length >= IN_FLIGHT_PER_PEER_MAX) return [];
     const { serverId, identity } = self;
     const hello = {
       purpose: Purpose.sessions,
@@ -117,7 +86,13 @@ export class SessionLookup {
       toServerId,
       line: '',
     };
-    const question: Question<T> = { ...parts, hello, isLong: true };
+    const question: Question<ConnectedSession[]> = {
+      hello,
+      onWelcome: (frames) => sendList(frames, FrameType.findSessions, ids, putId),
+      replyType: FrameType.foundSessions,
+      decode: (payload) => takeList(payload, takeSession),
+      isLong: true,
+    };
     const member = members().find((one) => one.serverId === toServerId);
     this.inFlight.add(hello);
     try {
@@ -125,7 +100,7 @@ export class SessionLookup {
         const answer = this.isStopped ? null : await this.asker.ask(address, question);
         if (answer?.kind === 'reply') return answer.reply;
       }
-      return null;
+      return [];
     } finally {
       this.inFlight.delete(hello);
     }
@@ -135,42 +110,14 @@ export class SessionLookup {
     const { self, clock, findLocal } = this.options;
     frames.begin(FrameType.welcome).raw(self.identity);
     frames.end();
-    let isOpen = true;
-    const cancel = clock.after(QUESTION_TIMEOUT_MS, () => frames.destroy());
-    const reply = (answer: unknown): void => {
-      if (!isOpen) return;
-      isOpen = false;
-      sendJson(frames, FrameType.clientsReport, answer);
-      frames.finish();
-    };
     return {
       onFrame: (type, payload) => {
-        if (type === FrameType.aboutClients) {
-          this.onQuestion(takeJson(payload)).then(reply, () => frames.destroy());
-          return;
-        }
         if (type !== FrameType.findSessions) throw new DecodeError(`unexpected frame type ${type}`);
         sendList(frames, FrameType.foundSessions, findLocal(takeList(payload, takeId)), putSession);
         frames.finish();
       },
-      onClose: () => {
-        isOpen = false;
-        cancel();
-      },
+      onClose: clock.after(TIMEOUT_MS, () => frames.destroy()),
     };
-  }
-}
-
-function sendJson(frames: FrameStream, type: number, value: unknown): void {
-  frames.begin(type).ustring(JSON.stringify(value));
-  frames.end();
-}
-
-function takeJson(reader: Reader): unknown {
-  try {
-    return JSON.parse(reader.ustring() ?? '');
-  } catch {
-    throw new DecodeError('malformed JSON');
   }
 }
 

@@ -50,7 +50,7 @@ export const POLICY_DEPTH_MAX = 32;
  *
  * ```
  * get    request := (empty)          reply := json:ustring    a `PolicyStatus`
- * check  request := policy:buffer    reply := json:ustring    a `PolicyImpact`
+ * check  request := policy:buffer    reply := json:ustring    a `PolicySurvey`
  * ```
  */
 export const OP_GET_POLICY = 621;
@@ -115,11 +115,19 @@ export interface ExceededLimit {
 
 /** What a policy would do to the znodes, and to the clients of one server. */
 export interface PolicyImpact {
-  readonly serverId: number;
   readonly clients: readonly AffectedClients[];
   /** How many more groups of clients there are. */
   readonly omitted: number;
   readonly exceeded: readonly ExceededLimit[];
+}
+
+export interface PolicySurvey {
+  /** Of the servers that answered, beginning with the one that was asked. */
+  readonly impacts: readonly (PolicyImpact & { readonly server: string })[];
+  /** The servers that did not. */
+  readonly missing: readonly string[];
+  /** Sessions that are connected to none of the servers that answered. */
+  readonly uncheckedSessions: number;
   /** Sessions from ZooKeeper, whose passwords can be computed from their ids. */
   readonly importedSessions: number;
 }

@@ -86,6 +86,7 @@ export function createContext(options: ContextOptions): ServerContext {
     audit: options.audit ?? null,
     subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
     onRequest: null,
+    surveyPolicy: null,
     traffic: new Traffic(),
     counters: new Counters(),
     connections: new Set(),

@@ -79,7 +79,7 @@ function own(name: string, handler: Handler): Operation {
 const OWN: ReadonlyMap<number, Operation> = new Map([
   [OP_BACKUP, own('backup', serveBackup)],
   [OP_GET_POLICY, own('policy', replyWith(getPolicy))],
-  [OP_CHECK_POLICY, own('policy', replyWith(checkPolicy))],
+  [OP_CHECK_POLICY, own('policy', checkPolicy)],
   [OP_SUBSCRIBE, own('changes', subscribe)],
   [OP_ADJUST_SUBSCRIPTION, own('changes', replyWith(adjustSubscription))],
 ]);

@@ -3,8 +3,10 @@ import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Reader } from '../base/reader.ts';
 import type { Subscriptions } from '../history/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
+import type { PolicySurvey } from '../protocol/policy.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
+import type { Policy } from '../state/policy/policy.ts';
 import type { State } from '../state/state.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
@@ -84,6 +86,8 @@ export interface Services {
   readonly accounts: Accounts;
   /** Set while requests are sampled. It must not move the reader, which is at the body. */
   onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
+  /** What a policy would do to the clients of all servers. Set when the client port opens. */
+  surveyPolicy?: ((policy: Policy) => Promise<PolicySurvey>) | null;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
   /** False once even the disk reserve is exhausted, so new connections get no session. */

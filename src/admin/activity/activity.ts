@@ -1,17 +1,18 @@
-import { parseAddress } from '../../cluster/gossip/address.ts';
-import { originOf } from '../../cluster/observers/origin.ts';
-import type { SessionLookup } from '../../cluster/session-lookup.ts';
+import type { ClientQuestions, QuestionSender } from '../../cluster/client-questions.ts';
 import { sleep } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import { encodePolicy, type PolicyDocument, type PolicySurvey } from '../../protocol/policy.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
+import { countImported, impactOf } from '../../server/policy/impact.ts';
+import { Identities } from '../../state/identities.ts';
+import { Policy } from '../../state/policy/policy.ts';
 import { sessionHex } from '../four-letter/format.ts';
-import type { GossipStatus } from '../status.ts';
 import { localLoad, localSessions, SESSIONS_MAX } from './local.ts';
-import type { Coverage, ServerLoad, SessionClient, SessionList, SessionRow } from './report.ts';
+import { type Gossip, type Poll, pollServers, type Reply } from './poll.ts';
+import type { Coverage, ServerLoad, SessionList, SessionRow } from './report.ts';
 import { sampleRequests, type Window } from './sampler.ts';
 
-/** An ensemble may have thousands of dynamic observers. */
-const ASKED_MAX = 32;
 const END_WAIT_MS = 1_500;
 const END_POLL_MS = 20;
 
@@ -19,23 +20,35 @@ const END_POLL_MS = 20;
 type Question =
   | { readonly about: 'load' }
   | { readonly about: 'sessions'; readonly match: string }
+  | { readonly about: 'policy'; readonly document: PolicyDocument }
   | ({ readonly about: 'end' } & SessionId);
 
-/** The dynamic observers are known from gossip. */
-type Gossip = Pick<GossipStatus, 'members'> | null;
+export interface ActivityOptions {
+  readonly context: ServerContext;
+  /** Null for a standalone server. */
+  readonly questions: ClientQuestions | null;
+  readonly gossip: () => Gossip;
+  readonly logger: Logger;
+}
 
 /** The load and the sessions of the whole ensemble. Each server knows only its own clients. */
 export class Activity {
   private readonly context: ServerContext;
-  private readonly lookup: SessionLookup | null;
+  private readonly options: ActivityOptions;
   private window: Promise<Window> | null = null;
   private gathering: Promise<ServerLoad & Coverage> | null = null;
 
-  /** `lookup` is null for a standalone server. */
-  constructor(context: ServerContext, lookup: SessionLookup | null) {
-    this.context = context;
-    this.lookup = lookup;
-    if (lookup !== null) lookup.onQuestion = (question) => this.answer(Object(question));
+  constructor(options: ActivityOptions) {
+    this.options = options;
+    this.context = options.context;
+    const { questions } = options;
+    if (questions !== null)
+      questions.onQuestion = (question, from) => this.reply(Object(question), from);
+  }
+
+  /** A dynamic observer learns only of its own clients. */
+  get isDynamicObserver(): boolean {
+    return this.options.questions?.askable === null;
   }
 
   /** Of this server. Concurrent callers share a window. */
@@ -46,12 +59,12 @@ export class Activity {
     return this.window;
   }
 
-  load(gossip: Gossip): Promise<ServerLoad & Coverage> {
-    this.gathering ??= this.askAll<ServerLoad>({ about: 'load' }, gossip)
+  load(): Promise<ServerLoad & Coverage> {
+    this.gathering ??= this.poll<ServerLoad>({ about: 'load' })
       .then(({ answers, ...coverage }) => ({
         ...coverage,
-        clients: answers.flatMap(({ clients }) => clients),
-        subtrees: answers.flatMap(({ subtrees }) => subtrees),
+        clients: answers.flatMap(({ result }) => result.clients),
+        subtrees: answers.flatMap(({ result }) => result.subtrees),
       }))
       .finally(() => {
         this.gathering = null;
@@ -60,75 +73,118 @@ export class Activity {
   }
 
   /** Those whose id, tenant, identity or address contains `match`. */
-  async sessions(match: string, gossip: Gossip): Promise<SessionList> {
+  async sessions(match: string): Promise<SessionList> {
     const question = { about: 'sessions', match } as const;
-    const { answers, ...coverage } = await this.askAll<SessionClient[]>(question, gossip);
+    const { answers, ...coverage } = await this.poll<ReturnType<typeof localSessions>>(question);
     // A session that moves meanwhile can be reported twice, and the newer connection counts.
-    const all = answers.flat().sort((a, b) => a.establishedMs - b.establishedMs);
+    const all = answers
+      .flatMap(({ server, result }) => result.map((client) => ({ ...client, server })))
+      .sort((a, b) => a.establishedMs - b.establishedMs);
     const clients = new Map(all.map(({ id, ...client }) => [id, client]));
+    // A session that a shortened answer lacks may be connected nevertheless.
+    const isTruncated = answers.some(({ result }) => result.length > SESSIONS_MAX);
     const { sessions: known, tree } = this.context.state;
     const sessions: SessionRow[] = [];
     for (const { high, low, timeoutMs, list } of known.values()) {
       const id = sessionHex(high, low);
       const client = clients.get(id) ?? null;
-      if (client === null && !id.includes(match)) continue;
+      if (client === null && (isTruncated || !id.includes(match))) continue;
       if (sessions.length === SESSIONS_MAX) return { ...coverage, sessions, isTruncated: true };
       sessions.push({ id, timeoutMs, ephemerals: tree.listSize(list), client });
     }
-    return { ...coverage, sessions, isTruncated: false };
+    return { ...coverage, sessions, isTruncated };
   }
 
-  /** Has the leader expire the session. 'unconfirmed': it may still end. */
-  async end(id: SessionId, gossip: Gossip): Promise<'ended' | 'unknown' | 'unconfirmed'> {
+  /** What a policy would do to the clients of all servers. */
+  async check({ document }: Policy): Promise<PolicySurvey> {
+    const { sessions } = this.context.state;
+    const before = [...sessions.values()];
+    const question = { about: 'policy', document } as const;
+    const { answers, missing } = await this.poll<ReturnType<typeof localImpact>>(question);
+    const checked = new Set(answers.flatMap(({ result }) => result.sessions));
+    const unchecked = before.filter(
+      ({ high, low }) =>
+        !checked.has(sessionKey({ high, low })) && sessions.get(high, low) !== undefined,
+    );
+    return {
+      impacts: answers.map(({ server, result }) => ({ server, ...result.impact })),
+      missing,
+      uncheckedSessions: unchecked.length,
+      importedSessions: countImported(this.context),
+    };
+  }
+
+  /** Has the leader expire the session. Returns why it has not ended, or null. */
+  async end(id: SessionId): Promise<string | null> {
     const { state, replica } = this.context;
+    const name = `session ${sessionHex(id.high, id.low)}`;
     const exists = (): boolean => state.sessions.get(id.high, id.low) !== undefined;
-    if (!exists()) return 'unknown';
-    // A server that is down must not delay the answer.
-    void this.askAll({ about: 'end', ...id }, gossip);
+    if (!exists()) return `there is no ${name}; "quoll sessions" lists them`;
+    if (replica.expireSession(id.high, id.low) === 'notLeading') {
+      const refusal = await this.askLeaderToEnd(id);
+      if (refusal !== null) return refusal;
+    }
     for (let waitedMs = 0; exists() && waitedMs < END_WAIT_MS; waitedMs += END_POLL_MS)
       await sleep(replica.clock, END_POLL_MS);
-    return exists() ? 'unconfirmed' : 'ended';
+    if (!exists()) return null;
+    return `${name} has not ended yet; check that the ensemble has a leader, and try again`;
   }
 
-  private async answer(question: Question): Promise<unknown> {
+  /** Null unless the session certainly stays: a silent leader may have acted. */
+  private async askLeaderToEnd(id: SessionId): Promise<string | null> {
+    const { questions } = this.options;
+    const leader = this.context.replica.paxos.leaderId;
+    if (leader === null || questions === null) return 'there is no leader; run "quoll status"';
+    const address = questions.askable?.addressOf(leader) ?? null;
+    const answer = await questions.ask(leader, address, { about: 'end', ...id });
+    if (answer.kind !== 'refused') return null;
+    return `the leader, server ${leader}, refused (${answer.reason}); it may run a version before 0.3.0`;
+  }
+
+  private poll<T>(question: Question): Promise<Poll<T>> {
+    const { questions, gossip } = this.options;
+    const own = this.reply(question, null) as Promise<Reply<T>>;
+    const { serverId } = this.context.replica;
+    return pollServers({ serverId, own }, questions, gossip(), question);
+  }
+
+  /** `from` is null for this server's own question. */
+  private async reply(question: Question, from: QuestionSender | null): Promise<Reply<unknown>> {
+    const result = await this.resultOf(question, from);
+    return { result, observers: this.options.questions?.askable?.observers() ?? [] };
+  }
+
+  private async resultOf(question: Question, from: QuestionSender | null): Promise<unknown> {
     const { context } = this;
-    switch (question.about) {
-      case 'load':
-        return localLoad(context, await this.sample());
-      case 'sessions':
-        return localSessions(context, String(context.replica.serverId), String(question.match));
-      case 'end':
-        return context.replica.expireSession(question.high | 0, question.low | 0);
-      default:
-        return null;
-    }
+    if (question.about === 'load') return localLoad(context, await this.sample());
+    if (question.about === 'sessions') return localSessions(context, String(question.match));
+    if (question.about === 'policy') return localImpact(context, question.document);
+    if (question.about === 'end' && from !== null) return this.endFor(from, question);
+    throw new Error('unknown question');
   }
 
-  private async askAll<T>(question: Question, gossip: Gossip) {
-    const { lookup } = this;
-    const configured = (lookup?.members() ?? []).map(({ serverId }) => ({
-      name: String(serverId),
-      serverId,
-      address: null,
-    }));
-    const observers = (gossip?.members() ?? [])
-      .filter(({ meta, status }) => meta?.serverId === 0 && status === 'alive')
-      .map(({ id, meta }) => ({
-        name: id,
-        serverId: originOf(id),
-        address: parseAddress(meta?.bulkAddress ?? ''),
-      }));
-    const peers = [...configured, ...observers].filter(
-      ({ serverId }) => serverId !== this.context.replica.serverId,
-    );
-    const [own, ...theirs] = await Promise.all([
-      this.answer(question),
-      ...peers.map(({ serverId, address }, i) =>
-        i < ASKED_MAX ? lookup?.askAbout(serverId, question, address) : null,
-      ),
-    ]);
-    const answers = [own, ...theirs].filter((answer) => answer !== null) as T[];
-    const missing = peers.filter((_, i) => theirs[i] === null).map(({ name }) => name);
-    return { answers, servers: answers.length, missing };
+  /** The server that has asked records the operator, and this one records that server. */
+  private endFor({ serverId, remoteAddress }: QuestionSender, id: SessionId): boolean {
+    const { replica, audit } = this.context;
+    const [high, low] = [id.high | 0, id.low | 0];
+    const isProposed = replica.expireSession(high, low) === 'proposed';
+    const session = sessionHex(high, low);
+    const details = { user: `server.${serverId}`, endedSession: session };
+    const peer = { remoteAddress, identities: Identities.none };
+    audit?.operated(peer, 'endSession', isProposed, details);
+    const message = 'ending a session at the request of an operator';
+    if (isProposed) this.options.logger.info({ session, via: serverId }, message);
+    return isProposed;
   }
+}
+
+function localImpact(context: ServerContext, document: PolicyDocument) {
+  const sessions: string[] = [];
+  for (const { attachment, phase } of context.connections)
+    if (phase === 'ready' && attachment?.hasMoved === false) sessions.push(sessionKey(attachment));
+  return { impact: impactOf(new Policy(0, encodePolicy(document)), context), sessions };
+}
+
+function sessionKey({ high, low }: SessionId): string {
+  return `${high | 0} ${low | 0}`;
 }

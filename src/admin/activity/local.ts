@@ -94,10 +94,9 @@ function subtreesOf(path: string): string[] {
 /** Those whose id, tenant, identity or address contains `match`. */
 export function localSessions(
   context: ServerContext,
-  server: string,
   match: string,
-): SessionClient[] {
-  const found: SessionClient[] = [];
+): Omit<SessionClient, 'server'>[] {
+  const found: Omit<SessionClient, 'server'>[] = [];
   for (const caller of context.connections) {
     const { attachment, remoteAddress: address, establishedMs } = caller;
     if (attachment?.hasMoved !== false) continue;
@@ -105,7 +104,7 @@ export function localSessions(
     const [tenant, identity] = [caller.tenant?.name ?? null, identityOf(caller)];
     if (![id, tenant, identity, address].some((text) => text?.includes(match))) continue;
     const counts = { requests: caller.traffic.packetsReceived, watches: caller.watched.size };
-    found.push({ id, server, tenant, identity, address, establishedMs, ...counts });
+    found.push({ id, tenant, identity, address, establishedMs, ...counts });
     if (found.length > SESSIONS_MAX) break;
   }
   return found;

@@ -4,7 +4,7 @@ import { connect } from '../../entry/client.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../entry/http.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { Op } from '../../protocol/constants.ts';
-import { ensembleOf } from '../../runtime/ensemble.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../../runtime/ensemble.test-helper.ts';
 import type { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -19,6 +19,11 @@ async function clientOf(run: TestRun, user: string) {
   onTestFinished(() => zk.close());
   await zk.addAuth('digest', `${user}:secret`);
   return zk;
+}
+
+/** A server answers a member once it has verified it. */
+function untilAllAnswer(ensemble: TestEnsemble, run: TestRun): Promise<void> {
+  return ensemble.until(async () => (await quoll('sessions', run)).code === 0);
 }
 
 /** Repeats `step` while `work` runs. */
@@ -41,6 +46,7 @@ it('shows and ends the clients of other servers, without a policy', async () => 
   const [shop, idle] = [await clientOf(two, 'shop'), await clientOf(three, 'idle\x1b[2J')];
   await shop.create('/held', '', { ephemeral: true });
   await idle.sync('/');
+  for (const run of [one, three]) await untilAllAnswer(ensemble, run);
 
   const read = (i: number) => shop.exists(`/app/${i}`);
   const top = JSON.parse((await during(read, quoll('top --json', one))).out);
@@ -70,10 +76,39 @@ it('shows and ends the clients of other servers, without a policy', async () => 
   expect((await quoll('sessions end 12 --yes', follower)).code).toBe(2);
   const audit = () => readFileSync(`${follower.directory}/audit.log`, 'utf8');
   await expect.poll(audit, SLOW).toMatch(new RegExp(`endSession.*success.*${id}`));
+  const leader = ensemble.run(await ensemble.leader());
+  await expect
+    .poll(() => readFileSync(`${leader.directory}/audit.log`, 'utf8'), SLOW)
+    .toMatch(new RegExp(`server\\.[13].*endSession.*success.*${id}`));
 
   await ensemble.stopServer(3);
   const partial = await quoll('top', one);
   expect([partial.code, partial.err]).toEqual([1, expect.stringContaining('not included: 3')]);
+  expect((await quoll('sessions', one)).out).toContain('(unknown)');
+}, 90_000);
+
+it('covers dynamic observers, names those that it cannot ask, and refuses to run on one', async () => {
+  const ensemble = await ensembleOf();
+  const [member, observer] = [ensemble.run(1), await ensemble.join()];
+  await observer.server.serving();
+  await clientOf(observer, 'far');
+  const listed = async () => JSON.parse((await quoll('sessions --match far --json', member)).out);
+  await ensemble.until(async () => (await listed()).sessions.length === 1);
+  const [{ id, client }] = (await listed()).sessions;
+  expect(client).toMatchObject({ identity: 'digest:far', server: /^observer-/ });
+  await untilAllAnswer(ensemble, member);
+  const top = JSON.parse((await quoll('top --json', member)).out);
+  expect(top).toMatchObject({ servers: 4, missing: [], identity: [{ name: 'digest:far' }] });
+
+  for (const line of ['top', 'sessions', `sessions end ${id} --yes`]) {
+    const err = expect.stringContaining('run this on a member');
+    expect(await quoll(line, observer)).toMatchObject({ code: 1, err });
+  }
+  expect((await quoll(`sessions end ${id} --yes`, member)).code).toBe(0);
+
+  await (await ensemble.join(['gossip.enabled=false'])).server.serving();
+  const err = expect.stringMatching(/not included: observer-\w{8}\n/);
+  expect(await quoll('sessions', member)).toMatchObject({ code: 1, err });
 }, 90_000);
 
 it('shows a tenant only its own load, and the operator all of it', async () => {
@@ -93,4 +128,7 @@ it('shows a tenant only its own load, and the operator all of it', async () => {
   const all = JSON.parse((await quoll('top --json', run)).out);
   expect(names(all.tenant).sort()).toEqual(['(operator)', 'a', 'b']);
   expect(all.subtree[0]).toMatchObject({ name: '/t', watches: 2 });
+
+  await operator.setPolicy({ tenants, paths: {} });
+  expect(names((await http.get('top')).json.identity).sort()).toEqual(['(anonymous)', '(hidden)']);
 });

@@ -78,7 +78,7 @@ export function registerSessions(program: Command, context: CommandContext): voi
     .action(async (args: Target & { match?: string; json?: boolean }) => {
       const client = await clientOf(args);
       const list = await client.send({ command: 'sessions', match: args.match ?? '' });
-      terminal.out(args.json ? `${JSON.stringify(list)}\n` : sessionTable(list.sessions));
+      terminal.out(args.json ? `${JSON.stringify(list)}\n` : sessionTable(list.sessions, list));
       if (list.isTruncated) printWarning(terminal, 'there are more sessions; narrow with --match');
       setExitCode(reportMissing(list, terminal));
     });
@@ -90,10 +90,10 @@ export function registerSessions(program: Command, context: CommandContext): voi
     .action(async (id: string, args: Target & { yes?: boolean }) => {
       const client = await clientOf(args);
       if (!args.yes) {
-        const { sessions: rows } = await client.send({ command: 'sessions', match: id });
-        const row = rows.find((one) => one.id === id);
+        const list = await client.send({ command: 'sessions', match: id });
+        const row = list.sessions.find((one) => one.id === id);
         if (row === undefined) throw new CommandError(`there is no session ${id}`);
-        terminal.err(sessionTable([row]));
+        terminal.err(sessionTable([row], list));
         await confirm('End this session?', terminal, (context.stdio ?? process).stdin);
       }
       await client.send({ command: 'end-session', id });
@@ -122,14 +122,14 @@ function loadTable([dimension, rows]: readonly [Dimension, readonly LoadRow[]]):
   ]);
 }
 
-function sessionTable(rows: readonly SessionRow[]): string {
+function sessionTable(rows: readonly SessionRow[], { missing }: Coverage): string {
   if (rows.length === 0) return 'No sessions.\n';
   return columns([
     'SESSION SERVER ADDRESS TENANT TIMEOUT EPHEMERALS WATCHES REQUESTS IDENTITY'.split(' '),
     ...rows.map(({ id, timeoutMs, ephemerals, client }) => {
       const { server, address, tenant, watches, requests, identity } = client ?? {};
       const timeout = `${timeoutMs / 1_000} s`;
-      const name = identity ?? '(not connected)';
+      const name = identity ?? (missing.length === 0 ? '(not connected)' : '(unknown)');
       return [id, server, address, tenant, timeout, ephemerals, watches, requests, name].map(cell);
     }),
   ]);

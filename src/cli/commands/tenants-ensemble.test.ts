@@ -38,7 +38,7 @@ function readAs(run: TestRun, ...users: string[]): Promise<(number | undefined)[
   return Promise.all(users.map(async (user) => read(await RawSession.open(run, user))));
 }
 
-it('checks the clients of every member, and observers enforce the policy', async () => {
+it('checks the clients of every server, and observers enforce the policy', async () => {
   const { ensemble, file, tenants } = await start(4);
   const dynamic = await ensemble.join();
   await dynamic.server.serving();
@@ -46,11 +46,14 @@ it('checks the clients of every member, and observers enforce the policy', async
   const watchers = await Promise.all(runs.map((run) => RawSession.open(run, 'forgotten')));
   for (const watcher of watchers) expect(await read(watcher, true)).toBe(Err.ok);
 
-  const { code, out } = await tenants('check', file);
+  const local = ['tenants', 'check', file, '--data-dir', `${ensemble.directory(1)}/data`];
+  // Gossip needs a moment to find the dynamic observer.
+  const rows = async () => (await runWithStdio(local)).out.split('digest:forgotten').length - 1;
+  await ensemble.until(async () => (await rows()) === runs.length);
+  const { code, out } = await runWithStdio(local);
   expect(code).toBe(1);
-  for (const id of ensemble.ids) {
-    expect(out).toMatch(new RegExp(`digest:forgotten .*:${ensemble.run(id).server.port} .*/shop`));
-  }
+  for (const name of [...ensemble.ids, 'observer-\\w{8}'])
+    expect(out).toMatch(new RegExp(`digest:forgotten +default +1 +${name} +/shop`));
 
   expect((await tenants('apply', file, '--yes')).code).toBe(0);
   await Promise.all(watchers.map(({ client }) => client.closed));
@@ -61,14 +64,22 @@ it('checks the clients of every member, and observers enforce the policy', async
   }
 }, 60_000);
 
-it('does not call a policy harmless while a member cannot be asked', async () => {
+it('does not call a policy harmless while a server that may have clients is silent', async () => {
   const { ensemble, file, tenants } = await start(3);
   expect((await tenants('check', file)).code).toBe(0);
   const [stopped = 0] = await ensemble.followers();
   await ensemble.stopServer(stopped);
+  await ensemble.leader();
+  expect(await tenants('check', file)).toMatchObject({ code: 0 });
 
+  await ensemble.startServer(stopped);
+  await ensemble.run(stopped).server.serving();
+  await RawSession.open(ensemble.run(stopped), 'forgotten');
+  await ensemble.stopServer(stopped);
   const { code, out, err } = await tenants('check', file);
-  expect(err).toContain(`the clients of server ${stopped} were not checked`);
+  expect(err).toContain(
+    `1 sessions were not checked, and may be connected to a server that did not answer: ${stopped}`,
+  );
   expect([code, out]).toEqual([1, expect.stringContaining('on the servers that answered')]);
   expect((await tenants('apply', file)).code).toBe(2);
   expect((await tenants('show')).out).toContain('no tenant policy');

@@ -50,7 +50,7 @@ export function registerTenants(program: Command, context: CommandContext): void
   add('check', 'list the clients that a policy would cut off, and the limits already exceeded')
     .argument('<file>', FILE)
     .option('--offline', 'only validate the file')
-    .option('--json', "print each server's answer as JSON")
+    .option('--json', 'print the result as JSON')
     .action(async (file: string, args: TenantsArguments) =>
       setExitCode(await check(file, args, streams())),
     );

@@ -4,11 +4,10 @@ import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { readFile } from '../../io/node/machine.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { PolicyDocument } from '../../protocol/policy.ts';
-import { isWildcardHost, parseServerLine } from '../../protocol/server-line.ts';
+import type { PolicyDocument, PolicySurvey } from '../../protocol/policy.ts';
 import { isSystemSubtree } from '../../state/policy/places.ts';
 import { resolveTarget } from '../admin-target.ts';
-import { type Connection, loadConnection } from '../connection/load.ts';
+import { loadConnection } from '../connection/load.ts';
 import { CommandError, ExitCode, InvocationError } from '../exit-code.ts';
 import { confirm } from '../operator.ts';
 import type { Target } from '../operator-options.ts';
@@ -19,9 +18,8 @@ import { readInput } from '../znodes/input.ts';
 import { PolicyClient } from './policy-client.ts';
 import { parsePolicyFile } from './policy-file.ts';
 import {
-  cutsOff,
   impactText,
-  type ServerImpact,
+  mayCutOff,
   statusText,
   versionText,
   warningsOf,
@@ -41,27 +39,11 @@ export interface Streams {
   readonly stdin: Stdio['stdin'];
 }
 
-/** The session of a command, and what it takes to reach the other servers. */
-interface Operator {
-  readonly client: PolicyClient;
-  readonly server: string;
-  readonly connection: Connection;
-  readonly hasToken: boolean;
-}
-
-interface Survey {
-  readonly impacts: readonly ServerImpact[];
-  /** A member could not be asked, so its clients may be cut off too. */
-  readonly hasFailures: boolean;
-}
-
-async function asOperator<T>(args: Target, use: (operator: Operator) => Promise<T>): Promise<T> {
+async function asOperator<T>(args: Target, use: (client: PolicyClient) => Promise<T>): Promise<T> {
   const connection = await loadConnection(args);
   const { server, token } = resolveTarget(args, { ...connection, readFile });
   parseServer(server);
-  return PolicyClient.with(server, token, connection, (client) =>
-    use({ client, server, connection, hasToken: token !== null }),
-  );
+  return PolicyClient.with(server, token, connection, use);
 }
 
 async function readPolicy(file: string, stdin: Stdio['stdin']): Promise<PolicyDocument> {
@@ -70,7 +52,7 @@ async function readPolicy(file: string, stdin: Stdio['stdin']): Promise<PolicyDo
 }
 
 export async function show(args: TenantsArguments, { terminal }: Streams): Promise<number> {
-  const status = await asOperator(args, ({ client }) => client.status());
+  const status = await asOperator(args, (client) => client.status());
   terminal.out(args.json ? `${JSON.stringify(status.document, null, 2)}\n` : statusText(status));
   return ExitCode.ok;
 }
@@ -86,12 +68,10 @@ export async function check(
     terminal.out('The policy is valid.\n');
     return ExitCode.ok;
   }
-  const { impacts, hasFailures } = await asOperator(args, (operator) =>
-    survey(operator, document, terminal),
-  );
-  terminal.out(args.json ? `${JSON.stringify(impacts)}\n` : impactText(impacts, hasFailures));
-  const isHarmless = !cutsOff(impacts) && impacts.every(({ exceeded }) => exceeded.length === 0);
-  return isHarmless && !hasFailures ? ExitCode.ok : ExitCode.unexpected;
+  const survey = await asOperator(args, (client) => surveyOf(client, document, terminal));
+  terminal.out(args.json ? `${JSON.stringify(survey)}\n` : impactText(survey));
+  const isExceeded = survey.impacts.some(({ exceeded }) => exceeded.length > 0);
+  return mayCutOff(survey) || isExceeded ? ExitCode.unexpected : ExitCode.ok;
 }
 
 export async function apply(
@@ -101,12 +81,11 @@ export async function apply(
 ): Promise<number> {
   const { terminal, stdin } = streams;
   const document = await readPolicy(file, stdin);
-  return asOperator(args, async (operator) => {
-    const { client } = operator;
+  return asOperator(args, async (client) => {
     const { version } = await client.status();
-    const { impacts, hasFailures } = await survey(operator, document, terminal);
-    terminal.out(impactText(impacts, hasFailures));
-    if ((cutsOff(impacts) || hasFailures) && !args.yes) {
+    const survey = await surveyOf(client, document, terminal);
+    terminal.out(impactText(survey));
+    if (mayCutOff(survey) && !args.yes) {
       if (file === '-') throw new InvocationError('pass --yes to apply the policy anyway');
       await confirm('Apply the policy anyway?', terminal, stdin);
     }
@@ -118,7 +97,7 @@ export async function apply(
 }
 
 export function off(args: TenantsArguments, { terminal }: Streams): Promise<number> {
-  return asOperator(args, async ({ client }) => {
+  return asOperator(args, async (client) => {
     const { version, document } = await client.status();
     if (document !== null) await client.set(null, args.ifVersion ?? version);
     terminal.out(
@@ -130,55 +109,14 @@ export function off(args: TenantsArguments, { terminal }: Streams): Promise<numb
   });
 }
 
-/** Asks every member, since each knows only its own clients. Warns about those it cannot ask. */
-async function survey(
-  { client, server, connection, hasToken }: Operator,
+async function surveyOf(
+  client: PolicyClient,
   document: PolicyDocument,
   terminal: Terminal,
-): Promise<Survey> {
-  const first = { ...(await client.check(document)), server };
-  const impacts = [first];
-  let hasFailures = false;
-  const others = [...(await membersOf(client.zk))].filter(([id]) => id !== first.serverId);
-  if (hasToken && others.length > 0) {
-    printWarning(
-      terminal,
-      "only this server's clients were checked; with --auth of the super user, all are",
-    );
-  }
-  for (const [id, address] of hasToken ? [] : others) {
-    try {
-      if (address === null) throw new CommandError('its server line has no client port');
-      const impact = await PolicyClient.with(address, null, connection, (one) =>
-        one.check(document),
-      );
-      impacts.push({ ...impact, server: address });
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      hasFailures = true;
-      printWarning(
-        terminal,
-        printable(`the clients of server ${id} were not checked: ${error.message}`),
-      );
-    }
-  }
-  for (const warning of warningsOf(document, first)) printWarning(terminal, warning);
-  return { impacts, hasFailures };
-}
-
-/** The client address of each member, by id. */
-async function membersOf(zk: Client): Promise<Map<number, string | null>> {
-  const { data } = await zk.getData('/zookeeper/config', { as: 'string' });
-  const members = new Map<number, string | null>();
-  for (const [, id, text = ''] of (data ?? '').matchAll(/^server\.(\d+)=(.*)$/gm)) {
-    const line = parseServerLine(text);
-    if (typeof line === 'string') continue;
-    const own = line.client?.host;
-    const host = own === undefined || isWildcardHost(own) ? line.addresses[0]?.host : own;
-    const name = host?.includes(':') ? `[${host}]` : host;
-    members.set(Number(id), line.client && `${name}:${line.client.port}`);
-  }
-  return members;
+): Promise<PolicySurvey> {
+  const survey = await client.check(document);
+  for (const warning of warningsOf(document, survey)) printWarning(terminal, warning);
+  return survey;
 }
 
 /** A tenant may create its own path, but nothing above it. */

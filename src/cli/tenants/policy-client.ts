@@ -8,8 +8,8 @@ import {
   OP_CHECK_POLICY,
   OP_GET_POLICY,
   type PolicyDocument,
-  type PolicyImpact,
   type PolicyStatus,
+  type PolicySurvey,
 } from '../../protocol/policy.ts';
 import { ConnectError, connectOnce } from '../connect-once.ts';
 import type { Connection } from '../connection/load.ts';
@@ -55,7 +55,7 @@ export class PolicyClient {
     return this.ask(OP_GET_POLICY, new Writer());
   }
 
-  check(document: PolicyDocument): Promise<PolicyImpact> {
+  check(document: PolicyDocument): Promise<PolicySurvey> {
     const body = new Writer();
     body.buffer(encodePolicy(document));
     return this.ask(OP_CHECK_POLICY, body);

@@ -4,17 +4,12 @@ import {
   DEFAULT_TENANT,
   type PathEntry,
   type PolicyDocument,
-  type PolicyImpact,
   type PolicyStatus,
+  type PolicySurvey,
 } from '../../protocol/policy.ts';
 import { bytesText, columns } from '../terminal.ts';
 
 const OTHERS_SHOWN = 10;
-
-/** The answer of one server. */
-export interface ServerImpact extends PolicyImpact {
-  readonly server: string;
-}
 
 export function versionText(version: number): string {
   return `0x${version.toString(16)}`;
@@ -73,11 +68,18 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return columns([head, ...rows.map((row) => row.map(printable))]);
 }
 
-export function cutsOff(impacts: readonly PolicyImpact[]): boolean {
-  return impacts.some(({ clients }) => clients.some(({ isCutOff }) => isCutOff));
+/** A server that is down has no clients, so it matters only while some sessions are not found. */
+function isIncomplete({ missing, uncheckedSessions }: PolicySurvey): boolean {
+  return missing.length > 0 && uncheckedSessions > 0;
 }
 
-export function impactText(impacts: readonly ServerImpact[], hasFailures: boolean): string {
+export function mayCutOff(survey: PolicySurvey): boolean {
+  const clients = survey.impacts.flatMap((impact) => impact.clients);
+  return isIncomplete(survey) || clients.some(({ isCutOff }) => isCutOff);
+}
+
+export function impactText(survey: PolicySurvey): string {
+  const { impacts } = survey;
   const clients = impacts.flatMap(({ server, clients }) =>
     clients.map((one) => ({ ...one, server })),
   );
@@ -95,7 +97,7 @@ export function impactText(impacts: readonly ServerImpact[], hasFailures: boolea
   );
   return [
     cutOff.length === 0
-      ? `No connected client would be cut off${hasFailures ? ' on the servers that answered' : ''}.\n`
+      ? `No connected client would be cut off${isIncomplete(survey) ? ' on the servers that answered' : ''}.\n`
       : `These clients would be cut off:\n${clientsTable(cutOff)}`,
     others.length > 0 &&
       `These clients lose open paths in which they have no watch or ephemeral znode:\n${clientsTable(others.slice(0, OTHERS_SHOWN))}`,
@@ -119,12 +121,15 @@ function clientsTable(clients: readonly (AffectedClients & { server: string })[]
   return table(['IDENTITIES', 'TENANT', 'CONNECTIONS', 'SERVER', 'LOSES', 'USES'], rows);
 }
 
-/** What a valid policy leaves exposed. */
+/** What the check could not see, and what a valid policy leaves exposed. */
 export function warningsOf(
   { paths }: PolicyDocument,
-  { importedSessions }: PolicyImpact,
+  survey: PolicySurvey,
 ): string[] {
+  const { importedSessions, uncheckedSessions, missing } = survey;
   return [
+    isIncomplete(survey) &&
+      `${uncheckedSessions} sessions were not checked, and may be connected to a server that did not answer: ${printable(missing.slice(0, OTHERS_SHOWN).join(', '))}`,
     importedSessions > 0 &&
       `${importedSessions} sessions come from ZooKeeper and have guessable passwords, so any client could close them; restart their applications`,
     paths['/']?.access === undefined &&

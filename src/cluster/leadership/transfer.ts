@@ -29,6 +29,7 @@ export interface TransferOptions {
     readonly listener: PeerListener;
     readonly serverId: number;
     readonly identity: Uint8Array;
+    readonly process: Uint8Array;
   };
   readonly clusterId: Uint8Array;
   readonly replica: Replica;
@@ -132,13 +133,13 @@ export class LeaderTransfer {
 
   private async askLeader(leader: number, to: number | null): Promise<string | null> {
     const { self, clusterId, addressOf } = this.options;
-    const { serverId, identity } = self;
+    const { serverId, identity, process } = self;
     const advice = `run the command on the leader, server ${leader}`;
     const address = addressOf(leader);
     if (address === undefined) return `this server does not reach the leader; ${advice}`;
     const { transfer: purpose } = Purpose;
     const answer = await this.asker.ask(address, {
-      hello: { purpose, clusterId, serverId, identity, toServerId: leader, line: '' },
+      hello: { purpose, clusterId, serverId, identity, process, toServerId: leader, line: '' },
       timeoutMs: ASK_MS_MAX,
       onWelcome: (frames) => {
         const writer = frames.begin(FrameType.transfer);

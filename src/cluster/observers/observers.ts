@@ -1,3 +1,4 @@
+import { hexOf } from '../../base/bytes.ts';
 import { OBSERVERS_MAX } from '../../base/limits.ts';
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
@@ -51,6 +52,11 @@ export class Observers {
 
   get count(): number {
     return this.links.size;
+  }
+
+  /** In hexadecimal. */
+  get identities(): string[] {
+    return Array.from(this.links.values(), ({ identity }) => hexOf(identity));
   }
 
   start(replica: Replica): void {

@@ -34,6 +34,8 @@ export const Purpose = {
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */
   sessions: 17,
+  /** A member asks about this server's clients, for an operator. */
+  clients: 18,
   /** Passes an operator's request to transfer the leadership to the leader. */
   transfer: 20,
   /** Asks whether a voter is serving, before another one stops. */

@@ -22,6 +22,7 @@ import type { Availability } from '../roles/availability.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
+import { startClientQuestions } from './client-questions.ts';
 import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
@@ -158,16 +159,20 @@ export class ReplicaInstance {
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
+    const questions = startClientQuestions(this.options, this.peering);
     const stopCheck = startStopCheck(this.options, this.replica, this.peering);
     this.stopAnswering = () => {
       lookup?.stop();
+      questions?.stop();
       stopCheck?.stop();
     };
     const { storage, status } = this.options;
     const { context, replica, peering } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
     const controls = createControls({ io, storage, replica, peering, writeSnapshot });
-    const activity = new Activity(context, lookup);
+    const gossip = () => status.gossip;
+    const activity = new Activity({ context, questions, gossip, logger: io.logger });
+    context.surveyPolicy = (policy) => activity.check(policy);
     status.clients = { context, storage, controls, lookup, activity, stopCheck, accept };
     this.peering.start(this.replica, config, this.gossip);
     role.lineage?.attach({

@@ -10,16 +10,18 @@ export function clientCommands(
 ): Pick<OperatorTable, 'top' | 'sessions' | 'end-session'> {
   const activity = (): Activity => {
     if (status.clients === null) throw new Refusal('the server is not serving; see "quoll status"');
+    if (status.clients.activity.isDynamicObserver)
+      throw new Refusal('a dynamic observer knows only its own clients; run this on a member');
     return status.clients.activity;
   };
   return {
     top: {
       audit: null,
-      run: async () => summarize(await activity().load(status.gossip), TOP_ROWS_MAX),
+      run: async () => summarize(await activity().load(), TOP_ROWS_MAX),
     },
     sessions: {
       audit: null,
-      run: async ({ match = '' }) => activity().sessions(String(match), status.gossip),
+      run: async ({ match = '' }) => activity().sessions(String(match)),
     },
     'end-session': {
       audit: 'endSession',
@@ -31,13 +33,9 @@ export function clientCommands(
           high: Number(BigInt(id) >> 32n) | 0,
           low: Number(BigInt.asIntN(32, BigInt(id))),
         };
-        const outcome = await activity().end(halves, status.gossip);
-        if (outcome === 'ended') return { id };
-        throw new Refusal(
-          outcome === 'unknown'
-            ? `there is no session ${id}; "quoll sessions" lists them`
-            : `session ${id} has not ended yet; check that the ensemble has a leader, and try again`,
-        );
+        const refusal = await activity().end(halves);
+        if (refusal !== null) throw new Refusal(refusal);
+        return { id };
       },
     },
   };

@@ -40,6 +40,7 @@ import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
+export const NOT_A_MEMBER = "only a verified member may pass on an operator's request";
 /** How long a leader that shuts down waits for a successor. */
 const TRANSFER_MS_MAX = 1_000;
 const TRANSFER_EVERY_TICKS = 5;
@@ -63,7 +64,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
 export class MemberPeering implements Peering {
   readonly peers: Peers;
   readonly admission: MemberAdmission;
-  private readonly observers: Observers;
+  readonly observers: Observers;
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
   private readonly target: ReplicaTarget;
@@ -215,15 +216,28 @@ export class MemberPeering implements Peering {
 
   private startLeadership(replica: Replica): MemberLeadership {
     const { gate } = this.admission;
-    const notCounted = 'only a connected member may ask for a leadership transfer';
     return new MemberLeadership({
       ...this.options,
       replica,
       peers: this.peers,
       reportedBy: (id) => gate.candidacyOf(id),
       canElect: () => this.canElect(replica),
-      refuse: (hello) => this.refuse(hello) ?? (gate.counts(hello.serverId) ? null : notCounted),
+      refuse: (hello) => this.refuseNonMember(hello),
     });
+  }
+
+  /** For operators' requests. A copy has a member's ids too, so the process must be the same. */
+  refuseNonMember(hello: Hello): string | null {
+    const { serverId, process, purpose } = hello;
+    const connected = this.peers.callerOf(serverId);
+    // Version 0.2.0 names no process in a transfer.
+    const isSame =
+      process === undefined
+        ? purpose === Purpose.transfer
+        : connected?.process !== undefined && sameId(process, connected.process);
+    const isMember = this.members().some((one) => one.serverId === serverId);
+    const isEntitled = isSame && isMember && this.admission.gate.counts(serverId);
+    return this.refuse(hello) ?? (isEntitled ? null : NOT_A_MEMBER);
   }
 
   /**

@@ -25,11 +25,9 @@ const TEXT_CHARS_MAX = 256;
 export function impactOf(policy: Policy, context: ServerView): PolicyImpact {
   const clients = affectedClients(policy, context);
   return {
-    serverId: context.replica.serverId,
     clients: clients.slice(0, GROUPS_MAX),
     omitted: Math.max(clients.length - GROUPS_MAX, 0),
     exceeded: exceededLimits(policy, context),
-    importedSessions: countImported(context),
   };
 }
 
@@ -105,7 +103,7 @@ function exceededLimits(policy: Policy, { state, connections }: ServerView): Exc
   return all.filter(({ used, max }) => used > max);
 }
 
-function countImported({ state, secrets }: ServerView): number {
+export function countImported({ state, secrets }: ServerView): number {
   let count = 0;
   for (const { high, low, passwordHash } of state.sessions.values()) {
     const guess = secrets.sha256(sessionPassword(high, low));

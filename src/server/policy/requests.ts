@@ -2,7 +2,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
-import { type PolicyStatus, RULES_PATH, type SubtreeRules } from '../../protocol/policy.ts';
+import { type PolicyStatus, type PolicySurvey, RULES_PATH, type SubtreeRules } from '../../protocol/policy.ts';
 import { isWriteAt } from '../../protocol/traits.ts';
 import { SEE } from '../../state/policy/place.ts';
 import { isWithin } from '../../state/policy/places.ts';
@@ -10,7 +10,6 @@ import { Policy, type Tenant } from '../../state/policy/policy.ts';
 import { findPath, protectorIn } from '../../state/policy/subtrees.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import type { Caller } from '../caller.ts';
-import { impactOf } from './impact.ts';
 import { pathUsage, tenantUsage } from './usage.ts';
 
 const RULES_PREFIX = utf8Encode(`${RULES_PATH}/`);
@@ -32,16 +31,32 @@ export function getPolicy({ context, replies }: Caller): number {
   return Err.ok;
 }
 
-export function checkPolicy({ context, replies }: Caller, reader: Reader): number {
-  const encoded = reader.buffer();
-  if (encoded === null) return Err.marshallingError;
-  if (!isWriteAt(Op.setPolicy, context.state.level)) return Err.unimplemented;
+/** The reply waits for the other servers, so those to later requests may overtake it. */
+export function checkPolicy(caller: Caller, reader: Reader, xid: number): void {
+  const { context, replies } = caller;
+  const policy = readPolicy(reader);
+  const isOffered = isWriteAt(Op.setPolicy, context.state.level);
+  if (!isOffered || !context.surveyPolicy || policy === null) {
+    replies.header(xid, context.state.zxid, isOffered ? Err.badArguments : Err.unimplemented);
+    return;
+  }
+  const reply = (survey: PolicySurvey | null): void => {
+    if (caller.phase !== 'ready') return;
+    const writer = replies.begin();
+    if (survey !== null) writer.ustring(JSON.stringify(survey));
+    replies.end(xid, 0, survey === null ? Err.systemError : Err.ok);
+  };
+  context.surveyPolicy(policy).then(reply, () => reply(null));
+}
+
+/** Null if it is malformed or invalid. */
+function readPolicy(reader: Reader): Policy | null {
   try {
-    replies.writer.ustring(JSON.stringify(impactOf(new Policy(0, encoded), context)));
-    return Err.ok;
+    const encoded = reader.buffer();
+    return encoded && new Policy(0, encoded);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return Err.badArguments;
+    return null;
   }
 }
 

@@ -64,15 +64,15 @@ export const TOP_ROUTE: Route = route(
     }),
   },
   async (call): Promise<Top> => {
-    const load = await activityOf(call.port).load(call.port.status.gossip);
+    const load = await activityOf(call.port).load();
     const view = new TreeView(call);
     const { connection } = call.session;
     const { tenant, identities } = connection;
     const seesAll = tenant === null || tenant.readsEverything;
     const isSeen = (row: { tenant: string | null }): boolean =>
       seesAll || row.tenant === tenant.name;
-    // Without a policy any client may call this, and user names are not public.
-    const seesNames = tenant !== null || identities.isSuper || identities.isLocal;
+    // Any client may call this, as `default` or without a policy, and user names are not public.
+    const seesNames = tenant?.isDefault === false || identities.isSuper || identities.isLocal;
     const own = identityOf(connection);
     const clients = load.clients
       .filter(isSeen)

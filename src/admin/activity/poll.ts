@@ -1,0 +1,61 @@
+import type { ClientQuestions } from '../../cluster/client-questions.ts';
+import { parseAddress } from '../../cluster/gossip/address.ts';
+import { originOf } from '../../cluster/observers/origin.ts';
+import type { GossipStatus } from '../status.ts';
+import type { Coverage } from './report.ts';
+
+/** An ensemble may have thousands of dynamic observers. */
+const ASKED_MAX = 32;
+
+export interface Reply<T> {
+  readonly result: T;
+  /** The dynamic observers of the server that answers. Gossip does not know all of them. */
+  readonly observers: readonly string[];
+}
+
+export interface Poll<T> extends Coverage {
+  /** This server's comes first. */
+  readonly answers: readonly { readonly server: string; readonly result: T }[];
+}
+
+/** The addresses of the dynamic observers are known from gossip. */
+export type Gossip = Pick<GossipStatus, 'members'> | null;
+
+/** Asks the members and the dynamic observers. `own` is this server's answer. */
+export async function pollServers<T>(
+  self: { readonly serverId: number; readonly own: Promise<Reply<T>> },
+  questions: ClientQuestions | null,
+  gossip: Gossip,
+  question: unknown,
+): Promise<Poll<T>> {
+  const askable = questions?.askable ?? null;
+  const members = (questions?.members() ?? []).map((serverId) => ({
+    name: String(serverId),
+    serverId,
+    address: askable?.addressOf(serverId) ?? null,
+  }));
+  const observers = (gossip?.members() ?? [])
+    .filter(({ meta, status }) => meta?.serverId === 0 && ['alive', 'suspect'].includes(status))
+    .map(({ id, meta }) => ({
+      name: observerName(id),
+      serverId: originOf(id),
+      address: askable && parseAddress(meta?.bulkAddress ?? ''),
+    }));
+  const peers = [...members, ...observers].filter(({ serverId }) => serverId !== self.serverId);
+  const asked = peers.slice(0, ASKED_MAX).map(async ({ name, serverId, address }) => {
+    const answer = await questions?.ask(serverId, address, question);
+    return answer?.kind === 'reply' ? [{ server: name, ...(answer.reply as Reply<T>) }] : [];
+  });
+  const own = self.own.then((reply) => [{ server: String(self.serverId), ...reply }]);
+  const answers = (await Promise.all([own, ...asked])).flat();
+  const missing = new Set([
+    ...peers.map(({ name }) => name),
+    ...answers.flatMap((answer) => answer.observers.map(observerName)),
+  ]);
+  for (const { server } of answers) missing.delete(server);
+  return { answers, servers: answers.length, missing: [...missing] };
+}
+
+function observerName(identity: string): string {
+  return `observer-${identity.slice(0, 8)}`;
+}

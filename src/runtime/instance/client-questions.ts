@@ -1,0 +1,48 @@
+import { processName } from '../../cluster/admission/processes.ts';
+import { ClientQuestions } from '../../cluster/client-questions.ts';
+import { Probes } from '../../cluster/reconciler/probe.ts';
+import { type Hello, sameId } from '../../cluster/transport/hello.ts';
+import { MemberPeering, NOT_A_MEMBER } from '../roles/member-peering.ts';
+import type { Peering } from '../roles/peering.ts';
+import { ReplicatedRole } from '../roles/replicated.ts';
+import type { ReplicaInputs } from './create-replica.ts';
+
+/** Null for a standalone server. */
+export function startClientQuestions(
+  { role, io: { clock }, storage }: ReplicaInputs,
+  peering: Peering,
+): ClientQuestions | null {
+  if (!(role instanceof ReplicatedRole)) return null;
+  const { clusterId } = storage.identity;
+  const others = () => peering.others?.() ?? [];
+
+  /** A dynamic observer is connected to one member only, so it looks for the caller's process. */
+  const refuseUnlisted = async (hello: Hello): Promise<string | null> => {
+    const { serverId } = hello;
+    const addresses = others().find((one) => one.serverId === serverId)?.addresses ?? [];
+    const replies = await new Probes(role, clock).ask(serverId, addresses);
+    const isThere = replies.some(
+      (reply) =>
+        reply.clusterId !== null &&
+        sameId(reply.clusterId, clusterId) &&
+        reply.process !== undefined &&
+        processName(reply) === processName(hello),
+    );
+    return isThere ? null : NOT_A_MEMBER;
+  };
+
+  const member = peering instanceof MemberPeering ? peering : null;
+  const questions = new ClientQuestions({
+    self: role,
+    clock,
+    clusterId,
+    members: () => others().map(({ serverId }) => serverId),
+    askable: member && {
+      addressOf: (serverId) => member.peers.welcomeOf(serverId)?.address,
+      observers: () => member.observers.identities,
+    },
+    refuse: member === null ? refuseUnlisted : (hello) => member.refuseNonMember(hello),
+  });
+  questions.start();
+  return questions;
+}
