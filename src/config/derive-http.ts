@@ -14,6 +14,7 @@ export function deriveHttp(d: Derivation): HttpConfig {
   return {
     admin: d.settings.boolean(ENABLE) ? deriveAdmin(d) : null,
     ...deriveMetrics(d),
+    revealsNames: d.settings.boolean('quoll.metrics.revealNames'),
     idleTimeoutMs: d.settings.number('admin.idleTimeout'),
   };
 }

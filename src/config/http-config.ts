@@ -32,6 +32,8 @@ export interface HttpConfig {
   readonly metrics: HttpAddress | null;
   /** The same with TLS. */
   readonly secureMetrics: (HttpAddress & { readonly tls: HttpsConfig }) | null;
+  /** `/metrics` names what the tenant policy hides from the scraper. */
+  readonly revealsNames: boolean;
   /** 0: no timeout. */
   readonly idleTimeoutMs: number;
 }

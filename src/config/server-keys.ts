@@ -581,4 +581,9 @@ export interface ServerKeys {
   readonly 'metricsProvider.ssl.enabledProtocols'?: string | readonly string[];
   /** Metrics port: Cipher suites allowed, by IANA name. */
   readonly 'metricsProvider.ssl.ciphersuites'?: string | readonly string[];
+  /**
+   * Lets /metrics name the tenants and paths that the tenant policy hides from the scraper's
+   * address. Default: false.
+   */
+  readonly 'quoll.metrics.revealNames'?: boolean;
 }

@@ -350,8 +350,10 @@ describe.each([
       }
     }
     expect(await site.contents()).toEqual(before);
-    // Metrics name the policy's entries, but nothing below them.
-    expect((await http.get('/metrics')).text).not.toContain('covert');
+    const metrics = (await http.get('/metrics')).text;
+    expect(metrics).toContain('quoll_policy_limit{entry="path#');
+    expect(metrics).not.toMatch(SECRET);
+    expect(metrics).not.toContain('"owner"');
   }, 60_000);
 
   it('sees it in no command and no four-letter word', async () => {

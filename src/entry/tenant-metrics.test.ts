@@ -25,5 +25,28 @@ it('names no top-level znode in metrics that the policy hides from their reader'
   };
   expect(namesIn(await run.word('mntr'))).toEqual(['open']);
   expect(namesIn((await http.get('/commands/monitor')).text)).toEqual(['open']);
-  expect(namesIn((await http.get('/metrics')).text)).toEqual(['listed', 'open']);
+  expect(namesIn((await http.get('/metrics')).text)).toEqual(['open']);
+});
+
+it.each([
+  { lines: [], member: 'ip:10.0.0.1', names: ['default', 'path#1', 'tenant#1', 'tenant#2'] },
+  { lines: [], member: 'ip:127.0.0.1', names: ['/shop', 'default', 'monitor', 'shop'] },
+  {
+    lines: ['quoll.metrics.revealNames=true'],
+    member: 'ip:10.0.0.1',
+    names: ['/shop', 'default', 'monitor', 'shop'],
+  },
+])('names the entries $names to a scraper, with $member and $lines', async (one) => {
+  const { run, http } = await startHttp(...one.lines);
+  const tenants = [
+    { name: 'shop', members: [memberOf('shop')], readsPerSecond: 100 },
+    { name: 'monitor', members: [one.member] },
+  ];
+  const paths = { '/shop': { access: { shop: 'cdrwa', monitor: 'r' }, znodes: 0 } };
+  await (await RawSession.open(run, 'super')).setPolicy({ tenants, paths });
+  expect(await (await RawSession.open(run, 'shop')).create('/shop')).toBe(Err.quotaExceeded);
+  const { text } = await http.get('/metrics');
+  const names = [...text.matchAll(/entry="(.*?)"/g)].map(([, name]) => name);
+  expect([...new Set(names)].sort()).toEqual(one.names);
+  expect(text).toMatch(/^quoll_policy_refusals\{.*reason="znodes".* 1$/m);
 });

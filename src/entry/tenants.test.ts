@@ -86,10 +86,10 @@ it('counts and logs refusals and dry runs by entry, beside usage and limits', as
   expect(results).toEqual([Err.ok, Err.quotaExceeded, Err.ok, Err.ok, Err.noAuth]);
   expect((await http.get('/metrics')).text.split('\n')).toEqual(
     expect.arrayContaining([
-      'quoll_policy_usage{entry="/t/a",resource="znodes",dry_run="false"} 2',
-      'quoll_policy_limit{entry="/t/a",resource="znodes",dry_run="false"} 2',
-      'quoll_policy_refusals{entry="/t/a",reason="znodes",dry_run="false"} 1',
-      'quoll_policy_refusals{entry="/t/a",reason="access",dry_run="false"} 1',
+      'quoll_policy_usage{entry="path#1",resource="znodes",dry_run="false"} 2',
+      'quoll_policy_limit{entry="path#1",resource="znodes",dry_run="false"} 2',
+      'quoll_policy_refusals{entry="path#1",reason="znodes",dry_run="false"} 1',
+      'quoll_policy_refusals{entry="path#1",reason="access",dry_run="false"} 1',
       'quoll_policy_refusals{entry="/open",reason="access",dry_run="true"} 2',
     ]),
   );

@@ -81,6 +81,9 @@ export interface TenantUsage {
   readonly name: string;
   readonly sessions: number;
   readonly watches: number;
+  /** In tokens. Only a rate that has a limit is measured. */
+  readonly readsPerSecond?: number;
+  readonly writesPerSecond?: number;
 }
 
 export interface PolicyStatus {

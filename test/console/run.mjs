@@ -208,17 +208,40 @@ test("shows usage against a tenant's limit, and offers a reader no edit", async 
     return running;
   };
   await zk.create('/limited', 'some');
-  await tenants('paths: { /limited: { access: { default: r }, znodes: 1 } }', 'apply', '-', '-y');
+  const policy = {
+    tenants: [{ name: 'default', readsPerSecond: 1_000_000 }],
+    paths: { '/limited': { access: { default: 'r' }, znodes: 1 } },
+  };
+  await tenants(JSON.stringify(policy), 'apply', '-', '-y');
   try {
     await link('Tenants').click();
     await see('1 of 1 100 %', card('Paths'));
+    await see(/^[1-9][\d,]* of 1/, card('Tenants on this server'));
     await screenshot('tenants');
+    await link('Load').click();
+    await see('default', card('By tenant'));
     await openZnode('/limited');
     await see('some', card('Data'));
     await eventually('editing is off', () => button('Edit data').isDisabled());
     assert.ok(await button('Delete').isDisabled());
   } finally {
     await tenants('', 'off');
+  }
+});
+
+test("shows the ensemble's load, and hides the identities of others", async () => {
+  const other = await connect(`127.0.0.1:${ensemble.port(await ensemble.leader())}`);
+  try {
+    await other.addAuth('digest', 'elsewhere:secret');
+    await other.exists('/watched/elsewhere', { watch: () => {} });
+    await link('Load').click();
+    await see('(hidden)', card('By identity'));
+    await see('127.0.0.1', card('By address'));
+    await card('By subtree').getByRole('link', { name: '/watched', exact: true }).waitFor();
+    assert.doesNotMatch(await page.locator('main').innerText(), /digest:elsewhere|not included/);
+    await screenshot('load');
+  } finally {
+    await other.close();
   }
 });
 

@@ -1,7 +1,6 @@
 import { printable } from '../../base/printable.ts';
 import type { Histogram, Summary } from '../../base/summary.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { SEE } from '../../state/policy/place.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import { emitMetrics } from '../metrics/series.ts';
 import type { MetricsSink } from '../metrics/sink.ts';
@@ -35,8 +34,7 @@ export function monitorText(
   tenant: Tenant | null = null,
 ): string {
   const lines = new MonitorLines();
-  if (tenant !== null)
-    lines.hidesPath = (path) => !tenant.policy.places.of(path).allows(tenant, SEE);
+  if (tenant !== null) lines.hidesPath = (path) => !tenant.seesPath(path);
   lines.line('version', status.version);
   lines.line('server_state', status.mode());
   if (status.ensemble !== null) {

@@ -96,8 +96,8 @@ export interface PolicyUsage {
     name: string;
     sessions: Usage;
     watches: Usage;
-    readsPerSecond: number | null;
-    writesPerSecond: number | null;
+    readsPerSecond: Usage | null;
+    writesPerSecond: Usage | null;
     dryRun: boolean;
   }[];
   paths: {

@@ -1,14 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { Histogram, Summary } from '../../base/summary.ts';
 import { Identities } from '../../state/identities.ts';
-import { SEE } from '../../state/policy/place.ts';
-import type { Policy } from '../../state/policy/policy.ts';
 import { emitPolicyEntries, type LabelledSink } from '../metrics/policy.ts';
 import { emitService } from '../metrics/service.ts';
 import type { MetricsSink } from '../metrics/sink.ts';
 import { knownMode } from '../status.ts';
 import type { HttpHost } from './host.ts';
 import { send } from './send.ts';
+import type { HttpSocket } from './socket.ts';
 
 const QUANTILES = [0.5, 0.9, 0.99];
 
@@ -44,21 +43,16 @@ export function metricsResponse(
   sink.gauge('process_max_fds', status.maxFileDescriptors());
   sink.gauge('quoll_tree_limit_bytes', config.maxTreeBytes);
   if (status.clients !== null) {
-    const { policy } = status.clients.context.state;
-    if (policy !== null) sink.hidesPath = hiddenFromScrapers(policy);
-    emitMetrics(status, status.clients.context, sink);
-    emitPolicyEntries(status.clients.context, sink);
+    const { context } = status.clients;
+    // Like `mntr`, it has no session, so the address decides.
+    const { remoteAddress: id } = (outgoing.req.socket as unknown as HttpSocket).stream;
+    const policy = config.http.revealsNames ? null : context.state.policy;
+    const reader = policy?.tenantOf(new Identities([{ scheme: 'ip', id }])) ?? null;
+    if (reader !== null) sink.hidesPath = (path) => !reader.seesPath(path);
+    emitMetrics(status, context, sink);
+    emitPolicyEntries(context, reader, sink);
   }
   return send(outgoing, 'text/plain; version=0.0.4; charset=utf-8', sink.toString());
-}
-
-/** A scraper is anonymous, but the policy's own series show it the paths of the entries. */
-function hiddenFromScrapers(policy: Policy): (path: string) => boolean {
-  const anonymous = policy.tenantOf(new Identities([]));
-  return (path) => {
-    const place = policy.places.of(path);
-    return place.path !== path && !place.allows(anonymous, SEE);
-  };
 }
 
 /** Not prom-client, whose summaries cannot be set from values that are already aggregated. */

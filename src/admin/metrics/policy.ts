@@ -1,6 +1,7 @@
 import { PATH_LIMITS, TENANT_LIMITS } from '../../protocol/policy.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { pathUsage, tenantUsage } from '../../server/policy/usage.ts';
+import { currentUsage, pathUsage } from '../../server/policy/usage.ts';
+import type { Tenant } from '../../state/policy/policy.ts';
 import type { MetricsSink } from './sink.ts';
 
 /** Receives series with several labels, which only Prometheus's format has. */
@@ -25,12 +26,25 @@ export function emitPolicy(
   sink.counter('quoll_policy_backlogs_dropped', policyMonitor.backlogsDropped);
 }
 
-/** Usage, limits and refusals by entry. An entry is a path or a tenant's name. */
-export function emitPolicyEntries(context: ServerContext, sink: LabelledSink): void {
+/**
+ * Usage, limits and refusals by entry, which is a path or a tenant's name. An entry that is hidden
+ * from `reader` is named by its position in the policy, so that alerts still work.
+ */
+export function emitPolicyEntries(
+  context: ServerContext,
+  reader: Tenant | null,
+  sink: LabelledSink,
+): void {
   const { policy, tree } = context.state;
   if (policy === null) return;
+  const aliases = reader === null ? null : aliasesFor(reader);
+  const labelsOf = (entry: string, isDryRun: boolean, kind: Record<string, string>) => ({
+    entry: aliases?.get(entry) ?? entry,
+    ...kind,
+    dry_run: String(isDryRun),
+  });
   const emit = (entry: string, resource: string, dryRun: boolean, used?: number, max?: number) => {
-    const labels = { entry, resource, dry_run: String(dryRun) };
+    const labels = labelsOf(entry, dryRun, { resource });
     if (used !== undefined) sink.labelled('quoll_policy_usage', 'gauge', labels, used);
     if (Number.isFinite(max)) sink.labelled('quoll_policy_limit', 'gauge', labels, Number(max));
   };
@@ -38,22 +52,29 @@ export function emitPolicyEntries(context: ServerContext, sink: LabelledSink): v
     const usage = pathUsage(tree, path);
     for (const key of PATH_LIMITS) emit(path, key, entry.dryRun === true, usage[key], entry[key]);
   }
-  const usages = tenantUsage(policy, context.connections);
+  const usages = currentUsage(policy, context);
   for (const tenant of policy.tenants.filter(({ isOperator }) => !isOperator)) {
-    const { sessions, watches } = usages[tenant.index] ?? {};
-    const used: Partial<Record<string, number | undefined>> = { sessions, watches };
     const { reads, writes } = context.accounts.of(tenant);
-    for (const { name, bucket, delayedRequests, delayMs } of [reads ?? [], writes ?? []].flat()) {
-      used[name] = bucket.usage(context.replica.clock.monotonicMs());
-      const labels = { entry: tenant.name, resource: name, dry_run: String(tenant.isDryRun) };
+    for (const { name, delayedRequests, delayMs } of [reads ?? [], writes ?? []].flat()) {
+      const labels = labelsOf(tenant.name, tenant.isDryRun, { resource: name });
       sink.labelled('quoll_policy_delayed_requests', 'counter', labels, delayedRequests);
       sink.labelled('quoll_policy_delay_seconds', 'counter', labels, delayMs / 1_000);
     }
     for (const key of TENANT_LIMITS)
-      emit(tenant.name, key, tenant.isDryRun, used[key], tenant[key]);
+      emit(tenant.name, key, tenant.isDryRun, usages[tenant.index]?.[key], tenant[key]);
   }
-  for (const { entry, reason, isDryRun, count } of context.policyMonitor.refusals) {
-    const labels = { entry, reason, dry_run: String(isDryRun) };
-    sink.labelled('quoll_policy_refusals', 'counter', labels, count);
-  }
+  for (const { entry, reason, isDryRun, count } of context.policyMonitor.refusals)
+    sink.labelled('quoll_policy_refusals', 'counter', labelsOf(entry, isDryRun, { reason }), count);
+}
+
+/** No path or tenant can have such a name. */
+function aliasesFor(reader: Tenant): Map<string, string> {
+  const { entries, tenants } = reader.policy;
+  const aliases = new Map<string, string>();
+  for (const [i, path] of entries.entries())
+    if (path !== '/' && !reader.seesPath(path)) aliases.set(path, `path#${i + 1}`);
+  for (const tenant of reader.readsEverything ? [] : tenants)
+    if (tenant !== reader && !tenant.isDefault)
+      aliases.set(tenant.name, `tenant#${tenant.index + 1}`);
+  return aliases;
 }

@@ -62,6 +62,14 @@ it('lists the clients that a file cuts off and the exceeded limits, and asks fir
   expect((await tenants('apply', policy, '--yes')).code).toBe(0);
 });
 
+it('ends a lock-out in which no other client gets a session or a token', async () => {
+  const { tenants, operator } = await start();
+  const limits = { name: 'default', sessions: 0, readsPerSecond: 1, writesPerSecond: 1 };
+  await operator.setPolicy({ tenants: [limits], paths: { '/': { access: {} } } });
+  expect((await tenants('show')).out).toMatch(/^default +\d of 0 +0 +0 of 1 +0 of 1 /m);
+  expect((await tenants('off')).out).toContain('Removed policy');
+});
+
 it('is refused below feature level 4', async () => {
   const { tenants, file } = await start('quoll.maxFeatureLevel=3');
   const { code, err } = await tenants('apply', file({ '/a/b': { access: {} } }));

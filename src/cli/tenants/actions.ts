@@ -17,13 +17,7 @@ import { printWarning, type Terminal } from '../terminal.ts';
 import { readInput } from '../znodes/input.ts';
 import { PolicyClient } from './policy-client.ts';
 import { parsePolicyFile } from './policy-file.ts';
-import {
-  impactText,
-  mayCutOff,
-  statusText,
-  versionText,
-  warningsOf,
-} from './report.ts';
+import { impactText, mayCutOff, statusText, versionText, warningsOf } from './report.ts';
 
 const FILE_LIMIT = { bytes: 4_194_304, problem: 'a policy file has at most 4 MiB' };
 

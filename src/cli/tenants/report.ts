@@ -25,8 +25,9 @@ export function statusText({ version, document, paths, tenants }: PolicyStatus):
     tenant.name + (tenant.dryRun ? ' (dry run)' : ''),
     share(used.get(tenant.name)?.sessions ?? 0, tenant.sessions),
     share(used.get(tenant.name)?.watches ?? 0, tenant.watches),
-    String(tenant.readsPerSecond ?? '-'),
-    String(tenant.writesPerSecond ?? '-'),
+    ...(['readsPerSecond', 'writesPerSecond'] as const).map((key) =>
+      tenant[key] === undefined ? '-' : share(used.get(tenant.name)?.[key] ?? 0, tenant[key]),
+    ),
     tenant.members?.map(withoutHash).join(' ') ?? '-',
   ]);
   const pathRows = paths.map(({ path, znodes, bytes }) => {
@@ -40,7 +41,7 @@ export function statusText({ version, document, paths, tenants }: PolicyStatus):
     ];
   });
   return [
-    `Policy version ${versionText(version)}. Sessions and watches are those of this server.\n`,
+    `Policy version ${versionText(version)}. Sessions, watches and rates are those of this server.\n`,
     table(['TENANT', 'SESSIONS', 'WATCHES', 'READS/S', 'WRITES/S', 'MEMBERS'], tenantRows),
     table(['PATH', 'ZNODES', 'BYTES', 'PROTECT', 'ACCESS'], pathRows),
   ].join('\n');
@@ -122,10 +123,7 @@ function clientsTable(clients: readonly (AffectedClients & { server: string })[]
 }
 
 /** What the check could not see, and what a valid policy leaves exposed. */
-export function warningsOf(
-  { paths }: PolicyDocument,
-  survey: PolicySurvey,
-): string[] {
+export function warningsOf({ paths }: PolicyDocument, survey: PolicySurvey): string[] {
   const { importedSessions, uncheckedSessions, missing } = survey;
   return [
     isIncomplete(survey) &&

@@ -132,6 +132,12 @@ export const admin: KeySection = {
       fileKey,
     ),
     ...metricsTls,
+    honoured(
+      'quoll.metrics.revealNames',
+      boolean,
+      'false',
+      "Lets /metrics name the tenants and paths that the tenant policy hides from the scraper's address.",
+    ),
     accepted(
       'metricsProvider.exportJvmInfo',
       boolean,

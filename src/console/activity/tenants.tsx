@@ -24,14 +24,14 @@ function Meter({ of, format = formatCount }: { of: Usage; format?: (n: number) =
   );
 }
 
-function rate(limit: number | null): string {
-  return limit === null ? '–' : formatCount(limit);
+function Rate({ of }: { of: Usage | null }): VNode {
+  return of === null ? <td>no limit</td> : <Meter of={of} />;
 }
 
 function Tenants({ tenants }: PolicyUsage): VNode {
   return (
     <Card title="Tenants on this server">
-      <Table columns={['Tenant', 'Sessions', 'Watches', 'Read limit/s', 'Write limit/s']}>
+      <Table columns={['Tenant', 'Sessions', 'Watches', 'Reads/s', 'Writes/s']}>
         {tenants.map(({ name, sessions, watches, readsPerSecond, writesPerSecond, dryRun }) => (
           <tr key={name}>
             <td>
@@ -39,8 +39,8 @@ function Tenants({ tenants }: PolicyUsage): VNode {
             </td>
             <Meter of={sessions} />
             <Meter of={watches} />
-            <td>{rate(readsPerSecond)}</td>
-            <td>{rate(writesPerSecond)}</td>
+            <Rate of={readsPerSecond} />
+            <Rate of={writesPerSecond} />
           </tr>
         ))}
       </Table>

@@ -2,7 +2,12 @@ import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
-import { type PolicyStatus, type PolicySurvey, RULES_PATH, type SubtreeRules } from '../../protocol/policy.ts';
+import {
+  type PolicyStatus,
+  type PolicySurvey,
+  RULES_PATH,
+  type SubtreeRules,
+} from '../../protocol/policy.ts';
 import { isWriteAt } from '../../protocol/traits.ts';
 import { SEE } from '../../state/policy/place.ts';
 import { isWithin } from '../../state/policy/places.ts';
@@ -10,7 +15,7 @@ import { Policy, type Tenant } from '../../state/policy/policy.ts';
 import { findPath, protectorIn } from '../../state/policy/subtrees.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import type { Caller } from '../caller.ts';
-import { pathUsage, tenantUsage } from './usage.ts';
+import { currentUsage, pathUsage } from './usage.ts';
 
 const RULES_PREFIX = utf8Encode(`${RULES_PATH}/`);
 const STAT = new Uint8Array(68);
@@ -25,7 +30,7 @@ export function getPolicy({ context, replies }: Caller): number {
     version: policy?.version ?? 0,
     document: policy?.document ?? null,
     paths: (policy?.entries ?? []).map((path) => pathUsage(tree, path)),
-    tenants: policy === null ? [] : tenantUsage(policy, context.connections),
+    tenants: policy === null ? [] : currentUsage(policy, context),
   };
   replies.writer.ustring(JSON.stringify(status));
   return Err.ok;
@@ -90,7 +95,7 @@ function subtreeRules(tenant: Tenant, tree: Tree, path: string): SubtreeRules | 
   const { places, entries } = tenant.policy;
   const place = places.of(path);
   if (!place.allows(tenant, SEE)) return null;
-  const isSeen = (entry: string): boolean => places.of(entry).allows(tenant, SEE);
+  const isSeen = (entry: string): boolean => tenant.seesPath(entry);
   const forbidsDelete = !place.allowsThroughout(tenant, Perm.delete);
   const hidesZnodes = !place.allowsThroughout(tenant, Perm.read);
   // Where the caller may neither read nor delete, the answer would show whether znodes exist.

@@ -1,8 +1,8 @@
 import type { PathUsage, TenantUsage } from '../../protocol/policy.ts';
-import type { Policy } from '../../state/policy/policy.ts';
+import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import { bytesIn, findPath, znodesIn } from '../../state/policy/subtrees.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import type { Caller } from '../caller.ts';
+import type { Caller, ServerView } from '../caller.ts';
 
 export function pathUsage(tree: Tree, path: string): PathUsage {
   const row = findPath(tree, path);
@@ -19,4 +19,15 @@ export function tenantUsage(policy: Policy, connections: Iterable<Caller>): Tena
     own.watches += watched.size;
   }
   return usage;
+}
+
+/** The same for the policy in force, with the use of each rate that has a limit. */
+export function currentUsage(policy: Policy, { connections, accounts }: ServerView): TenantUsage[] {
+  const nowMs = accounts.clock.monotonicMs();
+  return tenantUsage(policy, connections).map((usage, index) => {
+    const { reads, writes } = accounts.of(policy.tenants[index] as Tenant);
+    const rates = [reads ?? [], writes ?? []].flat();
+    const used = rates.map(({ name, bucket }) => [name, bucket.usage(nowMs)]);
+    return { ...usage, ...Object.fromEntries(used) };
+  });
 }

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/policy.ts';
 import type { Identities } from '../identities.ts';
 import { Members } from './members.ts';
-import type { Grantee } from './place.ts';
+import { type Grantee, SEE } from './place.ts';
 import { Places } from './places.ts';
 import { findMistake } from './validate.ts';
 
@@ -53,6 +53,11 @@ export class Tenant implements Grantee {
   /** Whether it has any of the permissions at the path `bytes[from, to)`. Counts no refusal. */
   may(perms: number, bytes: Uint8Array, from: number, to: number): boolean {
     return this.policy.places.at(bytes, from, to).allows(this, perms);
+  }
+
+  /** Whether a listing would show it the path. */
+  seesPath(path: string): boolean {
+    return this.policy.places.of(path).allows(this, SEE);
   }
 
   /** Whether it may read every path, as a monitoring system may. */

@@ -1,18 +1,17 @@
 import * as z from 'zod';
 import { Perm } from '../../../protocol/constants.ts';
 import { lettersOfPerms, type PathEntry } from '../../../protocol/policy.ts';
-import { pathUsage, tenantUsage } from '../../../server/policy/usage.ts';
+import { currentUsage, pathUsage } from '../../../server/policy/usage.ts';
 import { Identities } from '../../../state/identities.ts';
 import { SEE } from '../../../state/policy/place.ts';
 import type { Tenant } from '../../../state/policy/policy.ts';
 import { zxidHex } from '../../four-letter/format.ts';
-import type { PathRights, PolicyUsage } from '../api-types.ts';
+import type { PathRights, PolicyUsage, Usage } from '../api-types.ts';
 import { TreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 
-const limit = z.int().nullable();
-const usage = z.object({ used: z.int(), limit });
+const usage = z.object({ used: z.int(), limit: z.int().nullable() });
 
 export const TENANT_ROUTES: readonly Route[] = [
   route(
@@ -28,8 +27,8 @@ export const TENANT_ROUTES: readonly Route[] = [
             name: z.string(),
             sessions: usage,
             watches: usage,
-            readsPerSecond: limit,
-            writesPerSecond: limit,
+            readsPerSecond: usage.nullable(),
+            writesPerSecond: usage.nullable(),
             dryRun: z.boolean(),
           }),
         ),
@@ -78,15 +77,17 @@ async function usageOf(view: TreeView, caller: Tenant | null): Promise<PolicyUsa
   const { policy } = caller;
   const limitOf = (max = Number.POSITIVE_INFINITY): number | null =>
     Number.isFinite(max) ? max : null;
-  const used = tenantUsage(policy, view.context.connections);
+  const rateOf = (used: number | undefined, limit: number): Usage | null =>
+    used === undefined ? null : { used, limit };
+  const used = currentUsage(policy, view.context);
   const tenants = policy.tenants
     .filter((tenant) => !tenant.isOperator && caller.maySeeClientsOf(tenant))
     .map(({ name, index, sessions, watches, readsPerSecond, writesPerSecond, isDryRun }) => ({
       name,
       sessions: { used: used[index]?.sessions ?? 0, limit: limitOf(sessions) },
       watches: { used: used[index]?.watches ?? 0, limit: limitOf(watches) },
-      readsPerSecond: limitOf(readsPerSecond),
-      writesPerSecond: limitOf(writesPerSecond),
+      readsPerSecond: rateOf(used[index]?.readsPerSecond, readsPerSecond),
+      writesPerSecond: rateOf(used[index]?.writesPerSecond, writesPerSecond),
       dryRun: isDryRun,
     }));
   const paths: PolicyUsage['paths'] = [];
