@@ -1,9 +1,9 @@
 // Kafka, Dubbo and ClickHouse share three servers with a flooding tenant, through a policy change
-// and a leader kill. First run `sh test/clickhouse/install.sh`.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+// and a leader kill. First run `.ci/run install`.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect } from 'quoll';
+import { connect, NoAuthError } from 'quoll';
 import { dubboProperties } from '../interop/dubbo/properties.mjs';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { outputOf, quoll } from '../lib/commands.mjs';
@@ -154,6 +154,12 @@ test('three applications work beside a flooding tenant', { timeout: 600_000 }, a
     return list.sessions;
   };
   await useAll();
+  await step(t, 'the fourth tenant reaches none of their data', async () => {
+    const zk = await connect(servers.join(), { auth: credentialsOf('flood') });
+    for (const name of NAMES.filter((one) => one !== 'flood'))
+      await rejects(zk.getChildren(`/${name}`), NoAuthError);
+    await zk.close();
+  });
   const failures = await startFlood(t, servers);
   t.after(async () => {
     await ensemble.stopAll();
