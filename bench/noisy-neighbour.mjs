@@ -1,15 +1,11 @@
 // node bench/noisy-neighbour.mjs: a quiet client's p99 beside a tenant that floods the server with
 // reads. Exits with 1 if a goal is missed. The flood comes from 127.0.0.2, which needs Linux.
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
-import { killAll } from '../test/lib/commands.mjs';
 import { applyPolicy } from '../test/tenants/policy.mjs';
 import { record } from './figures.mjs';
-import { compileGenerator, Generator, parseResult } from './generator.mjs';
-import { OwnServer } from './servers.mjs';
+import { parseResult } from './generator.mjs';
 import { formatNumber, median } from './stats.mjs';
+import { openWorkspace } from './workspace.mjs';
 
 const FLOOD_ADDRESS = '127.0.0.2';
 const WARMUP_SECONDS = 2;
@@ -62,15 +58,7 @@ async function sample({ connections, readsPerSecond }) {
   }
 }
 
-const directory = scratchDirectory('bench-noisy-neighbour');
-process.on('exit', () => {
-  killAll();
-  rmSync(directory, { recursive: true, force: true });
-});
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-const server = new OwnServer('quoll', projectRoot, directory);
-const outDir = join(projectRoot, '.tmp/bench');
-const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
+const { server, generator } = openWorkspace('noisy-neighbour');
 const samples = Object.fromEntries(Object.keys(CASES).map((name) => [name, []]));
 for (let round = 0; round < Number(options.rounds); round++) {
   for (const [name, one] of Object.entries(CASES)) samples[name].push(await sample(one));

@@ -1,15 +1,11 @@
 // node bench/tenants.mjs: the server's CPU time for each operation, with and without a policy of 100
 // tenants and 1,000 path rules. Exits with 1 below the goal. micro/tenants.ts has 1,000 addresses.
-import { execFileSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
-import { killAll } from '../test/lib/commands.mjs';
+import { connect } from 'quoll';
+import { applyPolicy, memberOf } from '../test/tenants/policy.mjs';
 import { record } from './figures.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { OwnServer } from './servers.mjs';
 import { formatNumber, median, spread } from './stats.mjs';
+import { openWorkspace } from './workspace.mjs';
 
 const TENANTS = 100;
 const PATHS_EACH = 10;
@@ -27,12 +23,13 @@ const { values: options } = parseArgs({
   },
 });
 
-/** The load generator belongs to the last tenant. */
+/** The load generator belongs to the last tenant. Every limit is checked, and none is reached. */
 function policy() {
   const names = Array.from({ length: TENANTS }, (_, i) => `team${i}`);
   const tenants = names.map((name, i) => ({
     name,
-    members: [`sasl:${name}`, i === TENANTS - 1 ? 'ip:127.0.0.0/8' : `ip:10.${i}.0.0/16`],
+    members: [memberOf(name), i === TENANTS - 1 ? 'ip:127.0.0.0/8' : `ip:10.${i}.0.0/16`],
+    ...{ sessions: 1_000, watches: 1e6, readsPerSecond: 1e8, writesPerSecond: 1e8 },
   }));
   const paths = { '/': { access: {} } };
   for (const name of names) {
@@ -40,48 +37,39 @@ function policy() {
       paths[`/${name}/app${app}`] = { access: { [name]: 'cdrwa' }, znodes: 1e7, bytes: 1e10 };
     }
   }
-  return JSON.stringify({ tenants, paths });
-}
-
-function quoll(args, input) {
-  const command = [join(projectRoot, 'dist/quoll.cjs'), ...args];
-  execFileSync(process.execPath, command, { input, stdio: 'pipe' });
+  return [tenants, paths];
 }
 
 /** In µs. Processes of one build differ by what V8 has compiled, so each sample has its own. */
-async function sample(generator, server, readPercent, hasPolicy) {
+async function sample(readPercent, hasPolicy) {
   server.wipe();
   await server.start('/');
+  if (hasPolicy) await applyPolicy(server.dataDir, ...policy());
+  // Fair shares apply only while a second tenant has a session.
+  const auth = [{ scheme: 'digest', auth: 'team0:secret' }];
+  const neighbour = await connect(server.address, { auth });
   try {
-    quoll(['create', '-p', ROOT, '--server', server.address]);
-    if (hasPolicy)
-      quoll(['tenants', 'apply', '-', '--yes', '--data-dir', server.dataDir], policy());
+    if (!hasPolicy) await neighbour.create(`/team${TENANTS - 1}`);
+    await neighbour.exists('/team0/app0');
     const args = ['-c', 64, '-d', 16, '-r', readPercent, '-p', ROOT, server.address];
     const timing = { seconds: Number(options.seconds), warmupSeconds: 1.5, pids: server.pids };
     const { errors, serverCores, opsPerSecond } = await generator.measure(args, timing);
     if (errors > 0) throw new Error(`${errors} requests failed`);
     return (1e6 * serverCores) / opsPerSecond;
   } finally {
+    await neighbour.close();
     await server.stop('SIGKILL');
   }
 }
 
-const directory = scratchDirectory('bench-tenants');
-process.on('exit', () => {
-  killAll();
-  rmSync(directory, { recursive: true, force: true });
-});
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-const server = new OwnServer('quoll', projectRoot, directory);
-const outDir = join(projectRoot, '.tmp/bench');
-const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
+const { server, generator } = openWorkspace('tenants');
 console.log('| CPU time for each | Without a policy | With a policy | Efficiency | Goal |');
 console.log('| --- | --- | --- | --- | --- |');
 for (const { title, readPercent } of CASES) {
   const samples = [[], []];
   for (let round = 0; round < Number(options.rounds); round++) {
     for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
-      samples[side].push(await sample(generator, server, readPercent, side === 1));
+      samples[side].push(await sample(readPercent, side === 1));
     }
   }
   record(readPercent > 0 ? 'reads' : 'writes', 'µs', { without: samples[0], with: samples[1] });
