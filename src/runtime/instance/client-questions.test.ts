@@ -28,15 +28,16 @@ it("accepts operators' requests from a member, and not from its copy or an obser
   await observer.server.serving();
   const [leader, [follower = 0]] = [await ensemble.leader(), await ensemble.followers()];
   const addressOf = (id: number): Peer => parseAddress(ensemble.joinAddress(id)) as Peer;
-  let own: string[] = [];
+  let own: Record<string, string> = {};
   await ensemble.until(async () => {
-    own =
-      /^.*\there$/m
-        .exec((await observer.word('mbrs')).split('\n').slice(1).join('\n'))?.[0]
-        .split('\t') ?? [];
-    return own.length > 0;
+    const [names = [], ...rows] = (await observer.word('mbrs'))
+      .split('\n')
+      .map((line) => line.split('\t'));
+    const row = rows.find((cells) => cells.includes('here')) ?? [];
+    own = Object.fromEntries(row.map((cell, i) => [names[i], cell]));
+    return row.length > 0;
   });
-  const origin = originOf(own[12] as string);
+  const origin = originOf(own.id as string);
   const asker = newAsker();
   const base = { clusterId: null, serverId: 99, identity: OTHER_ID, line: '' };
   const probe = await asker.ask(addressOf(follower), {
@@ -66,7 +67,7 @@ it("accepts operators' requests from a member, and not from its copy or an obser
 
   const targets = [
     [leader, addressOf(leader)],
-    [origin, parseAddress(own[4] as string) as Peer],
+    [origin, parseAddress(own.peers as string) as Peer],
   ] as const;
   for (const [toServerId, address] of targets) {
     const to = { purpose: Purpose.clients, toServerId };
