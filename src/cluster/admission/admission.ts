@@ -12,6 +12,7 @@ import type { Directory } from './directory.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import { Processes, type ProcessesOptions, processName } from './processes.ts';
 import {
+  type DecidedBallot,
   decodeReport,
   decodeWelcomeNote,
   encodeReport,
@@ -67,6 +68,8 @@ interface CheckedWelcome extends WelcomeNote {
  * history does not conflict with this one.
  */
 export class Admission implements Gate {
+  /** Travels in the reports. */
+  lastDecided: DecidedBallot | null = null;
   private readonly options: AdmissionOptions;
   private readonly processes: Processes;
   private readonly callers = new Map<number, Caller>();
@@ -104,9 +107,9 @@ export class Admission implements Gate {
     return this.comparisons > 0;
   }
 
-  /** Null until a process that counts has reported one. */
-  candidacyOf(id: number): Candidacy | null {
-    return this.counts(id) ? (this.callers.get(id)?.report?.candidacy ?? null) : null;
+  /** Null until a process that counts has sent one. */
+  reportOf(id: number): PeerReport | null {
+    return this.counts(id) ? (this.callers.get(id)?.report ?? null) : null;
   }
 
   isForeign(id: number): boolean {
@@ -226,6 +229,7 @@ export class Admission implements Gate {
       standing: paxos.standing,
       candidacy: this.options.candidacy(),
       used: this.options.memory.used,
+      lastDecided: this.lastDecided,
     });
   }
 

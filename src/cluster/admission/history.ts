@@ -1,7 +1,9 @@
 import { equalBytes } from '../../base/bytes.ts';
+import { compareBallots } from '../../paxos/ballot.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerMemory } from './peer-memory.ts';
+import type { DecidedBallot } from './report.ts';
 
 export interface HistoryOptions {
   readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
@@ -29,4 +31,17 @@ export async function contradicts(
   const known = anchorUpTo(history, slot);
   const own = known?.slot === slot ? known : (await history.readLog(slot, 1))?.[0];
   return own === undefined ? null : !equalBytes(own.hash, 0, theirs.hash, 0, own.hash.length);
+}
+
+/**
+ * Finds a conflict without a hash, for a log that is trimmed beyond a peer's last decided entry.
+ * Ballots never fall along one history, so a later entry with a lower ballot belongs to another.
+ */
+export async function contradictsBallot(
+  { paxos: { storedSlot }, readLog }: HistoryOptions,
+  theirs: DecidedBallot | null,
+): Promise<boolean> {
+  if (theirs === null || storedSlot < theirs.slot) return false;
+  const [last] = (await readLog(storedSlot, 1)) ?? [];
+  return last !== undefined && compareBallots(last, theirs) < 0;
 }

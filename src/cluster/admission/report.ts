@@ -1,5 +1,6 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import type { Standing } from '../../paxos/standing.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import { putBallot, takeBallot } from '../transport/fields.ts';
@@ -19,7 +20,12 @@ export interface PeerReport {
   readonly standing: Standing | null;
   readonly candidacy: Candidacy;
   readonly used: UsedAddresses;
+  /** Null until the sender's process has decided an entry, and from version 0.2.0. */
+  readonly lastDecided: DecidedBallot | null;
 }
+
+/** A decided slot, and the ballot under which its entry was first proposed. */
+export type DecidedBallot = Pick<Entry, 'slot' | 'round' | 'replica'>;
 
 /** What a member appends to its welcome. */
 export interface WelcomeNote {
@@ -44,6 +50,9 @@ export function encodeReport(writer: Writer, report: PeerReport): void {
   writer.i32(report.candidacy.priority);
   writer.bool(report.candidacy.isHealthy);
   putUsed(writer, report.used);
+  if (report.lastDecided === null) return;
+  writer.f64(report.lastDecided.slot);
+  putBallot(writer, report.lastDecided);
 }
 
 export function decodeReport(reader: Reader): PeerReport {
@@ -56,6 +65,7 @@ export function decodeReport(reader: Reader): PeerReport {
     standing: takeStanding(reader),
     candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
     used: takeUsed(reader),
+    lastDecided: reader.remaining > 0 ? { slot: count(reader.f64()), ...takeBallot(reader) } : null,
   };
 }
 

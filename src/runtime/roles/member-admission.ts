@@ -7,7 +7,12 @@ import {
   planElection,
   votersToAsk,
 } from '../../cluster/admission/election-plan.ts';
-import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
+import {
+  anchorUpTo,
+  contradicts,
+  contradictsBallot,
+  type HistoryOptions,
+} from '../../cluster/admission/history.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
@@ -157,11 +162,13 @@ export class MemberAdmission {
     for (const entry of entries) {
       if (entry.kind === EntryKind.opening) this.options.role.memory.noteOpening(entry);
     }
+    const last = entries.at(-1);
+    if (last) this.gate.lastDecided = { slot: last.slot, round: last.round, replica: last.replica };
     // The leader is at a listed address, and its log continues this one.
     const replica = this.running?.replica;
     if (this.hasNotedUse || !replica?.hasLeader) return;
     const { ballot, accepted } = replica.paxos;
-    this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
+    this.hasNotedUse = sameBallot(ballot, accepted) && last?.round === ballot.round;
     if (this.hasNotedUse) this.directory.noteUse();
   }
 
@@ -191,7 +198,11 @@ export class MemberAdmission {
 
   /** True if the entry that the server at `address` has decided contradicts the log here. */
   async conflicts(id: number, address: Peer, decided: Anchor): Promise<boolean> {
-    if (this.running === null || !(await contradicts(this.running.history, decided))) return false;
+    if (this.running === null) return false;
+    const { history } = this.running;
+    const differs = await contradicts(history, decided);
+    const theirs = this.gate.reportOf(id)?.lastDecided ?? null;
+    if (!(differs ?? (await contradictsBallot(history, theirs)))) return false;
     // Any other address may be a copy's, which says nothing about the server itself.
     const reached = this.options.connections().welcomeOf(id)?.address;
     const isReached = reached !== undefined && sameAddress(reached, address);

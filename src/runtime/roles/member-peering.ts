@@ -220,7 +220,7 @@ export class MemberPeering implements Peering {
       ...this.options,
       replica,
       peers: this.peers,
-      reportedBy: (id) => gate.candidacyOf(id),
+      reportedBy: (id) => gate.reportOf(id)?.candidacy ?? null,
       canElect: () => this.canElect(replica),
       refuse: (hello) => this.refuseNonMember(hello),
     });
