@@ -2,16 +2,16 @@ import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import {
   type Ancestor,
+  putAncestorDetails,
   putAncestors,
-  putOpenings,
   takeAncestors,
-  withOpenings,
+  withDetails,
 } from '../cluster/lineage/ancestor.ts';
 import { isDiskError } from '../io/disk.ts';
 import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
 import type { OfflineIo } from './offline.ts';
 
-/** `crc32:i32 version:u8 ancestors [openings]`; the checksum covers the rest. */
+/** `crc32:i32 version:u8 ancestors [details]`; the checksum covers the rest. */
 const NAME = 'ancestors';
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;
@@ -27,7 +27,7 @@ export async function readAncestors({ disk, checksums }: Io, dataDir: string): P
     const length = await withFile(disk, path, (file) => file.read(bytes, 0));
     const reader = new Reader(bytes.subarray(0, length));
     const isIntact = reader.i32() === (checksums.crc32(bytes, CHECKSUM_BYTES, length, 0) | 0);
-    return isIntact && reader.u8() === VERSION ? withOpenings(reader, takeAncestors(reader)) : [];
+    return isIntact && reader.u8() === VERSION ? withDetails(reader, takeAncestors(reader)) : [];
   } catch (error) {
     if (error instanceof DecodeError || isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO'))
       return [];
@@ -50,7 +50,7 @@ export async function writeAncestors(
   writer.i32(0);
   writer.u8(VERSION);
   putAncestors(writer, ancestors);
-  putOpenings(writer, ancestors);
+  putAncestorDetails(writer, ancestors);
   writer.patchI32(0, checksums.crc32(writer.bytes, CHECKSUM_BYTES, writer.at, 0) | 0);
   await createWhole(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
 }

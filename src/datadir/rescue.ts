@@ -53,10 +53,14 @@ export async function loadSuccessor(
   from: Directories,
 ): Promise<Rescued & SeedContent> {
   const { parent, ...loaded } = await loadStopped(io, from);
+  const notes = await loadPeerNotes(io, from.dataDir);
+  const openings = notes?.openings.filter(({ slot }) => slot <= parent.end.slot) ?? [];
+  const ancestors = descend(
+    { ...parent, openings, addresses: notes?.used.current ?? [] },
+    await readAncestors(io, from.dataDir),
+    loaded.state.membership?.members,
+  );
   loaded.state.disband();
-  const noted = (await loadPeerNotes(io, from.dataDir))?.openings ?? [];
-  const openings = noted.filter(({ slot }) => slot <= parent.end.slot);
-  const ancestors = descend({ ...parent, openings }, await readAncestors(io, from.dataDir));
   return { ...loaded, ancestors };
 }
 

@@ -132,7 +132,8 @@ async function loadSource(options: RestoreOptions): Promise<Loaded> {
     'Choose a point with "quoll archive list"',
   );
   const parent = { clusterId: from.log.clusterId, end, decidedSlot: end.slot, position: null };
-  return { state, ancestors: descend(parent, []), warnings: from.log.warnings, endsEarly };
+  const ancestors = descend(parent, [], state.membership?.members);
+  return { state, ancestors, warnings: from.log.warnings, endsEarly };
 }
 
 function loadBackup(
@@ -154,7 +155,8 @@ function loadBackup(
         onProgress?.({ step: `reading ${path}`, done, total: bytes });
       }
       const parent = { clusterId, end: { slot, hash }, decidedSlot: slot, position: null };
-      return { state: await loader.finishInSteps(pause), ancestors: descend(parent, []) };
+      const state = await loader.finishInSteps(pause);
+      return { state, ancestors: descend(parent, [], state.membership?.members) };
     } catch (error) {
       if (error instanceof DecodeError) throw snapshotDamage(path, -1, error.message);
       if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
@@ -175,7 +177,8 @@ async function loadDirectory(
     options.onProgress,
   );
   const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
-  const ancestors = descend(parent, await readAncestors(options, dataDir));
+  const inherited = await readAncestors(options, dataDir);
+  const ancestors = descend(parent, inherited, state.membership?.members);
   return { state, ancestors, warnings: log.warnings, endsEarly };
 }
 

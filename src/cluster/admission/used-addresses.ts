@@ -1,7 +1,8 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Peer } from '../../io/network.ts';
-import { isWildcardHost } from '../../protocol/server-line.ts';
+import { isWildcardHost, type ServerLine } from '../../protocol/server-line.ts';
+import { quorumAddresses } from './addresses.ts';
 
 /** Keeps keepalives small. One shared address is enough. */
 const ADDRESSES_MAX = 32;
@@ -23,6 +24,10 @@ export const NEVER_USED: UsedAddresses = { current: [], former: [] };
 export function addressTexts(addresses: readonly Peer[]): string[] {
   const named = addresses.filter(({ host }) => !isWildcardHost(host));
   return [...new Set(named.map(({ host, port }) => `${host}:${port}`))];
+}
+
+export function addressesOfAll(servers: readonly ServerLine[]): string[] {
+  return addressTexts(servers.flatMap(quorumAddresses));
 }
 
 /** True if both lists have addresses, and none in common. */

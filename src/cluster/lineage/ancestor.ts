@@ -1,6 +1,9 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Anchor } from '../../paxos/entry.ts';
+import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { addressesOfAll, putAddresses, takeAddresses } from '../admission/used-addresses.ts';
 import { takeBytes } from '../transport/fields.ts';
 import { sameId, takeId } from '../transport/hello.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
@@ -10,7 +13,8 @@ const ANCESTORS_MAX = 32;
 const HASH_BYTES = 32;
 /** With these limits, the file stays within the 8 KiB that version 0.2.0 reads. */
 const OPENINGS_MAX = 48;
-const ANCESTORS_WITH_OPENINGS = 2;
+const ADDRESS_BYTES_MAX = 400;
+const DETAILED_ANCESTORS = 2;
 /** Set in the succession byte if a choice follows. */
 const HAS_CHOICE = 0x80;
 
@@ -42,6 +46,8 @@ export interface Ancestor {
   readonly choice?: Choice;
   /** The first entries of its last leaders up to `end`. They show where another log branches. */
   readonly openings?: readonly Anchor[];
+  /** Its quorum addresses in its own spelling, which tell it from its clones. */
+  readonly addresses?: readonly string[];
 }
 
 export interface Choice {
@@ -57,16 +63,25 @@ export function findAncestor(
   return ancestors.find((one) => clusterId !== null && sameId(one.clusterId, clusterId));
 }
 
-/** The ancestors of an ensemble that is made from `parent`, newest first. */
+/** The ancestors of an ensemble that is made from `parent`, which had `members`. Newest first. */
 export function descend(
   parent: Omit<Ancestor, 'succession'>,
   inherited: readonly Ancestor[],
+  members: readonly NamedServer[] = [],
 ): Ancestor[] {
   // Data that was given up is wanted after all, so that choice must not discard it again.
   const renewed = inherited.map((one) =>
     one.succession === Succession.keptOld ? { ...one, succession: Succession.unserved } : one,
   );
-  return [{ ...parent, succession: Succession.unserved }, ...renewed].slice(0, ANCESTORS_MAX);
+  let bytes = 0;
+  const addresses = [...new Set([...(parent.addresses ?? []), ...addressesOfAll(members)])].filter(
+    (one) => {
+      bytes += 4 + utf8Encode(one).length;
+      return bytes <= ADDRESS_BYTES_MAX;
+    },
+  );
+  const newest = { ...parent, addresses, succession: Succession.unserved };
+  return [newest, ...renewed].slice(0, ANCESTORS_MAX);
 }
 
 /** Adds what a peer of the same ensemble knows. Returns `own` itself if that is nothing new. */
@@ -141,23 +156,23 @@ export function takeAncestors(reader: Reader): Ancestor[] {
   }));
 }
 
-/** `(count:u8 (slot:f64 hash:32)*)*`, for the newest ancestors. Released versions ignore it. */
-export function putOpenings(writer: Writer, ancestors: readonly Ancestor[]): void {
-  for (const { openings = [] } of ancestors.slice(0, ANCESTORS_WITH_OPENINGS)) {
+/** `(count:u8 (slot:f64 hash:32)* addresses)*`, of the newest ones. Released versions ignore it. */
+export function putAncestorDetails(writer: Writer, ancestors: readonly Ancestor[]): void {
+  for (const { openings = [], addresses = [] } of ancestors.slice(0, DETAILED_ANCESTORS)) {
     writer.u8(Math.min(openings.length, OPENINGS_MAX));
     for (const { slot, hash } of openings.slice(-OPENINGS_MAX)) {
       writer.f64(slot);
       writer.raw(hash);
     }
+    putAddresses(writer, addresses);
   }
 }
 
-export function withOpenings(reader: Reader, ancestors: readonly Ancestor[]): Ancestor[] {
+export function withDetails(reader: Reader, ancestors: readonly Ancestor[]): Ancestor[] {
   return ancestors.map((one, i) => {
-    const length = i < ANCESTORS_WITH_OPENINGS && reader.remaining > 0 ? reader.u8() : 0;
-    return length === 0
-      ? one
-      : { ...one, openings: Array.from({ length }, () => takeAnchor(reader)) };
+    if (i >= DETAILED_ANCESTORS || reader.remaining === 0) return one;
+    const openings = Array.from({ length: reader.u8() }, () => takeAnchor(reader));
+    return { ...one, openings, addresses: takeAddresses(reader) ?? [] };
   });
 }
 

@@ -4,10 +4,10 @@ import { putUsed, takeUsed, type UsedAddresses } from '../admission/used-address
 import { sameId, takeId } from '../transport/hello.ts';
 import {
   type Ancestor,
+  putAncestorDetails,
   putAncestors,
-  putOpenings,
   takeAncestors,
-  withOpenings,
+  withDetails,
 } from './ancestor.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
 
@@ -19,6 +19,8 @@ const FLAGS = [
   'keepsOld',
   'keepsNew',
 ] as const;
+const DETAIL_FLAGS = ['isAtHome', 'hasQuorum'] as const;
+const DETAIL_NUMBERS = ['rank', 'rivalRank', 'zxid', 'timeMs', 'znodes'] as const;
 
 /** What a server tells about the history that it holds. */
 export interface LineageNote {
@@ -47,11 +49,14 @@ export interface LineageNote {
 
 export interface Details {
   readonly used: UsedAddresses;
+  /** It serves under its present server lines, or its volume was last used with them. */
+  readonly isAtHome: boolean;
   /** It has a leader, or reaches enough intact voters to elect one. */
   readonly hasQuorum: boolean;
-  /** How many voters of its file belong to its ensemble, and whether those are a quorum. */
-  readonly held: number;
-  readonly holdsQuorum: boolean;
+  /** See `siblingRank`. */
+  readonly rank: number;
+  /** The highest rank of the siblings that it has seen itself; -1 without any. */
+  readonly rivalRank: number;
   /** Of its last applied transaction. */
   readonly zxid: number;
   readonly timeMs: number;
@@ -64,7 +69,7 @@ export function isOfEnsemble(note: LineageNote, clusterId: Uint8Array | null): b
 
 /**
  * `serverId:i32 flags:u8 hasCluster:bool [clusterId:16] count:i32 id:i32* ancestors position
- * [used hasQuorum:bool holdsQuorum:bool held:f64 zxid:f64 timeMs:f64 znodes:f64 openings]`
+ * [used DETAIL_FLAGS:bool* DETAIL_NUMBERS:f64* ancestorDetails]`
  */
 export function putNote(writer: Writer, note: LineageNote): void {
   writer.i32(note.serverId);
@@ -76,11 +81,10 @@ export function putNote(writer: Writer, note: LineageNote): void {
   putAncestors(writer, note.ancestors);
   putPosition(writer, note.position);
   if (note.details === null) return;
-  const { used, hasQuorum, holdsQuorum, held, zxid, timeMs, znodes } = note.details;
-  putUsed(writer, used);
-  for (const flag of [hasQuorum, holdsQuorum]) writer.bool(flag);
-  for (const value of [held, zxid, timeMs, znodes]) writer.f64(value);
-  putOpenings(writer, note.ancestors);
+  putUsed(writer, note.details.used);
+  for (const flag of DETAIL_FLAGS) writer.bool(note.details[flag]);
+  for (const number of DETAIL_NUMBERS) writer.f64(note.details[number]);
+  putAncestorDetails(writer, note.ancestors);
 }
 
 export function takeNote(reader: Reader): LineageNote {
@@ -95,7 +99,7 @@ export function takeNote(reader: Reader): LineageNote {
   const details = reader.remaining > 0 ? takeDetails(reader) : null;
   return {
     ...{ serverId, clusterId, listed, position, details },
-    ancestors: withOpenings(reader, ancestors),
+    ancestors: withDetails(reader, ancestors),
     hasLeader: has('hasLeader'),
     hasHadClients: has('hasHadClients'),
     isDamaged: has('isDamaged'),
@@ -106,7 +110,9 @@ export function takeNote(reader: Reader): LineageNote {
 }
 
 function takeDetails(reader: Reader): Details {
-  const [used, hasQuorum, holdsQuorum] = [takeUsed(reader), reader.bool(), reader.bool()];
-  const [held, zxid, timeMs, znodes] = [reader.f64(), reader.f64(), reader.f64(), reader.f64()];
-  return { used, hasQuorum, holdsQuorum, held, zxid, timeMs, znodes };
+  return Object.fromEntries([
+    ['used', takeUsed(reader)],
+    ...DETAIL_FLAGS.map((flag) => [flag, reader.bool()]),
+    ...DETAIL_NUMBERS.map((number) => [number, reader.f64()]),
+  ]);
 }

@@ -1,5 +1,11 @@
-import { areDisjoint, isForeign, NEVER_USED } from '../admission/used-addresses.ts';
-import { findAncestor } from './ancestor.ts';
+import { SERVERS_MAX } from '../../protocol/server-id.ts';
+import {
+  areDisjoint,
+  isForeign,
+  NEVER_USED,
+  type UsedAddresses,
+} from '../admission/used-addresses.ts';
+import { type Ancestor, findAncestor } from './ancestor.ts';
 import { isOfEnsemble, type LineageNote } from './note.ts';
 
 /** What another server's volume is to this server's. */
@@ -24,28 +30,44 @@ export interface OwnVolume {
   readonly known: readonly string[];
 }
 
-export function relationOf(
-  { note: own, listed, known }: OwnVolume,
-  peer: LineageNote,
-  address: string,
-): Relation {
-  if (peer.clusterId === null) return 'empty';
-  const relation = kinshipOf(own, peer);
-  const { current, former } = peer.details?.used ?? NEVER_USED;
-  // A successor may share only its own address with its ancestor.
-  const ignored = relation === 'member' ? [address] : [];
-  // The only line of a successor may spell the listed address in another way.
-  const successors = { successor: [peer], ancestor: [own], sibling: [own, peer], member: [] };
-  const mayBeClone = relation !== 'unrelated' && !successors[relation].some(isAlone);
-  if (mayBeClone && isForeign(current, ignored, known)) return 'clone';
-  const isResident = current.some((one) => listed.includes(one));
-  const isGuest =
-    isResident && areDisjoint(own.details?.used.current ?? [], [...listed, ...current, ...former]);
-  return relation === 'member' && isGuest ? 'resident' : relation;
+/** Where a note was fetched. */
+export interface Contact {
+  readonly address: string;
+  /** This server lists that address, and a server of that ensemble lists this one. */
+  readonly isMutual: boolean;
 }
 
-function isAlone({ listed, details }: LineageNote): boolean {
-  return listed.length === 1 && (details?.used.current.length ?? 0) <= 1;
+export function relationOf(own: OwnVolume, peer: LineageNote, contact: Contact): Relation {
+  if (peer.clusterId === null) return 'empty';
+  const { note, listed, known } = own;
+  const relation = kinshipOf(note, peer);
+  if (relation === 'unrelated') return relation;
+  if (relation !== 'member') return sharesAddress(own, peer, contact) ? relation : 'clone';
+  const { current, former } = usedBy(peer);
+  if (isForeign(current, [contact.address], known)) return 'clone';
+  const isResident = current.some((one) => listed.includes(one));
+  const isGuest = areDisjoint(usedBy(note).current, [...listed, ...current, ...former]);
+  return isResident && isGuest ? 'resident' : relation;
+}
+
+/**
+ * Whether a relative's volume was used at one of this ensemble's addresses, or the reverse. Members
+ * share a log, and so one spelling of their addresses; relatives do not. Equal text is proof, but
+ * other text is none: one of the two has reached the other at a listed address, so that address is
+ * the other's own, in any spelling, unless its volume has been brought there from elsewhere.
+ */
+function sharesAddress({ note, known }: OwnVolume, peer: LineageNote, contact: Contact): boolean {
+  const ours = findAncestor(note.ancestors, peer.clusterId)?.addresses ?? [];
+  const theirs = findAncestor(peer.ancestors, note.clusterId)?.addresses ?? [];
+  const { current } = usedBy(peer);
+  if (!areDisjoint(current, [...known, ...ours])) return true;
+  // One stale DNS record may lead to a clone of the ancestor, which has none of its addresses.
+  const isCloneOfAncestor = areDisjoint(ours, current) || areDisjoint(theirs, usedBy(note).current);
+  return peer.details?.isAtHome === true && (contact.isMutual || !isCloneOfAncestor);
+}
+
+export function usedBy({ details }: LineageNote): UsedAddresses {
+  return details?.used ?? NEVER_USED;
 }
 
 function kinshipOf(
@@ -64,11 +86,19 @@ function kinshipOf(
 }
 
 /**
- * Of siblings, the one that holds a quorum of its listed voters serves. If their files differ and
- * both do, the one that holds more. No two can both find that they may serve.
+ * Of siblings, only one with a higher rank than all others serves. It must hold a quorum of its
+ * listed voters. If their files differ and both do, several voters outrank one. Next comes the one
+ * at its ancestor's addresses, because the other may be a staging copy that a stale DNS record
+ * leads to, and then the one that holds more.
  */
-export function outranksSibling({ details: own }: LineageNote, { details }: LineageNote): boolean {
-  return own?.holdsQuorum === true && (details?.holdsQuorum !== true || own.held > details.held);
+export function siblingRank(
+  held: { readonly voters: number; readonly isQuorum: boolean },
+  [parent]: readonly Ancestor[],
+  listed: readonly string[],
+): number {
+  if (!held.isQuorum) return 0;
+  const isInPlace = parent?.addresses?.some((one) => listed.includes(one)) === true;
+  return (2 * Number(held.voters > 1) + Number(isInPlace)) * SERVERS_MAX + held.voters;
 }
 
 export function hasQuorum({ hasLeader, details }: LineageNote): boolean {

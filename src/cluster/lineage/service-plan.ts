@@ -1,6 +1,6 @@
 import { type Heard, idsOf } from '../survey.ts';
 import type { LineageNote } from './note.ts';
-import { outranksSibling, type Relation } from './relatives.ts';
+import type { Relation } from './relatives.ts';
 import { addressesIn } from './sides.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -12,6 +12,8 @@ export interface Neighbor extends Heard<LineageNote> {
   readonly relation: Relation;
   /** At an address from the files or the log, not one that a caller has announced. */
   readonly isListed: boolean;
+  /** Its ensemble has reached this server, or has an address in common with it by name. */
+  readonly knowsThisServer: boolean;
   /** How long it has answered with this relation. */
   readonly seenForMs: number;
 }
@@ -47,6 +49,8 @@ export interface Finding {
 export interface ServicePlan {
   readonly refusesClients: boolean;
   readonly holdsElections: boolean;
+  /** See `Details.rivalRank`. */
+  readonly rivalRank: number;
   /** What `quoll resolve` can settle; `side` is this server's. */
   readonly conflict: (Finding & { readonly side: 'old' | 'new' | 'sibling' }) | null;
   /** Volumes that are in the wrong place. */
@@ -58,9 +62,11 @@ export interface ServicePlan {
  * it stays in force while its source is silent, because that may go on serving out of reach. Pure.
  */
 export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[]): ServicePlan {
-  const conflict = conflictOf(facts, neighbors);
-  const misplaced = misplacedOf(facts, neighbors);
   const { verdict, note } = facts;
+  const siblings = neighbors.filter(({ relation }) => relation === 'sibling');
+  const rivalRank = Math.max(-1, ...siblings.map(({ reply }) => reply.details?.rank ?? 0));
+  const conflict = conflictOf(facts, neighbors, rivalRank);
+  const misplaced = misplacedOf(facts, neighbors);
   const isSuccessor = (one: Neighbor) =>
     one.relation === 'successor' && one.isListed && isAnswering(one);
   const isUnjudged = verdict === null && !note.hasLeader && neighbors.some(isSuccessor);
@@ -68,6 +74,7 @@ export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[])
   return {
     refusesClients: conflict?.code === 'contested-ensemble' || conflict?.code === 'split-ensemble',
     holdsElections: isOut || misplaced?.code === 'foreign-volume',
+    rivalRank,
     conflict,
     misplaced,
   };
@@ -76,14 +83,21 @@ export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[])
 function conflictOf(
   { note, isContested, wasSplit, verdict }: ServiceFacts,
   neighbors: readonly Neighbor[],
+  rivalRank: number,
 ): ServicePlan['conflict'] {
   const all = (relation: Relation): Neighbor[] =>
     neighbors.filter((one) => one.relation === relation);
   const [ancestors, siblings] = [all('ancestor'), all('sibling')];
   if (isContested) return { side: 'new', ...found('contested-ensemble', ancestors) };
   const chosen = wasSplit ? all('successor') : [];
-  if (chosen.length > 0 || siblings.some(({ reply }) => !outranksSibling(note, reply)))
+  const rank = note.details?.rank ?? 0;
+  if (chosen.length > 0 || rivalRank >= rank)
     return { side: 'sibling', ...found('split-ensemble', [...siblings, ...chosen]) };
+  // A sibling may list, or be listed by, only some of the members.
+  const witnesses = all('member').filter(
+    (one) => isAnswering(one) && (one.reply.details?.rivalRank ?? -1) >= rank,
+  );
+  if (witnesses.length > 0) return { side: 'sibling', ...found('split-ensemble', witnesses) };
   if (verdict !== null && verdict.kind !== 'stay' && verdict.kind !== 'yield')
     return { side: 'old', ...found('replaced-ensemble', all('successor')) };
   if (siblings.some(isAnswering))

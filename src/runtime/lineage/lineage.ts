@@ -1,11 +1,10 @@
-import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { GRACE_MS } from '../../cluster/admission/election-plan.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
-import { addressTexts } from '../../cluster/admission/used-addresses.ts';
+import { addressesOfAll, areDisjoint } from '../../cluster/admission/used-addresses.ts';
 import type { Obstacle } from '../../cluster/bootstrap/plan.ts';
 import { findAncestor, Succession } from '../../cluster/lineage/ancestor.ts';
 import { isOfEnsemble, type LineageNote, putNote } from '../../cluster/lineage/note.ts';
-import { hasQuorum } from '../../cluster/lineage/relatives.ts';
+import { hasQuorum, siblingRank } from '../../cluster/lineage/relatives.ts';
 import {
   type Neighbor,
   planService,
@@ -51,6 +50,7 @@ const LOGGED: Partial<Record<string, string>> = {
 const UNDISPUTED = {
   refusesClients: false,
   holdsElections: false,
+  rivalRank: -1,
   conflict: null,
   misplaced: null,
 };
@@ -201,11 +201,14 @@ export class Lineage {
   get note(): LineageNote {
     const { clusterId, isRecovering, keeps } = this;
     const { serverId, servers, initialConfiguration } = this.self;
-    const { quorums } = initialConfiguration;
     const members = [serverId, ...idsOf(this.neighbors.answering('member'))];
-    const held = quorums.voters.map(({ id }) => id).filter((id) => members.includes(id));
-    const holdsQuorum = new Quorums(quorums).isElectionQuorum(new Set(held));
-    const own = this.own.describe();
+    // The file may lack the voters that reconfig has added.
+    const logged = this.own.instance?.replica.paxos.configuration ?? initialConfiguration;
+    const held = members.filter((id) => isVoter(initialConfiguration, id) || isVoter(logged, id));
+    const isQuorum = new Quorums(initialConfiguration.quorums).isElectionQuorum(new Set(held));
+    const [own, listed] = [this.own.describe(), addressesOfAll(servers)];
+    const rank = siblingRank({ voters: held.length, isQuorum }, this.ancestry.ancestors, listed);
+    const isAtHome = own.hasLeader || !areDisjoint(own.used.current, listed);
     return {
       ...{
         serverId,
@@ -217,7 +220,7 @@ export class Lineage {
       ...own,
       listed: servers.map(({ id }) => id),
       ancestors: clusterId === null ? [] : this.ancestry.ancestors,
-      details: { ...own, held: held.length, holdsQuorum },
+      details: { ...own, isAtHome, rank, rivalRank: this.plan.rivalRank },
     };
   }
 
@@ -254,7 +257,7 @@ export class Lineage {
   review(): void {
     if (this.clusterId === null) return;
     const peering = this.own.instance?.peering;
-    const listed = addressTexts(this.self.servers.flatMap(quorumAddresses));
+    const listed = addressesOfAll(this.self.servers);
     const { current, former } = this.own.memory.used;
     const known = peering?.knownAddresses ?? [...listed, ...current, ...former];
     this.neighbors.update({ note: this.note, listed, known });
@@ -343,15 +346,15 @@ export class Lineage {
     const verdict = await this.successors.judge(this.note);
     this.review();
     this.isLooking = false;
+    if (this.plan.conflict?.code === 'split-ensemble' && this.plan.rivalRank >= 0)
+      await neighbors.sendTo('member', Purpose.lineageNews);
     if (verdict === null || instance === null || this.isStopped) return;
     if (verdict.kind === 'yield')
       return instance.startOver(this.setAsideRequest('replaced', verdict.why));
     if (verdict.kind !== 'contest' && verdict.kind !== 'appeal') return;
     // An observer can neither form a second ensemble nor have made a write durable.
     if (!isVoter(instance.replica.paxos.configuration, this.self.serverId)) return;
-    const ids = idsOf(neighbors.answering('successor'));
-    const peers = neighbors.peers().filter(({ serverId }) => ids.includes(serverId));
-    await Promise.all(peers.map((peer) => neighbors.send(peer, Purpose[verdict.kind])));
+    await neighbors.sendTo('successor', Purpose[verdict.kind]);
   }
 
   /** A connected member is asked once, unless there is a dispute. */

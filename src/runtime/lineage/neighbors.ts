@@ -1,10 +1,16 @@
 import { hexOf } from '../../base/bytes.ts';
 import { announcedBy, sameAddress } from '../../cluster/admission/addresses.ts';
 import { distinct } from '../../cluster/admission/directory.ts';
-import type { LineageNote } from '../../cluster/lineage/note.ts';
-import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
+import { areDisjoint } from '../../cluster/admission/used-addresses.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
+import {
+  type OwnVolume,
+  type Relation,
+  relationOf,
+  usedBy,
+} from '../../cluster/lineage/relatives.ts';
 import { isAnswering, type Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { answering, type Heard, idsOf, type Survey } from '../../cluster/survey.ts';
+import { answering, idsOf, type Survey } from '../../cluster/survey.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
@@ -77,21 +83,33 @@ export class Neighbors {
 
   /** Asks these servers, and the callers at other addresses. */
   async ask(peers: readonly PeerAddress[]): Promise<void> {
-    await this.options.survey.ask('lineage', [...peers, ...this.unlisted()], this.options.hello());
+    const { survey, hello } = this.options;
+    await Promise.all([
+      survey.ask('lineage', peers, hello()),
+      // Without a line, so that a caller is always a server that lists the one it calls.
+      survey.ask('lineage', this.unlisted(), { ...hello(), line: '' }),
+    ]);
   }
 
-  /** Asks with another purpose. Returns a note if the server has answered. */
-  async send(peer: PeerAddress, purpose: number): Promise<LineageNote | undefined> {
+  /** The listed servers that answer with this relation. */
+  peersThatAre(relation: Relation): PeerAddress[] {
+    const ids = idsOf(this.answering(relation));
+    return this.peers().filter(({ serverId }) => ids.includes(serverId));
+  }
+
+  /** Asks them with another purpose. */
+  async sendTo(relation: Relation, purpose: number): Promise<void> {
     const { survey, hello } = this.options;
-    return answering(await survey.ask('lineage', [peer], { ...hello(), purpose }))[0]?.reply;
+    await survey.ask('lineage', this.peersThatAre(relation), { ...hello(), purpose });
   }
 
   /** Has the peer fetch this server's note. False if its answer does not show that in time. */
   async tell(peer: PeerAddress, knows: (note: LineageNote) => boolean): Promise<boolean> {
-    const { clock, survey } = this.options;
+    const { clock, survey, hello } = this.options;
     const startedMs = clock.monotonicMs();
     for (let i = 0; !survey.isStopped && clock.monotonicMs() - startedMs < TELL_MS_MAX; i++) {
-      const note = await this.send(peer, Purpose.lineageNews);
+      const news = { ...hello(), purpose: Purpose.lineageNews };
+      const note = answering(await survey.ask('lineage', [peer], news))[0]?.reply;
       if (note !== undefined && knows(note)) return true;
       // Later it may be restarting because of the news.
       if (note === undefined && i === 0) return false;
@@ -113,8 +131,13 @@ export class Neighbors {
         const key = `${address} ${hexOf(one.reply.clusterId ?? new Uint8Array())}`;
         const sinceMs = before.get(key) ?? nowMs;
         if (one.state === 'reply') this.sinceMs.set(key, sinceMs);
-        const relation = relationOf(own, one.reply, address);
-        return [{ ...(one as Heard<LineageNote>), relation, isListed, seenForMs: nowMs - sinceMs }];
+        const { reply } = one;
+        const hasCalled = [...this.callers.values()].some((it) =>
+          isOfEnsemble(reply, it.clusterId),
+        );
+        const relation = relationOf(own, reply, { address, isMutual: isListed && hasCalled });
+        const knowsThisServer = hasCalled || !areDisjoint(usedBy(reply).current, own.known);
+        return [{ ...one, reply, relation, isListed, knowsThisServer, seenForMs: nowMs - sinceMs }];
       });
     for (const [key, caller] of this.callers) {
       // A sibling may go on serving out of reach.

@@ -24,7 +24,7 @@ export interface LineageInstance {
 export type Memory = Pick<PeerNotes, 'used' | 'openings'>;
 
 type Description = Pick<LineageNote, 'hasLeader' | 'hasHadClients' | 'isDamaged' | 'position'> &
-  Omit<Details, 'held' | 'holdsQuorum'>;
+  Omit<Details, 'isAtHome' | 'rank' | 'rivalRank'>;
 
 /** Describes this server's log and service, across the replica instances of one role. */
 export class OwnHistory {

@@ -3,7 +3,6 @@ import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
 import { type Member, type Side, sideOf } from '../../cluster/lineage/sides.ts';
-import { idsOf } from '../../cluster/survey.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Lineage } from './lineage.ts';
 
@@ -67,6 +66,8 @@ export async function resolve(lineage: Lineage, side: OwnSide, keep: Keep): Prom
     findAncestor(ancestry.ancestors, reply.clusterId) ?? asAncestor(reply);
   const siblings = lineage.neighbors.all.filter(({ relation }) => relation === 'sibling');
   const losers = side === 'sibling' ? siblings : rivals;
+  if (side === 'sibling' && losers.length === 0)
+    return 'this server is not in contact with the other ensemble; run the command on a server that "quoll status" names';
   if (!isOwn) ancestry.choose(rivals.filter(isFit).map(recordOf), Succession.keptOld);
   else
     for (const one of [...ancestry.in(Succession.contested), ...losers.map(recordOf)])
@@ -103,9 +104,7 @@ async function chooseFromOld(
       record.succession === choice && (keep === 'old' || !earlier.includes(record.choice?.timeMs))
     );
   };
-  const peers = lineage.neighbors
-    .peers()
-    .filter(({ serverId }) => idsOf(rivals).includes(serverId));
+  const peers = lineage.neighbors.peersThatAre('successor');
   lineage.keeps = keep;
   const told = await Promise.all(peers.map((peer) => lineage.neighbors.tell(peer, knows)));
   lineage.keeps = null;

@@ -59,7 +59,9 @@ export class SuccessorWatch {
     const ensemble = [own.describe(), ...neighbors.answering('member').map(({ reply }) => reply)];
     this.verdict = judgeSuccessor({
       ...{ ...writes, succession },
-      isListed: successors.some(({ reply }) => reply.listed.includes(note.serverId)),
+      isListed: successors.some(
+        (one) => one.knowsThisServer && one.reply.listed.includes(note.serverId),
+      ),
       sawContest: firstChoices.get(keyOf(best)) !== choice?.timeMs,
       ranAfterChoice: replica.state.timeMs > (choice?.timeMs ?? 0),
       hasLeader: ensemble.some(({ hasLeader }) => hasLeader),

@@ -1,103 +1,4 @@
-import { assert } from '../../base/assert.ts';
-import { simulatedConfig } from '../config.ts';
-import { Generations } from './lineage.test-helper.ts';
-
-const ALL = [1, 2, 3];
-/** The machines of a second ensemble with the same server ids. */
-const STAGING = [4, 5, 6];
-
-function expectSame(actual: unknown, expected: unknown, what: string): void {
-  const [is, should] = [actual, expected].map((one) => JSON.stringify(one));
-  assert(is === should, `${what}: ${is} instead of ${should}`);
-}
-
-async function expectRefusal(request: Promise<unknown>, text: string): Promise<void> {
-  const outcome = await request.then(() => 'no refusal', String);
-  assert(outcome.includes(text), `"${text}" was expected, but: ${outcome}`);
-}
-
-/** Production on machines 1 to 3 with the znode `/data`, and three spare machines. */
-class Site extends Generations {
-  static async formed(seed: number, lines: readonly string[] = []): Promise<Site> {
-    const site = new Site(seed, 6, lines);
-    site.run(ALL, ALL);
-    await site.create(1, '/data');
-    await site.names(...ALL);
-    await site.wait(2);
-    return site;
-  }
-
-  /** Starts each of `machines` with the lines of `hosts`, where the first host is server 1. */
-  runAt(
-    machines: readonly number[],
-    hosts: readonly number[],
-    extra: readonly string[] = [],
-  ): void {
-    const lines = hosts.map((host, i) => `server.${i + 1}=s${host}:2888:3888;2181`);
-    for (const machine of machines) {
-      const server = this.server(machine);
-      const id = hosts.indexOf(machine) + 1;
-      server.kill();
-      server.config = simulatedConfig(['gossip.enabled=false', ...extra, ...lines], id, new Map());
-      server.start();
-    }
-  }
-
-  /** As `run`, with IP addresses in place of the host names. */
-  runByAddress(id: number, listed: readonly number[]): void {
-    const lines = listed.map((one) => `server.${one}=10.0.0.${one}:2888:3888;2181`);
-    const settings = ['gossip.enabled=false', 'standaloneEnabled=false'];
-    this.server(id).config = simulatedConfig([...settings, ...lines], id, new Map());
-    this.server(id).start();
-  }
-
-  copy(from: number, to: number): void {
-    this.kill(to);
-    this.server(to).mount(this.server(from).disk.copy());
-  }
-
-  /** Runs copies of production's volumes on the spare machines, writes `/staging`, and stops. */
-  async stage(): Promise<void> {
-    for (const id of ALL) this.copy(id, id + 3);
-    this.runAt(STAGING, STAGING);
-    await this.create(4, '/staging');
-    await this.wait(3);
-    this.kill(...STAGING);
-  }
-
-  async expectTree(tree: string, ...ids: number[]): Promise<void> {
-    expectSame(
-      await this.names(...ids),
-      ids.map(() => tree),
-      `the trees of ${ids}`,
-    );
-  }
-
-  expectReason(id: number, code: string): void {
-    assert(this.reasons(id).includes(code), `${id} reports ${this.reasons(id)}, not ${code}`);
-  }
-
-  /** Servers 1 and 3 are each recovered while they cannot reach each other. */
-  async recoverTwice(): Promise<void> {
-    this.kill(2);
-    this.server(2).wipe();
-    this.network.links.split(['s1'], ['s3']);
-    this.run([2], ALL);
-    await this.wait(8);
-    // Server 2 answers both as an empty server, because it cannot ask which ensemble to join.
-    this.network.links.split(['s2'], ['s1']);
-    await this.recover(3);
-    await this.until(() => this.serving().includes(3));
-    this.kill(2);
-    this.server(2).wipe();
-    this.network.links.heal();
-    this.network.links.split(['s1', 's2'], ['s3']);
-    this.run([2], ALL);
-    await this.recover(1);
-    await this.create(1, '/first');
-    await this.create(3, '/third');
-  }
-}
+import { ALL, expectRefusal, expectSame, Site, STAGING } from './joining-site.test-helper.ts';
 
 type Case = (site: Site) => Promise<void>;
 
@@ -158,6 +59,54 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       site.runAt(ALL, ALL);
       await site.wait(5);
       await site.expectTree('sole', 1);
+    },
+    'a stale DNS record that leads to a clone of its ancestor does not stop a successor': async (
+      site,
+    ) => {
+      await site.stage();
+      await site.recoverProduction();
+      site.runAt(STAGING, STAGING);
+      site.kill(3);
+      site.misdirect(3, 6);
+      await site.wait(15);
+      expectSame(site.serving(), [1, 2, ...STAGING], 'serving');
+      site.expectReason(1, 'foreign-server');
+    },
+    'nor does a stale DNS record of that clone': async (site) => {
+      await site.stage(15);
+      await site.recoverProduction();
+      site.misdirect(6, 3);
+      site.runAt([4, 5], STAGING);
+      await site.wait(15);
+      expectSame(site.serving(), [...ALL, 4, 5], 'serving');
+    },
+    'nor one that leads to a larger sibling at addresses of its own': async (site) => {
+      await site.restoreToStaging();
+      await site.recoverProduction();
+      site.kill(3);
+      site.misdirect(3, 6);
+      await site.wait(15);
+      expectSame(site.serving(), [1, 2], 'serving');
+    },
+    'a restored staging volume at a listed address holds no election back': async (site) => {
+      await site.restoreToStaging();
+      site.kill(...ALL, ...STAGING);
+      site.copy(6, 3);
+      site.run(ALL, ALL);
+      await site.expectTree('data', 1, 2);
+      await site.wait(3);
+      site.expectReason(1, 'foreign-server');
+    },
+    'no server gives way to a restored copy that only a stale DNS record leads to': async (
+      site,
+    ) => {
+      await site.restoreToStaging();
+      site.kill(...ALL);
+      site.misdirect(3, 6);
+      site.run([1, 2], ALL);
+      await site.wait(15);
+      expectSame(site.setAside(1, 2), ['', ''], 'set aside');
+      site.expectReason(1, 'replaced-ensemble');
     },
     'the late voter of a move completes a quorum': async (site) => {
       site.kill(...ALL);
@@ -243,6 +192,17 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       await site.ask(3, { command: 'resolve', keep: 'this' });
       await site.expectTree('data third', 1, 3);
     },
+    'a sibling that has grown by reconfig outranks a single stray one': async (site) => {
+      site.copy(1, 4);
+      await site.recoverProduction();
+      site.runAt([1], [1], ['standaloneEnabled=false', 'quoll.applyServerLines=never']);
+      await site.succeed(4);
+      site.runAt([4], [4], ['standaloneEnabled=false']);
+      site.kill(3);
+      site.misdirect(3, 4);
+      await site.wait(15);
+      expectSame(site.serving(), [1, 2], 'serving');
+    },
     'a standalone successor is found, and stops for an ancestor that serves': async (site) => {
       site.kill(1);
       await site.succeed(1);
@@ -268,8 +228,100 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       expectSame(await site.names(1), ['data new'], 'the tree of the successor');
       expectSame(site.setAside(2, 3), ['replaced', 'replaced'], 'set aside');
     },
+    'nor is a successor with several such lines, for which the old quorum waits': async (site) => {
+      site.kill(1);
+      await site.create(2, '/late');
+      site.kill(2, 3);
+      await site.succeed(1);
+      for (const id of [1, 4, 5]) site.runByAddress(id, [1, 4, 5]);
+      await site.untilVoters(1, 3);
+      site.run([2, 3], ALL);
+      await site.wait(10);
+      expectSame(
+        [site.serving(), site.sides(1, 2)],
+        [
+          [1, 4, 5],
+          ['new', 'old'],
+        ],
+        'serving',
+      );
+    },
+    'such a successor stops for an old quorum that serves': async (site) => {
+      site.kill(1);
+      await site.succeed(1);
+      site.network.links.split(['s1'], ['s2', 's3']);
+      for (const id of [1, 4, 5]) site.runByAddress(id, [1, 4, 5]);
+      await site.untilVoters(1, 3);
+      await site.create(2, '/late');
+      site.network.links.heal();
+      await site.wait(10);
+      expectSame(site.serving(), [2, 3], 'serving');
+      await site.ask(1, { command: 'resolve', keep: 'new' });
+      await site.until(() => site.setAside(2, 3).join() === 'replaced,replaced');
+    },
+    'old servers join such a successor if it lists them': async (site) => {
+      site.kill(...ALL);
+      await site.succeed(1);
+      site.runByAddress(1, [1]);
+      await site.create(1, '/new');
+      site.runByAddress(1, ALL);
+      site.run([2, 3], ALL);
+      await site.expectTree('data new', ...ALL);
+    },
+    'a successor stops for an ancestor that has moved since the backup': async (site) => {
+      site.copy(1, 4);
+      await site.succeed(4);
+      site.kill(...ALL);
+      for (const id of ALL) site.runByAddress(id, ALL);
+      await site.create(2, '/late');
+      await site.wait(15);
+      site.copy(4, 1);
+      site.server(4).wipe();
+      site.network.links.split(['s1', 's4', 's5'], ['s2', 's3']);
+      site.run([1, 4, 5], [1, 2, 4, 5]);
+      await site.create(1, '/new');
+      site.network.links.heal();
+      await site.wait(10);
+      expectSame(site.serving(), [2, 3], 'serving');
+    },
+    'siblings meet although their files spell every address in another way': async (site) => {
+      site.kill(...ALL);
+      for (const id of [1, 3]) await site.succeed(id);
+      site.server(2).wipe();
+      site.network.links.split(['s1', 's2'], ['s3']);
+      site.run([1, 2], ALL);
+      for (const id of [3, 4, 5]) site.runByAddress(id, [3, 4, 5]);
+      await site.create(1, '/first');
+      await site.create(3, '/third');
+      await site.wait(2);
+      site.network.links.heal();
+      await site.wait(10);
+      expectSame(site.serving(), [1, 2], 'serving');
+    },
   },
   4: {
+    'a copy that is ahead of the leader, and has trimmed its log, finds the conflict': async (
+      site,
+    ) => {
+      for (const id of [1, 2]) site.copy(id, id + 3);
+      const oldest = () =>
+        site
+          .server(3)
+          .disk.paths()
+          .filter((path) => path.endsWith('.qlog'))
+          .sort()[0];
+      site.runAt([3], ALL, ['snapSizeLimitInKb=8']);
+      const [first, client] = [oldest(), site.client(3)];
+      for (let left = 100; left > 0; left -= oldest() === first ? 0 : 1)
+        await site.settle(client.setData('/data', 'x'.repeat(2_000)));
+      await site.settle(client.close());
+      site.copy(3, 6);
+      site.runAt([4, 5], STAGING);
+      await site.create(4, '/staging');
+      site.runAt([6], STAGING);
+      await site.until(() => site.setAside(6)[0] === 'conflicting-history');
+      await site.expectTree('data staging', 6);
+    },
     'recover shows conflicting histories, and needs a choice': async (site) => {
       await site.stage();
       await site.create(1, '/production');
