@@ -37,6 +37,7 @@ import {
   type ServerPhase,
   type ServerStatus,
   type StorageStatus,
+  usedBytesOf,
   type Volume,
   versionText,
 } from './status.ts';
@@ -242,19 +243,27 @@ export class ProcessStatus implements ServerStatus {
     const diagnosis = this.diagnosis();
     if (diagnosis !== null && !conditions.some(({ code }) => code === diagnosis.cause))
       conditions.unshift({ code: diagnosis.cause, servers: diagnosis.servers });
-    if (instance === null) return serviceState({ ...HEALTHY, phase, hasLeader: false, conditions });
+    const facts = {
+      phase,
+      volume: this.volume(),
+      usedBytes: usedBytesOf(this, this.config),
+      archive: this.archive,
+      conditions,
+    };
+    if (instance === null) return serviceState({ ...HEALTHY, ...facts, hasLeader: false });
     const { disk } = instance;
     const { guarding } = instance.replica.state;
     if (guarding !== 'none')
       conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });
     return serviceState({
       ...instance.availability.facts,
-      phase,
+      ...facts,
       isDiskFull: !disk.acceptsWrites,
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
       isTreeFull: instance.replica.state.isFull,
-      conditions,
+      sequenceCounter: instance.sequences.highest,
+      hasMembershipMismatch: instance.hasMembershipMismatch(),
     });
   }
 

@@ -3,14 +3,14 @@ import type { Summary } from '../base/summary.ts';
 import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
-import type { ServerPhase, ServiceState } from '../server/service/state.ts';
+import type { ServerPhase, ServiceState, Volume } from '../server/service/state.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { LimitUsage } from './limit-usage.ts';
 import type { ReplicaFacts } from './replica-facts.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
-export type { ServerPhase };
+export type { ServerPhase, Volume };
 
 /** The lines of `conf`, under ZooKeeper's names. */
 export interface ServerConf {
@@ -131,11 +131,6 @@ export interface LoopDelay {
   reset(): void;
 }
 
-export interface Volume {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-}
-
 /** What storage and recovery have measured. */
 export interface StorageStatus {
   /** Writing a snapshot, in ms. */
@@ -223,6 +218,14 @@ export interface ServerStatus {
 /** Null while the server neither serves nor takes part in a quorum. */
 export function knownMode(status: ServerStatus, service: ServiceState): ServerMode | null {
   return service.servesReads || service.countsForQuorum ? status.mode() : null;
+}
+
+/** The size of a server's files. */
+export function usedBytesOf(
+  status: Pick<ServerStatus, 'dataDirBytes' | 'logDirBytes'>,
+  { dataDir, dataLogDir }: Pick<ServerConf, 'dataDir' | 'dataLogDir'>,
+): number {
+  return status.dataDirBytes() + (dataLogDir === dataDir ? 0 : status.logDirBytes());
 }
 
 /** The ZooKeeper whose behaviour this server has, as far as clients look at versions. */

@@ -5,7 +5,6 @@ import { KeyFile } from '../cluster/transport/key-file.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
-import { archiveConditions } from './archive/archiver.ts';
 import { withArchiveKeys } from './archive/open.ts';
 import { ClientListener } from './client-listener.ts';
 import type { Io } from './io.ts';
@@ -76,7 +75,6 @@ export class ServerProcess implements RunningServer {
       ...transferCommand(() => this.runner?.instance?.peering.leaderTransfer ?? null),
       ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),
     });
-    this.status.report(() => archiveConditions(this.status.archive));
     this.listener.answerOperator = (text, caller) => desk.answer(text, caller);
     this.status.tls = (service) => io.security?.status(service) ?? null;
     this.status.securePort = () => this.listener.securePort;

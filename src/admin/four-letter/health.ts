@@ -7,6 +7,7 @@ import {
   type ServerMode,
   type ServerPhase,
   type ServerStatus,
+  usedBytesOf,
   type Volume,
 } from '../status.ts';
 
@@ -54,7 +55,6 @@ export function healthText(status: ServerStatus): string {
   const { conf, ensemble } = status;
   const service = status.service();
   const { electionSize = 0, writeSize = 0 } = ensemble?.quorumSizes?.() ?? {};
-  const logBytes = conf.dataLogDir === conf.dataDir ? 0 : status.logDirBytes();
   const health: Health = {
     version: status.version,
     phase: status.phase,
@@ -64,7 +64,7 @@ export function healthText(status: ServerStatus): string {
     enforcesQuota: status.enforcesQuota,
     serverId: conf.serverId,
     securePort: conf.secureClientPort,
-    usedBytes: status.dataDirBytes() + logBytes,
+    usedBytes: usedBytesOf(status, conf),
     volume: status.volume?.() ?? null,
     refusesWrites: hasReason(service, 'disk-full'),
     isDiskStalled: hasReason(service, 'disk-stalled'),

@@ -1,16 +1,13 @@
 import type { FollowerStatus } from '../../admin/status.ts';
-import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../base/sequence-limit.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { Quorums } from '../../paxos/quorum.ts';
+import { REASONS } from '../../server/service/reasons.ts';
 import { type Reason, reasonText } from '../../server/service/state.ts';
-import { bytesText } from '../terminal.ts';
 import { featureLevelOf } from './feature-level.ts';
 import type { Member, Survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
 export const LAG_MAX = 10_000;
-const FREE_SHARE_MIN = 0.1;
-const FREE_BYTES_MIN = 2 ** 30;
 
 /** Severity and advice by finding. A note does not affect the exit code. */
 const FINDINGS = {
@@ -41,20 +38,7 @@ const FINDINGS = {
     'warning',
     'Check --server, DNS and the server lines, and that this server has its own volume. Do not empty it before you know whose data it has.',
   ],
-  'low-disk': ['warning', 'Free space or enlarge the volume.'],
   lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
-  'membership-mismatch': [
-    'warning',
-    "Give all servers the same server lines and finish the rolling restart. The leader's log has the reason.",
-  ],
-  'sequence-near-end': [
-    'warning',
-    'Search the server log for "sequence counter" to find the znode. Delete and recreate it, or move its users to a new parent.',
-  ],
-  'archive-behind': [
-    'warning',
-    'Search its log for "archive request failed". Until it catches up, recent writes may have no backup.',
-  ],
   'archive-settings-differ': [
     'note',
     'Give all voters the same value. The voter with the lowest id decides whether they restore.',
@@ -158,7 +142,7 @@ function isUp(member: Member, link?: FollowerStatus): boolean {
 }
 
 function* memberFindings(member: Member, link?: FollowerStatus): Generator<Finding> {
-  const { id, peer, error, obstacle, health, service, lag = 0 } = member;
+  const { id, peer, error, obstacle, service, lag = 0 } = member;
   const name = `server ${id ?? (peer && formatAddress(peer))}`;
   if (error !== undefined) {
     if (obstacle === 'other-ensemble') yield* otherEnsembleFindings(name, member);
@@ -171,30 +155,21 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
     else yield finding('unreachable', `${name} is unreachable: ${error}`);
     return;
   }
-  for (const reason of service?.reasons ?? []) yield reasonFinding(name, reason);
+  for (const reason of service?.reasons ?? [])
+    if (!isReplicated(reason)) yield reasonFinding(name, reason);
   if (isActive(member) && !isUp(member, link)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
   } else if (lag > LAG_MAX) {
     yield finding('lagging', `${name} is ${lag} transactions behind the leader`);
   }
-  const volume = health?.volume;
-  if (
-    !health?.refusesWrites &&
-    volume &&
-    volume.freeBytes <
-      Math.min(FREE_SHARE_MIN * volume.totalBytes, FREE_BYTES_MIN + health.usedBytes)
-  ) {
-    yield finding('low-disk', `${name} has only ${bytesText(volume.freeBytes)} of free disk space`);
-  }
-  if (health?.archive?.isBehind) {
-    const seconds = Math.round(health.archive.lagMs / 1_000);
-    yield finding('archive-behind', `${name} has found no backup of its last ${seconds} s`);
-  }
-  if (member.hasMismatch)
-    yield finding('membership-mismatch', `the server lines of ${name} differ from the membership`);
 }
 
-function reasonFinding(name: string, reason: Reason): Finding {
+/** A later version may report a reason that this one does not know. */
+function isReplicated({ code }: Reason): boolean {
+  return Object.hasOwn(REASONS, code) && REASONS[code].isReplicated === true;
+}
+
+function reasonFinding(name: string | null, reason: Reason): Finding {
   const { finding: code, advice } = reason;
   // An ensemble can run near a limit for months, and restart scripts wait for exit code 0.
   const severity = code.endsWith('-nearly-full') ? 'note' : reason.severity;
@@ -203,7 +178,7 @@ function reasonFinding(name: string, reason: Reason): Finding {
     code,
     reason: reason.code,
     severity,
-    message: `${subject}: ${reasonText(reason)}`,
+    message: subject === null ? reasonText(reason) : `${subject}: ${reasonText(reason)}`,
     advice,
   };
 }
@@ -235,11 +210,9 @@ function* ensembleFindings({ members, quorum }: Survey): Generator<Finding> {
       'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',
     );
   }
-  const counter = Math.max(0, ...members.map(({ health }) => health?.sequenceCounter ?? 0));
-  if (counter >= SEQUENCE_WARNING) {
-    const left = Math.max(0, SEQUENCE_MAX - counter);
-    yield finding('sequence-near-end', `a znode has only ${left} sequence numbers left`);
-  }
+  const replicated = members.flatMap(({ service }) => service?.reasons.filter(isReplicated) ?? []);
+  for (const reason of new Map(replicated.map((one) => [one.code, one])).values())
+    yield reasonFinding(null, reason);
   if (new Set(members.flatMap(({ health }) => health?.archive?.restoresAtBootstrap ?? [])).size > 1)
     yield finding('archive-settings-differ', 'only some servers have restoreAtBootstrap');
   const { level, heldBy = [] } = featureLevelOf(members) ?? {};

@@ -29,7 +29,6 @@ export interface Probe {
   readonly usedBytes?: number | undefined;
   /** Undefined if there is no answer. */
   readonly service?: ServiceState;
-  readonly hasMismatch?: boolean;
   readonly health?: Health;
 }
 
@@ -61,8 +60,8 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
   const { version, usedBytes, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
   const { membership, hasMismatch = false } = ensemble ?? {};
-  const service = health.service ?? olderService(mode, health);
-  return { peer, mode, id, version, usedBytes, service, membership, hasMismatch, health };
+  const service = health.service ?? olderService(mode, health, hasMismatch);
+  return { peer, mode, id, version, usedBytes, service, membership, health };
 }
 
 async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<Probe> {
@@ -75,7 +74,11 @@ async function explainClosed(host: StatusHost, peer: Peer, error: string): Promi
 }
 
 /** The service state of ZooKeeper, or of a Quoll server that does not report its own. */
-function olderService(mode: string | undefined, health: Partial<Health>): ServiceState {
+function olderService(
+  mode: string | undefined,
+  health: Partial<Health>,
+  hasMembershipMismatch: boolean,
+): ServiceState {
   const { phase = 'running', refusesWrites = false, isDiskStalled = false, diagnosis } = health;
   const isKnown = diagnosis !== undefined && Object.hasOwn(REASONS, diagnosis.cause);
   return serviceState({
@@ -86,6 +89,11 @@ function olderService(mode: string | undefined, health: Partial<Health>): Servic
     isReadOnly: mode === 'read-only',
     isDiskFull: refusesWrites,
     isDiskStalled,
+    volume: health.volume ?? null,
+    usedBytes: health.usedBytes ?? 0,
+    sequenceCounter: health.sequenceCounter ?? 0,
+    hasMembershipMismatch,
+    archive: health.archive ?? null,
     conditions: isKnown ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : [],
   });
 }
@@ -111,12 +119,12 @@ async function askStandardWords(
   // In read-only mode, `isro` says nothing about the disk.
   const refusesWrites =
     (isro === 'ro' && mode !== 'read-only') || field(mntr, 'zk_quoll_writes_refused') === '1';
+  const hasMismatch = field(mntr, 'zk_quoll_membership_mismatch') === '1';
   return {
     membership,
     id: membership === undefined ? undefined : Number(field(conf, 'serverId')),
     usedBytes: Number(field(conf, 'dataDirSize')) + logBytes || undefined,
-    service: olderService(mode, { refusesWrites }),
-    hasMismatch: field(mntr, 'zk_quoll_membership_mismatch') === '1',
+    service: olderService(mode, { refusesWrites }, hasMismatch),
   };
 }
 

@@ -24,7 +24,10 @@ const ARCHIVE = {
 };
 
 /** Surveys a mock ensemble through server 2. Server 1 leads. `faults` is by server. */
-async function check(faults: string[], { version = STATUS.version, words = ['hlth'] } = {}) {
+async function check(
+  faults: string[],
+  { version = STATUS.version, words = ['hlth'], isReleased = false } = {},
+) {
   const ask = async ({ host }: { host: string }, word: string) => {
     const id = Number(host.at(-1));
     const fault = faults[id - 1];
@@ -46,20 +49,29 @@ async function check(faults: string[], { version = STATUS.version, words = ['hlt
       hasMembershipMismatch: () => fault === 'edited',
       followers: () => (id === 1 ? followers : null),
     };
-    return healthText({
+    const volume = { totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 };
+    const archive = { ...ARCHIVE, isBehind: fault === 'unarchived' };
+    const sequenceCounter = fault === 'counted' ? 2e9 : 0;
+    const text = healthText({
       ...STATUS,
       conf: { ...STATUS.conf, serverId: id },
       ...statusWith({
         isDiskFull: fault === 'full',
         isDiskStalled: fault === 'stalled',
+        hasMembershipMismatch: fault === 'edited',
+        volume,
+        archive,
+        sequenceCounter,
         conditions: fault === 'copied' ? [{ code: 'duplicate-process', servers: [3] }] : [],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
-      volume: () => ({ totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 }),
+      volume: () => volume,
+      sequenceCounter: () => sequenceCounter,
       diagnosis: () => (fault === 'copied' ? DUPLICATE : null),
-      archive: { ...ARCHIVE, isBehind: fault === 'unarchived' },
+      archive,
       ensemble: ensemble as unknown as EnsembleStatus,
     });
+    return isReleased ? JSON.stringify({ ...JSON.parse(text), service: undefined }) : text;
   };
   const readConfig = async () => ({ text: LINES, sessionId: 2n << 56n });
   const report = reportOf(await survey({ ask, readConfig }, [{ host: 'zk2', port: 2181 }]));
@@ -87,6 +99,10 @@ it.each([
     ['unavailable', 0, 'no-writes', 'disk-stalled', 'disk-stalled'],
   ],
   [['low'], ['degraded', 1, 'low-disk']],
+  [
+    ['counted', 'counted', 'counted'],
+    ['degraded', 1, 'sequence-near-end'],
+  ],
   [['copied'], ['degraded', 1, 'needs-operator']],
   [['edited'], ['degraded', 1, 'membership-mismatch']],
   [
@@ -105,8 +121,9 @@ it.each([
     ['', 'down'],
     ['unavailable', null, 'no-service', 'unreachable'],
   ],
-])('assesses %j as %j', async (faults, expected) => {
+])('assesses %j as %j, also from the fields of 0.2.0', async (faults, expected) => {
   expect(await check(faults)).toEqual(expected);
+  expect(await check(faults, { isReleased: true })).toEqual(expected);
 });
 
 it('names the servers that hold the feature level back', () => {

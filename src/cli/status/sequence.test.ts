@@ -33,7 +33,9 @@ it('warns of a sequence counter from a snapshot, until its znode is deleted', as
   onTestFinished(() => run.end());
   const server = `127.0.0.1:${run.server.port}`;
   const status = async () => (await runWithStdio(['status', '--server', server])).out;
-  expect(await status()).toContain('warning: a znode has only 147483647 sequence numbers left');
+  expect(await status()).toContain(
+    'warning: a znode is running out of sequence numbers (147483647 left)',
+  );
   const zk = await connect(server);
   onTestFinished(() => zk.close());
   await zk.create('/queue/next', '');

@@ -1,9 +1,8 @@
 import { TUNING } from '../../archive/tuning.ts';
-import { Archiver, type ArchiveStatus } from '../../archive/upload/archiver.ts';
+import { Archiver } from '../../archive/upload/archiver.ts';
 import type { Checkpoint } from '../../archive/upload/source.ts';
 import { Peers } from '../../cluster/transport/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Condition } from '../../server/service/state.ts';
 import { Level } from '../../state/ensemble.ts';
 import type { ReplicaInputs } from '../instance/create-replica.ts';
 import type { Peering } from '../roles/peering.ts';
@@ -66,14 +65,4 @@ export function createArchiver(
   });
   if (peers !== null) peers.onArchived = (name) => archiver.onAnnounced(name);
   return archiver;
-}
-
-export function archiveConditions(archive: ArchiveStatus | null | undefined): Condition[] {
-  if (archive == null) return [];
-  if (archive.isMissing) return [{ code: 'archive-missing' }];
-  const { error, restoreObstacle: detail } = archive;
-  return [
-    ...(error === null ? [] : [{ code: 'archive-failing' } as const]),
-    ...(detail === null ? [] : [{ code: 'archive-restore-blocked', detail } as const]),
-  ];
 }

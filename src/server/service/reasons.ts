@@ -28,6 +28,8 @@ export interface ReasonRow {
   readonly isLogged?: boolean;
   /** It explains why there is no leader, and so replaces `no-leader`. */
   readonly isLeaderless?: boolean;
+  /** It follows from the replicated state, so every server has it and `quoll status` shows it once. */
+  readonly isReplicated?: boolean;
 }
 
 /** Needs an operator, but stops nothing. */
@@ -90,12 +92,16 @@ export type ReasonCode =
   | 'duplicate-process'
   | 'voter-without-vote'
   | 'ignored-security-key'
+  | 'membership-mismatch'
+  | 'low-disk'
   | 'disk-full'
   | 'disk-exhausted'
   | 'disk-stalled'
   | 'cannot-apply'
   | 'subtree-guarded'
   | 'guard-abandoned'
+  | 'sequence-near-end'
+  | 'archive-behind'
   | 'archive-failing'
   | 'archive-missing'
   | 'archive-restore-blocked'
@@ -253,8 +259,20 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     advice:
       'Its log and "quoll config" name the key. Correct or remove it, and restart the server.',
   },
+  'membership-mismatch': {
+    ...WARNING,
+    message: 'its server lines differ from the membership',
+    advice:
+      "Give all servers the same server lines and finish the rolling restart. The leader's log has the reason.",
+  },
 
   // The disk.
+  'low-disk': {
+    ...WARNING,
+    isLogged: true,
+    message: 'little disk space is left',
+    advice: FREE_SPACE,
+  },
   'disk-full': {
     ...WARNING,
     acceptsWrites: false,
@@ -275,24 +293,42 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its disk is stalled',
     advice: 'Check its volume, and stop no other voter meanwhile.',
   },
-  'subtree-guarded': {
-    ...NOTE,
-    message: 'an undo, copy or move keeps other clients out of a subtree',
-    advice: 'Wait until the command has finished.',
-  },
-  'guard-abandoned': {
-    ...WARNING,
-    isLogged: true,
-    message: 'an interrupted undo, copy or move keeps clients out of a subtree',
-    advice: 'Run the command again, or give it up with "quoll undo --release PATH".',
-  },
   'cannot-apply': {
     ...DISCONNECTS,
     message: 'rejecting clients, because a full or stalled disk keeps it from applying writes',
     advice: 'Check its volume and free space. It serves again when the disk accepts writes.',
   },
 
+  // The tree.
+  'subtree-guarded': {
+    ...NOTE,
+    isReplicated: true,
+    message: 'an undo, copy or move keeps other clients out of a subtree',
+    advice: 'Wait until the command has finished.',
+  },
+  'guard-abandoned': {
+    ...WARNING,
+    isLogged: true,
+    isReplicated: true,
+    message: 'an interrupted undo, copy or move keeps clients out of a subtree',
+    advice: 'Run the command again, or give it up with "quoll undo --release PATH".',
+  },
+  'sequence-near-end': {
+    ...WARNING,
+    isReplicated: true,
+    message: 'a znode is running out of sequence numbers',
+    advice:
+      'Search the server log for "sequence counter" to find the znode. Delete and recreate it, or move its users to a new parent.',
+  },
+
   // Continuous backup.
+  'archive-behind': {
+    ...WARNING,
+    isLogged: true,
+    message: 'the continuous backup is behind',
+    advice:
+      'Search its log for "archive request failed". Until it catches up, recent writes may have no backup.',
+  },
   'archive-failing': {
     ...WARNING,
     message: 'requests to the archive fail',

@@ -54,3 +54,26 @@ it('adds the values to the constant message', () => {
   const { reasons } = serviceState({ ...HEALTHY, conditions: [{ ...NO_QUORUM, detail: '12 s' }] });
   expect(reasons.map(reasonText)).toEqual(['no quorum of the current voters (12 s; servers 2, 3)']);
 });
+
+it.each<[Partial<ServiceFacts>, string[]]>([
+  [{ volume: { totalBytes: 1e9, freeBytes: 1e8 } }, []],
+  [{ volume: { totalBytes: 1e9, freeBytes: 9e7 } }, ['low-disk']],
+  [{ volume: { totalBytes: 1e12, freeBytes: 2e9 } }, []],
+  [{ volume: { totalBytes: 1e12, freeBytes: 2e9 }, usedBytes: 1e9 }, ['low-disk']],
+  [{ sequenceCounter: 0.75 * 2 ** 31 - 1 }, []],
+  [{ sequenceCounter: 0.75 * 2 ** 31 }, ['sequence-near-end']],
+  [{ hasMembershipMismatch: true }, ['membership-mismatch']],
+  [{ archive: { lagMs: 0, isBehind: false, error: null } }, []],
+  [
+    { archive: { lagMs: 1e5, isBehind: true, error: '503' } },
+    ['archive-failing', 'archive-behind'],
+  ],
+  [{ archive: { lagMs: 0, isBehind: false, error: '404', isMissing: true } }, ['archive-missing']],
+])('with %j, warns of %j and stays in service', (facts, codes) => {
+  expect(serviceState({ ...HEALTHY, ...facts })).toMatchObject({
+    acceptsSessions: true,
+    acceptsWrites: true,
+    countsForQuorum: true,
+    reasons: codes.map((code) => ({ code, severity: 'warning' })),
+  });
+});

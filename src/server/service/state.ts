@@ -1,4 +1,9 @@
+import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../base/sequence-limit.ts';
 import { CLIENT_HANDLING, type ClientHandling, REASONS, type ReasonCode } from './reasons.ts';
+
+const MIB = 2 ** 20;
+const FREE_SHARE_MIN = 0.1;
+const FREE_BYTES_MIN = 2 ** 30;
 
 /** Where the process is in its lifecycle. `running` does not imply that there is a leader. */
 export type ServerPhase =
@@ -32,13 +37,37 @@ export interface ReplicationFacts {
   readonly canApply: boolean;
 }
 
+export interface Volume {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** The part of an archiver's status that can need an operator. */
+export interface ArchiveFacts {
+  readonly lagMs: number;
+  readonly isBehind: boolean;
+  readonly error?: string | null;
+  readonly isMissing?: boolean;
+  readonly restoreObstacle?: string | null;
+}
+
 export interface ServiceFacts extends ReplicationFacts {
   readonly phase: ServerPhase;
   readonly isDiskFull: boolean;
   /** The log's reserve is used up too. */
   readonly isDiskExhausted: boolean;
   readonly isDiskStalled: boolean;
+  /** Of its volumes, the one with less free space. Null if that is unknown. */
+  readonly volume: Volume | null;
+  /** The size of its files. */
+  readonly usedBytes: number;
   readonly isTreeFull: boolean;
+  /** The highest of any znode. */
+  readonly sequenceCounter: number;
+  /** Its server lines control the membership, and differ from it. */
+  readonly hasMembershipMismatch: boolean;
+  /** Null if it does not archive. */
+  readonly archive: ArchiveFacts | null;
   /** What the other parts of the server report. */
   readonly conditions: readonly Condition[];
 }
@@ -55,7 +84,12 @@ export const HEALTHY: ServiceFacts = {
   isDiskFull: false,
   isDiskExhausted: false,
   isDiskStalled: false,
+  volume: null,
+  usedBytes: 0,
   isTreeFull: false,
+  sequenceCounter: 0,
+  hasMembershipMismatch: false,
+  archive: null,
   conditions: [],
 };
 
@@ -114,8 +148,41 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   if (facts.isDiskFull) codes.push('disk-full');
   if (facts.isDiskStalled) codes.push('disk-stalled');
   if (facts.isTreeFull) codes.push('tree-full');
+  if (facts.hasMembershipMismatch) codes.push('membership-mismatch');
   const unreported = codes.filter((code) => !conditions.some((one) => one.code === code));
-  return [...conditions, ...unreported.map((code) => ({ code }))];
+  return [
+    ...conditions,
+    ...unreported.map((code) => ({ code })),
+    ...spaceConditions(facts),
+    ...sequenceConditions(facts),
+    ...archiveConditions(facts),
+  ];
+}
+
+function spaceConditions({ volume, usedBytes, isDiskFull }: ServiceFacts): Condition[] {
+  if (volume === null || isDiskFull) return [];
+  const { freeBytes, totalBytes } = volume;
+  if (freeBytes >= Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes)) return [];
+  return [{ code: 'low-disk', detail: `${Math.floor(freeBytes / MIB)} MiB free` }];
+}
+
+function sequenceConditions({ sequenceCounter }: ServiceFacts): Condition[] {
+  if (sequenceCounter < SEQUENCE_WARNING) return [];
+  const left = Math.max(0, SEQUENCE_MAX - sequenceCounter);
+  return [{ code: 'sequence-near-end', detail: `${left} left` }];
+}
+
+function archiveConditions({ archive }: ServiceFacts): Condition[] {
+  if (archive === null) return [];
+  const { lagMs, isBehind, isMissing, error = null, restoreObstacle = null } = archive;
+  const behind: Condition[] = isBehind
+    ? [{ code: 'archive-behind', detail: `by ${Math.round(lagMs / 1_000)} s` }]
+    : [];
+  if (isMissing) return [{ code: 'archive-missing' }, ...behind];
+  const failing: Condition[] = error === null ? [] : [{ code: 'archive-failing' }];
+  const blocked: Condition[] =
+    restoreObstacle === null ? [] : [{ code: 'archive-restore-blocked', detail: restoreObstacle }];
+  return [...failing, ...behind, ...blocked];
 }
 
 function rank(code: ReasonCode): number {

@@ -26,6 +26,7 @@ const VAGUE: readonly ReasonCode[] = [
   'recovering',
   'no-leader',
   'catching-up',
+  'membership-mismatch',
 ];
 const RELATIVES = ['ancestor', 'production', 'successor'];
 

@@ -35,7 +35,7 @@ groups:
           description: Run quoll status for the reason.
       - alert: QuollNeedsAttention
         # A server that does not serve, and the reasons named here, have alerts of their own.
-        expr: quoll_reason{severity="warning",reason!~"disk-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote"} and on (job, instance) quoll_serving == 1
+        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote"} and on (job, instance) quoll_serving == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -63,7 +63,7 @@ groups:
           summary: "{{ $labels.instance }} keeps losing its leader"
           description: Check for packet loss, CPU throttling and slow disks.
       - alert: QuollMembershipMismatch
-        expr: quoll_membership_mismatch == 1
+        expr: quoll_reason{reason="membership-mismatch"}
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -112,14 +112,15 @@ groups:
           summary: "{{ $labels.instance }} rejects writes because its disk is full"
           description: Free disk space or enlarge the volume.
       - alert: QuollDiskSpaceLow
-        expr: 0 <= quoll_disk_free_bytes < 2 * quoll_tree_bytes + 256 * 2^20
+        # The second part warns earlier of a tree that is large for its volume.
+        expr: quoll_disk_free_bytes and on (job, instance) quoll_reason{reason="low-disk"} or 0 <= quoll_disk_free_bytes < 2 * quoll_tree_bytes + 256 * 2^20
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has little disk space left for snapshots"
           description: Free disk space or enlarge the volume.
       - alert: QuollSequenceNearEnd
-        expr: quoll_sequence_counter_max >= 0.75 * 2^31
+        expr: quoll_reason{reason="sequence-near-end"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -161,7 +162,7 @@ groups:
           summary: "{{ $labels.instance }} has a log write that does not complete"
           description: The server does not count towards a quorum until its disk responds. Check the volume.
       - alert: QuollArchiveBehind
-        expr: quoll_archive_behind == 1
+        expr: quoll_reason{reason="archive-behind"}
         for: 5m
         labels: {severity: warning}
         annotations:
