@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, QuotaExceededError, ThrottledError } from '../../dist/client.js';
-import { quoll, runQuoll } from '../lib/commands.mjs';
+import { outputOf, quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
@@ -157,4 +157,28 @@ test('an ensemble with leaderServes=no, and a server of another ensemble in it',
   assert.equal((await runQuoll(['safe-to-stop', ...at(ensemble.port(left))])).code, 4);
   await ensemble.stopAll();
   ensemble.removeFiles();
+});
+
+const WATCHER = `
+import sys
+from kazoo.client import KazooClient
+from kazoo.exceptions import SystemZookeeperError
+zk = KazooClient(sys.argv[1], timeout=30)
+zk.start(30)
+states = []
+zk.add_listener(states.append)
+try:
+    for i in range(100000):
+        zk.exists_async("/%d-%s" % (i, "x" * 50000), watch=print).get(timeout=30)
+except SystemZookeeperError:
+    zk.create("/after", ephemeral=True)
+    print("refused", zk.get_children("/"), states)
+zk.stop()
+`;
+
+test('kazoo keeps its connection when its watch is refused', async (t) => {
+  const wrapper = ['env', 'NODE_OPTIONS=--max-old-space-size=128'];
+  const server = await serve(t, 'kazoo', {}, { wrapper });
+  const output = await outputOf('/usr/bin/python3', ['-c', WATCHER, server.address]);
+  assert.match(output, /^refused \[.*'after'.*\] \[\]$/m);
 });
