@@ -10,3 +10,8 @@ export function lostSuperblockAdvice({ own, logParent, dataDir }: Paths): string
     'with a backup file or its newest snapshot.'
   );
 }
+
+/** The segment may be the other cluster's only copy of its writes. */
+export const FOREIGN_SEGMENT_ADVICE: string =
+  'Do not delete it. Check dataDir and dataLogDir, and that the right volumes are mounted. If the ' +
+  'file was copied here by mistake, move it away; the next start says what to do if that leaves a gap.';

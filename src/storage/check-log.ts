@@ -95,7 +95,7 @@ class LogCheck implements LogReport {
       }
       sequence = segment.sequence + 1;
       this.isCovered = index < needed;
-      if (bad !== null) this.fatal(segment.path, bad.offset, bad.what);
+      if (bad !== null) this.fatal(segment.path, bad.offset, bad.what, bad.advice);
       await this.checkSegment(segment, block.adoption);
     }
     if (this.torn !== null) this.problems.push(this.torn);
@@ -197,9 +197,9 @@ class LogCheck implements LogReport {
     }
   }
 
-  private fatal(file: string, offset: number, what: string): void {
+  private fatal(file: string, offset: number, what: string, advice = ''): void {
     if (this.isCovered) this.noteCovered(file, offset, what);
-    else this.problems.push(fatal(file, offset, what, this.advice));
+    else this.problems.push(fatal(file, offset, what, advice || this.advice));
   }
 }
 

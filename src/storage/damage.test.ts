@@ -348,7 +348,9 @@ describe('the superblock', () => {
     await recover(other, { identityIfBlank: identity });
     const mixed = disk.copy();
     await replace(mixed, '/data/quoll/superblock.1', other.contentOf('/data/quoll/superblock.1'));
-    await expect(recover(mixed)).rejects.toThrow(/different replicas/);
+    await expect(recover(mixed)).rejects.toThrow(
+      /superblock.1: .* superblock.0 and superblock.2 belong to different replicas/,
+    );
   });
 });
 

@@ -1,6 +1,7 @@
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
+import { FOREIGN_SEGMENT_ADVICE } from './advice.ts';
 import { StorageError } from './errors.ts';
 import { createWhole, hex16, numberInName, writeAll, writeZeros } from './files.ts';
 import { getU64, setU64 } from './record.ts';
@@ -101,14 +102,14 @@ export function checkSegmentHeader(
     const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
     return new StorageError('version', path, 8, -1, what);
   }
+  if (!equalBytes(bytes, 20, clusterId, 0, 16)) {
+    const what = 'the file belongs to another cluster';
+    return new StorageError('foreign', path, 20, -1, what, FOREIGN_SEGMENT_ADVICE);
+  }
   if (getU64(view, 12) !== sequence)
     return damage(
       'the file was renamed: its name does not match the sequence number in its header',
     );
-  if (!equalBytes(bytes, 20, clusterId, 0, 16)) {
-    const what = 'the file belongs to another cluster; remove it or restore the right one';
-    return new StorageError('foreign', path, 20, -1, what);
-  }
   return null;
 }
 

@@ -178,6 +178,23 @@ export interface SuperblockCopies {
   readonly found: boolean;
 }
 
+/** Most copies may be the foreign ones. The identity file or the log then refuses those. */
+function refuseMixedCopies(directory: string, blocks: readonly (Superblock | null)[]): void {
+  const valid = blocks.flatMap((block, copy) =>
+    block ? { block, name: superblockName(copy) } : [],
+  );
+  const odd = valid.find((one) =>
+    valid.every((other) => other === one || !sameIdentity(one.block, other.block)),
+  );
+  if (odd === undefined || valid.length === 1) return;
+  const others = valid.flatMap(({ name }) => (name === odd.name ? [] : name)).join(' and ');
+  const what = `this copy of the superblock and ${others} belong to different replicas`;
+  const advice =
+    'Move away the copies that came from another server; the next start replaces them. If you ' +
+    'cannot tell which those are, move all copies away, and follow the advice of the next start.';
+  throw new StorageError('foreign', `${directory}/${odd.name}`, -1, -1, what, advice);
+}
+
 export async function readSuperblocks(
   disk: Disk,
   checksums: Checksums,
@@ -200,13 +217,7 @@ export async function readSuperblocks(
     blocks.push(typeof block === 'string' ? null : block);
   }
   const newest = newestOf(blocks);
-  for (const block of blocks) {
-    if (block !== null && newest !== null && !sameIdentity(block, newest)) {
-      const what = 'copies of the superblock belong to different replicas';
-      const advice = 'Remove the files that were copied here from elsewhere.';
-      throw new StorageError('foreign', directory, -1, -1, what, advice);
-    }
-  }
+  refuseMixedCopies(directory, blocks);
   const outdated = blocks.flatMap((block, copy) =>
     block === null || block.sequence !== newest?.sequence ? [copy] : [],
   );

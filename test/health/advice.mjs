@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,7 +14,8 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { connect } from '../../dist/client.js';
 import { end, launch, quoll, quollBinary, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
@@ -22,6 +24,9 @@ import { eventually } from '../lib/waiting.mjs';
 
 const scratch = mkdtempSync(join(tmpdir(), 'quoll-advice-'));
 removeOnSuccess(scratch);
+
+const FAULTY_MEMORY = new URL('../lib/faults/memory.mjs', import.meta.url);
+const MOVE_BOTH = /move the directory quoll out of dataDir and dataLogDir/;
 
 const at = (port) => ['--server', `127.0.0.1:${port}`];
 const read = async (port, path) => (await quoll(['get', path, ...at(port)])).trim();
@@ -58,6 +63,13 @@ const directoriesIn = (message) => advised(message, /move (.*?) away/).split(' a
 function filesIn(directory, pattern) {
   const names = readdirSync(directory, { recursive: true }).filter((name) => pattern.test(name));
   return names.sort().map((name) => join(directory, name));
+}
+
+async function restoreAsAdvised(message, data) {
+  const snapshot = join(scratch, 'newest.qsnap');
+  cpSync(filesIn(data, /\.qsnap$/).at(-1), snapshot);
+  moveAway(directoriesIn(message));
+  await quoll(commandIn(message, 'restore').map((word) => (word === 'FILE' ? snapshot : word)));
 }
 
 async function occupy(port, t) {
@@ -113,11 +125,7 @@ test('quoll serve on a port that is taken', async (t) => {
 test('a standalone server without its superblock', async () => {
   const { data, config, hasFirst } = await standalone('superblock');
   for (const file of filesIn(data, /superblock/)) rmSync(file);
-  const message = await refusal(['serve', config]);
-  const snapshot = join(scratch, 'newest.qsnap');
-  cpSync(filesIn(data, /\.qsnap$/).at(-1), snapshot);
-  moveAway(directoriesIn(message));
-  await quoll(commandIn(message, 'restore').map((word) => (word === 'FILE' ? snapshot : word)));
+  await restoreAsAdvised(await refusal(['serve', config]), data);
   await hasFirst();
 });
 
@@ -149,6 +157,127 @@ test('a standalone server whose dataLogDir has changed', async () => {
   rmSync(from, { recursive: true });
   await hasFirst();
 });
+
+test("a standalone server with another server's files", async (t) => {
+  const [dataLogDir, foreignLogDir] = [join(scratch, 'own-log'), join(scratch, 'foreign-log')];
+  const [own, foreign] = await Promise.all([
+    standalone('own', { signal: 'SIGKILL', dataLogDir }),
+    standalone('other', { signal: 'SIGKILL', dataLogDir: foreignLogDir }),
+  ]);
+  const refuse = () => refusal(['serve', own.config]);
+  const fileIn = (message) => advised(message, /^error: (\/[^\s,:]+)/);
+  const copySuperblock = (copy) =>
+    cpSync(...[foreign, own].map(({ data }) => join(data, `quoll/superblock.${copy}`)));
+
+  await step(t, 'its log volume', async () => {
+    renameSync(dataLogDir, `${dataLogDir}.unmounted`);
+    renameSync(foreignLogDir, dataLogDir);
+    assert.match(await refuse(), /another cluster\. Do not delete it.* the right volumes/);
+    renameSync(dataLogDir, foreignLogDir);
+    renameSync(`${dataLogDir}.unmounted`, dataLogDir);
+    await Promise.all([own.hasFirst(), foreign.hasFirst()]);
+  });
+
+  await step(t, 'one more segment', async () => {
+    const last = filesIn(dataLogDir, /\.qlog$/).at(-1);
+    const name = (Number.parseInt(basename(last), 16) + 1).toString(16).padStart(16, '0');
+    const stray = join(last, '..', `${name}.qlog`);
+    cpSync(filesIn(foreignLogDir, /\.qlog$/).at(-1), stray);
+    moveAway([fileIn(await refuse())]);
+    await own.hasFirst();
+  });
+
+  await step(t, 'a segment in place of one with acknowledged writes', async () => {
+    const { data, config } = await standalone('overwritten', { signal: 'SIGKILL' });
+    cpSync(filesIn(foreignLogDir, /\.qlog$/)[0], filesIn(data, /\.qlog$/)[0]);
+    moveAway([fileIn(await refusal(['serve', config]))]);
+    assert.match(await refusal(['serve', config]), /backup|Missing log/);
+  });
+
+  await step(t, 'one superblock', async () => {
+    copySuperblock(1);
+    const message = await refuse();
+    assert.match(message, /superblock\.1: .* Move away the copies/);
+    moveAway([fileIn(message)]);
+    await own.hasFirst();
+  });
+
+  await step(t, 'two superblocks, of which the operator cannot tell', async () => {
+    for (const copy of [0, 2]) copySuperblock(copy);
+    assert.match(await refuse(), /move all copies away, and follow the advice of the next start/);
+    moveAway(filesIn(own.data, /superblock/));
+    await restoreAsAdvised(await refuse(), own.data);
+    await own.hasFirst();
+  });
+});
+
+/** Three members that are not running. Each has a dataLogDir. */
+async function members(name, t) {
+  const ensemble = await Ensemble.create(name, { size: 3 });
+  t.after(() => ensemble.stopAll());
+  const logDirOf = (id) => join(ensemble.member(id).directory, 'log');
+  const configure = (id, ids, more = '') => {
+    ensemble.configure(ensemble.member(id), ids);
+    const lines = `dataLogDir=${logDirOf(id)}\n${more}`;
+    writeFileSync(ensemble.member(id).configPath, lines, { flag: 'a' });
+  };
+  for (const id of ensemble.ids) configure(id);
+  const directoriesOf = (id) =>
+    [ensemble.member(id).dataDirectory, logDirOf(id)].map((one) => join(one, 'quoll'));
+  /** Runs a member alone, and then gives it all server lines. */
+  const giveStandaloneData = async (id) => {
+    configure(id, []);
+    await ensemble.start(id);
+    await quoll(['create', '/first', 'standalone', ...at(ensemble.port(id))]);
+    await ensemble.kill(id);
+    configure(id);
+  };
+  const expectEverywhere = async (data) => {
+    await ensemble.startAll(ensemble.ids.filter((id) => !ensemble.member(id).isRunning));
+    for (const id of ensemble.ids) assert.equal(await read(ensemble.port(id), '/first'), data);
+    await ensemble.stopAll();
+    ensemble.removeFiles();
+  };
+  return { ensemble, configure, directoriesOf, giveStandaloneData, expectEverywhere };
+}
+
+for (const kept of ['ensemble', 'standalone']) {
+  test(`standalone data among the members of an ensemble, keeping the ${kept}'s`, async (t) => {
+    const { ensemble, directoriesOf, ...site } = await members(`keep-${kept}`, t);
+    await ensemble.startAll();
+    await quoll(['create', '/first', 'ensemble', ...at(ensemble.port(2))]);
+    await ensemble.kill(1, 'SIGTERM');
+    moveAway(directoriesOf(1));
+    await site.giveStandaloneData(1);
+    const message = await refusal(['serve', ensemble.member(1).configPath]);
+    assert.match(message, MOVE_BOTH);
+    assert.match(message, /To keep this data, stop all the other servers, and do so on each/);
+    if (kept === 'standalone') await ensemble.stopAll();
+    moveAway((kept === 'standalone' ? [2, 3] : [1]).flatMap(directoriesOf));
+    await site.expectEverywhere(kept);
+  });
+}
+
+for (const remedy of ['moved', 'started alone']) {
+  test(`standalone data on a voter that is not the first, ${remedy}`, async (t) => {
+    const { ensemble, configure, directoriesOf, ...site } = await members(remedy.slice(0, 5), t);
+    await site.giveStandaloneData(2);
+    const message = await refusal(['serve', ensemble.member(2).configPath]);
+    if (remedy === 'moved') {
+      const first = Number(advised(message, /dataDir and dataLogDir to those of server (\d)/));
+      for (const [i, to] of directoriesOf(first).entries()) {
+        mkdirSync(join(to, '..'), { recursive: true });
+        renameSync(directoriesOf(2)[i], to);
+      }
+    } else {
+      configure(2, [2], advised(message, /only the line server\.2 and (\S+=\w+)/));
+      await ensemble.start(2);
+      await ensemble.kill(2, 'SIGTERM');
+      configure(2);
+    }
+    await site.expectEverywhere('standalone');
+  });
+}
 
 test('members of an ensemble', async (t) => {
   const settings = { 'quoll.autoReplace': false };
@@ -186,7 +315,37 @@ test('members of an ensemble', async (t) => {
     assert.ok((await startThird()).includes('move'));
   });
 
-  // A server whose state has diverged gives the same advice.
+  await step(t, 'one whose state has diverged', async () => {
+    await ensemble.kill(3, 'SIGTERM');
+    const wrapper = ['env', `NODE_OPTIONS=--import=${FAULTY_MEMORY}`];
+    third.process = await startServer('quoll', third.configPath, third.port, { wrapper });
+    const zk = await connect(`127.0.0.1:${first.port}`);
+    t.after(() => zk.close());
+    await zk.create('/flip-this-name');
+    await eventually('server 3 has the znode', async () => {
+      return (await runQuoll(['get', '/flip-this-name', ...at(third.port)])).code === 0;
+    });
+    third.process.kill('SIGUSR2');
+    await eventually('its memory is corrupt', () => third.log.includes('flipped'));
+    await zk.delete('/flip-this-name');
+    // Digests are compared every 128 slots.
+    await eventually(
+      'it exits',
+      () => zk.setData('/first', 'kept').then(() => !third.isRunning),
+      60_000,
+      0,
+    );
+    await zk.close();
+    assert.equal(third.process.exit, 'code 20');
+    const message = messageOf(third.log);
+    assert.match(message, MOVE_BOTH);
+    moveAway([third.dataDirectory, logDir].map((directory) => join(directory, 'quoll')));
+    await ensemble.start(3, { wait: false });
+    await quoll([...commandIn(message, 'replace'), '--data-dir', first.dataDirectory]);
+    await eventually('it serves', () => ensemble.roleOf(3), 60_000);
+    assert.equal(await read(third.port, '/first'), 'kept');
+  });
+
   await step(t, "one that has another server's identity file", async () => {
     await ensemble.kill(3, 'SIGTERM');
     cpSync(
@@ -194,7 +353,7 @@ test('members of an ensemble', async (t) => {
       filesIn(third.dataDirectory, /identity$/)[0],
     );
     const message = await refusal(['serve', third.configPath]);
-    assert.match(message, /move the directory quoll out of dataDir and dataLogDir/);
+    assert.match(message, MOVE_BOTH);
     moveAway([third.dataDirectory, logDir].map((directory) => join(directory, 'quoll')));
     assert.deepEqual(await startThird(), ['replace']);
   });

@@ -267,7 +267,9 @@ export class BootstrapGate implements CreationGate {
 
   private obstacleTo({ isFormatted }: ArchiveRequest): string | null {
     if (!this.facts.mayRestore) return 'set quoll.archive.restoreAtBootstrap=true';
-    return isFormatted ? 'empty the data directories except for myid' : null;
+    return isFormatted
+      ? 'move the directory quoll out of dataDir and dataLogDir on each server'
+      : null;
   }
 
   private async download(archive: Archive, history: History): Promise<Restored> {

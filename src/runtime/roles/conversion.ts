@@ -66,7 +66,8 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
     const plan = planConversion(facts, probes);
     if (plan.kind === 'refuse') {
       const advice =
-        'To keep their data, empty this directory except for myid. To keep this data, empty theirs';
+        'To keep their data, move the directory quoll out of dataDir and dataLogDir on this server. ' +
+        'To keep this data, stop all the other servers, and do so on each of them';
       throw unusable(dataDir, PEERS_HAVE_DATA, advice);
     }
     if (lineage.abandonment !== null || (plan.kind === 'convert' && !lineage.refusesClients))

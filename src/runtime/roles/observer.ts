@@ -126,7 +126,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
         -1,
         -1,
         OTHER_ENSEMBLE,
-        'Join the original ensemble, or empty the data directory',
+        'Join the original ensemble, or move the directory quoll out of dataDir and dataLogDir',
       );
     }
     const { genesis, founder } = found;

@@ -136,8 +136,8 @@ function firstVoterProblem({ serverId, servers }: EnsembleConfig): Problem | nul
   return {
     what: 'data directory belongs to a standalone server, but this server is not the voter with the lowest id',
     advice:
-      `Move the data to server ${first}, and empty the other directories except for myid. Or start ` +
-      `this server once with only the line server.${serverId} and standaloneEnabled=false`,
+      `Move the directory quoll from this server's dataDir and dataLogDir to those of server ${first}. ` +
+      `Or start this server once with only the line server.${serverId} and standaloneEnabled=false`,
   };
 }
 

@@ -173,7 +173,7 @@ describe('a server whose file does not match its data', () => {
     const scene = new Scene();
     await scene.serveAlone(2);
     scene.start(2, linesOf(1, 2, 3));
-    expect(await scene.endOf(2)).toContain('Move the data to server 1');
+    expect(await scene.endOf(2)).toContain('dataLogDir to those of server 1');
   });
 
   it('reports which member the data belongs to', async () => {
