@@ -340,9 +340,9 @@ test('members of an ensemble', async (t) => {
     const message = messageOf(third.log);
     assert.match(message, MOVE_BOTH);
     moveAway([third.dataDirectory, logDir].map((directory) => join(directory, 'quoll')));
-    await ensemble.start(3, { wait: false });
+    await refusal(['serve', third.configPath]);
     await quoll([...commandIn(message, 'replace'), '--data-dir', first.dataDirectory]);
-    await eventually('it serves', () => ensemble.roleOf(3), 60_000);
+    await ensemble.start(3);
     assert.equal(await read(third.port, '/first'), 'kept');
   });
 

@@ -22,7 +22,7 @@ export class DivergedError extends Error {
   constructor(serverId: number | null, slot: number, reason: string = FAULTY) {
     const isMember = serverId !== null;
     const replace = isMember
-      ? `. With quoll.autoReplace=false, also run "quoll replace ${serverId}"`
+      ? `. With quoll.autoReplace=false, it then exits: run "quoll replace ${serverId}", and start it again`
       : '';
     super(
       `the state of ${isMember ? `server ${serverId}` : 'this observer'} after slot ${slot} has ` +
