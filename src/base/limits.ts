@@ -70,6 +70,8 @@ export const KEEPER_REPLIES_BYTES_MAX = 1_073_741_824;
 
 /** How long a large read may keep others waiting: ClickHouse's default operation timeout. */
 export const LARGE_READ_HOLD_MS = 10_000;
+/** The same, for an address that has lately kept others waiting that much longer than they have. */
+export const LARGE_READ_REPEATED_HOLD_MS = 1_000;
 
 /**
  * The znodes that the recursive deletes of one command may remove, and the total length of their
@@ -86,6 +88,9 @@ export const RECURSIVE_DELETE_PATH_BYTES_MAX = 16_777_216;
 export const GUARDS_MAX = 256;
 export const GUARD_BYTES_MAX = 262_144;
 export const GUARD_LABEL_BYTES_MAX = 64;
+/** How much of the first two limits one client may hold, and one address or named tenant. */
+export const GUARD_CLIENT_SHARE = 0.25;
+export const GUARD_GROUP_SHARE = 0.5;
 
 /** The trace context after a request. W3C Trace Context expects at most 512 bytes of state. */
 export const TRACE_CONTEXT_BYTES_MAX = 16_384;

@@ -103,7 +103,7 @@ export class ClientPort {
 
   private sweepLargeReads(): void {
     const { largeReads, replica, counters, refusals } = this.context;
-    for (const owner of largeReads.overdue(replica.clock.monotonicMs())) {
+    for (const owner of largeReads.sweep(replica.clock.monotonicMs(), HANDSHAKE_SWEEP_MS)) {
       counters.slowConsumersDropped++;
       refusals.log(SLOW_LARGE_READ, owner.remoteAddress, {});
       owner.close();

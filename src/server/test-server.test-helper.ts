@@ -119,8 +119,8 @@ export class TestServer {
   }
 
   /** A client with a session. */
-  client(timeoutMs = 10_000): InstantPeer {
-    const peer = this.network.dial();
+  client(timeoutMs = 10_000, address?: string): InstantPeer {
+    const peer = this.network.dial(address);
     peer.send(connectRequest({ timeoutMs }));
     this.clock.settle();
     return peer;

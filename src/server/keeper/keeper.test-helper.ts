@@ -56,9 +56,9 @@ export class Session {
   readonly events: string[] = [];
   private readonly server: TestServer;
 
-  constructor(server: TestServer) {
+  constructor(server: TestServer, address?: string) {
     this.server = server;
-    this.peer = server.client();
+    this.peer = server.client(undefined, address);
   }
 
   call(type: number, body: unknown) {

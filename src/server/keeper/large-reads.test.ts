@@ -24,8 +24,8 @@ const gets = (count: number, path = '/a', watch = false) =>
 
 function start(memory = {}, frameBytesMax = 10_000) {
   const server = new TestServer({ frameBytesMax, memory: { ...memoryBudget(), ...memory } });
-  const connect = (): Session => {
-    const zk = new Session(server);
+  const connect = (address?: string): Session => {
+    const zk = new Session(server, address);
     zk.call(Op.getData, get(KeeperPath.featureFlags));
     zk.peer.received = new Uint8Array(0);
     return zk;
@@ -214,7 +214,7 @@ describe('the memory of large reads', () => {
   it('serves in turn more clients than fit at once', () => {
     const budget = { keeperRequestBytes: 400 * KIB, keeperReplyBytes: 2 * MIB };
     const { server, connect, largeReads } = start(budget);
-    const clients = Array.from({ length: 8 }, connect);
+    const clients = Array.from({ length: 8 }, () => connect());
     for (const { peer } of clients) {
       peer.reading = false;
       peer.send(encoded(Op.multiRead, gets(10_000)));
@@ -248,6 +248,37 @@ describe('the memory of large reads', () => {
       expect(decodeReply(rawFrames(other.peer)[0], Op.multiRead).body).toHaveLength(20_000);
     },
   );
+
+  it.each([
+    ['sending its request', 1],
+    ['sending its request', 8],
+    ['reading its reply', 1],
+    ['reading its reply', 8],
+  ])('is not held again and again by a client that stops %s, on %i connections', (stage, count) => {
+    const { server, connect } = start({
+      keeperRequestBytes: 200 * KIB,
+      keeperReplyBytes: MIB,
+    });
+    const request = encoded(Op.multiRead, gets(7_000));
+    const other = connect('10.0.0.2');
+    const secondsWaited = Array.from({ length: 5 }, () => {
+      const slow = Array.from({ length: count }, () => connect('10.0.0.1'));
+      for (const { peer } of slow) {
+        peer.reading = false;
+        peer.send(stage === 'sending its request' ? request.subarray(0, 100) : request);
+      }
+      server.clock.settle();
+      other.peer.received = new Uint8Array(0);
+      other.peer.send(request);
+      let seconds = 0;
+      for (; other.peer.received.length === 0 && seconds < 100; seconds++) pass(server, 1_000);
+      expect(decodeReply(rawFrames(other.peer)[0], Op.multiRead).body).toHaveLength(7_000);
+      for (const { peer } of slow) if (!peer.closed) peer.hangUp();
+      return seconds;
+    });
+    expect(secondsWaited[0]).toBeLessThanOrEqual(13);
+    expect(Math.max(...secondsWaited.slice(1))).toBeLessThanOrEqual(4);
+  });
 
   it('is freed when the client leaves during its read', () => {
     const { server, zk, largeReads } = start();

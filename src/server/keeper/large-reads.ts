@@ -1,7 +1,8 @@
-import { LARGE_READ_HOLD_MS } from '../../base/limits.ts';
+import { LARGE_READ_HOLD_MS, LARGE_READ_REPEATED_HOLD_MS } from '../../base/limits.ts';
 import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Flushable, Turn } from '../../replica/turn.ts';
+import { BlockingTimes } from './blocking-times.ts';
 
 /** The connection of a large read. */
 export interface ReadOwner {
@@ -30,15 +31,23 @@ interface Hold {
 interface Queued {
   readonly owner: ReadOwner;
   readonly read: SlicedRead;
+  hasBegun: boolean;
   sinceMs: number;
+}
+
+/** Connections that wait, and what they wait for. */
+interface Block {
+  readonly holds: readonly Pick<Hold, 'owner' | 'sinceMs'>[];
+  readonly waiters: readonly ReadOwner[];
 }
 
 const WAITING = Number.POSITIVE_INFINITY;
 
 /**
- * Schedules Keeper's reads whose request or reply is too large for one turn. One slice of the
- * oldest runs per turn. Requests and replies have separate memory budgets, so that requests that
- * wait cannot take the memory that the oldest needs to finish.
+ * Schedules Keeper's reads whose request or reply is too large for one turn. One read runs at a
+ * time, a slice per turn. Requests and replies have separate memory budgets, so that requests that
+ * wait cannot take the memory that it needs to finish. An address that keeps others waiting goes
+ * after them, so it gains nothing by repeating that or by opening more connections.
  */
 export class LargeReads implements Flushable {
   private readonly turn: Turn;
@@ -51,6 +60,7 @@ export class LargeReads implements Flushable {
   private readonly bodies = new Map<ReadOwner, Uint8Array>();
   private queue: Queued[] = [];
   private readonly replies = new Set<Hold>();
+  private readonly blocking = new BlockingTimes();
   private isScheduled = false;
 
   constructor({ turn, clock }: { turn: Turn; clock: Clock }, memory: MemoryBudget) {
@@ -67,9 +77,8 @@ export class LargeReads implements Flushable {
   /** Reserves memory for a request. If there is none, `owner` is woken when some is freed. */
   reserve(owner: ReadOwner, bytes: number): boolean {
     this.waiting.add(owner);
-    const [first] = this.waiting;
     const fits = sum(this.requests.values()) + bytes <= this.memory.keeperRequestBytes;
-    if (first !== owner || !fits) return false;
+    if (this.firstWaiting !== owner || !fits) return false;
     this.waiting.delete(owner);
     this.requests.set(owner, { owner, bytes, sinceMs: this.clock.monotonicMs() });
     this.wakeFirst();
@@ -89,7 +98,7 @@ export class LargeReads implements Flushable {
 
   run(owner: ReadOwner, read: SlicedRead): void {
     this.bodies.delete(owner);
-    this.queue.push({ owner, read, sinceMs: WAITING });
+    this.queue.push({ owner, read, hasBegun: false, sinceMs: WAITING });
     this.schedule();
   }
 
@@ -103,21 +112,49 @@ export class LargeReads implements Flushable {
     this.schedule();
   }
 
-  /** The connections that have kept other large reads waiting for too long. */
-  overdue(nowMs: number): ReadOwner[] {
-    const [head] = this.queue;
-    const holds = [
-      ...(this.waiting.size > 0 ? this.requests.values() : []),
-      ...(head !== undefined && !this.fits(head.read) ? this.replies : []),
-      ...(head !== undefined && this.queue.length + this.waiting.size > 1 ? [head] : []),
-    ];
-    const late = holds.filter(({ sinceMs }) => nowMs - sinceMs > LARGE_READ_HOLD_MS);
+  /**
+   * Call it every `elapsedMs`. Returns the connections that have kept other large reads waiting for
+   * too long.
+   */
+  sweep(nowMs: number, elapsedMs: number): ReadOwner[] {
+    const { blocking } = this;
+    const blocks = this.blocks();
+    const blockers = blocks.flatMap(({ holds, waiters }) => {
+      const addresses = new Set(waiters.map(addressOf));
+      const blocksOthers = (address: string): boolean =>
+        addresses.size > Number(addresses.has(address));
+      return holds.map(({ owner }) => owner.remoteAddress).filter(blocksOthers);
+    });
+    blocking.advance(elapsedMs, new Set(blockers));
+    const late = blocks.flatMap(({ holds, waiters }) => {
+      const next = blocking.least(waiters, addressOf);
+      if (next === undefined) return [];
+      return holds.filter(({ owner, sinceMs }) => {
+        const excessMs = blocking.of(owner.remoteAddress) - blocking.of(next.remoteAddress);
+        const isRepeated = excessMs > LARGE_READ_HOLD_MS;
+        return nowMs - sinceMs > (isRepeated ? LARGE_READ_REPEATED_HOLD_MS : LARGE_READ_HOLD_MS);
+      });
+    });
+    // The order may have changed.
+    this.wakeFirst();
+    this.schedule();
     return [...new Set(late.map(({ owner }) => owner))];
+  }
+
+  private blocks(): Block[] {
+    const { queue } = this;
+    const [head] = queue;
+    const waiting = [...this.waiting];
+    const requests = { holds: [...this.requests.values()], waiters: waiting };
+    if (head === undefined) return [requests];
+    const all = [...queue.map(({ owner }) => owner), ...waiting];
+    if (this.fits(head.read)) return [requests, { holds: [head], waiters: all.slice(1) }];
+    return [requests, { holds: [...this.replies], waiters: all }];
   }
 
   flush(): void {
     this.isScheduled = false;
-    const [head] = this.queue;
+    const head = this.chooseHead();
     if (head === undefined) return;
     const { owner, read } = head;
     if (!this.fits(read)) {
@@ -125,6 +162,7 @@ export class LargeReads implements Flushable {
       return;
     }
     const nowMs = this.clock.monotonicMs();
+    head.hasBegun = true;
     head.sinceMs = Math.min(head.sinceMs, nowMs);
     const reply = { owner, bytes: 0, sinceMs: nowMs };
     this.replies.add(reply);
@@ -147,9 +185,22 @@ export class LargeReads implements Flushable {
     return unsent === 0 || unsent + replyBytes + sliceBytes <= this.memory.keeperReplyBytes;
   }
 
+  /** Moves the read that runs next to the front of the queue. */
+  private chooseHead(): Queued | undefined {
+    const [first] = this.queue;
+    if (first?.hasBegun) return first;
+    const head = this.blocking.least(this.queue, ({ owner }) => owner.remoteAddress);
+    if (head !== undefined && head !== first)
+      this.queue = [head, ...this.queue.filter((queued) => queued !== head)];
+    return head;
+  }
+
+  private get firstWaiting(): ReadOwner | undefined {
+    return this.blocking.least(this.waiting, addressOf);
+  }
+
   private wakeFirst(): void {
-    const [first] = this.waiting;
-    first?.markDirty();
+    this.firstWaiting?.markDirty();
   }
 
   private schedule(): void {
@@ -157,6 +208,10 @@ export class LargeReads implements Flushable {
     this.isScheduled = true;
     this.turn.add(this);
   }
+}
+
+function addressOf({ remoteAddress }: ReadOwner): string {
+  return remoteAddress;
 }
 
 function sum(holds: Iterable<{ readonly bytes: number }>): number {
