@@ -1,3 +1,4 @@
+import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import type { Clock } from '../io/clock.ts';
 import type { TlsStatus } from '../io/transport-security.ts';
 import type { ServerContext } from '../server/context.ts';
@@ -36,6 +37,12 @@ export function clientPortUsage(context: ServerContext): LimitUsage[] {
   return [
     usage('tree', state.bytesUsed, state.tree.maxBytes, counters.treeWritesRefused),
     usage('acls', state.acls.bytesUsed, memory.aclBytes, counters.aclsRefused),
+    usage(
+      'guards',
+      state.mostGuardsOfOneClient,
+      GUARD_CLIENT_SHARE * GUARDS_MAX,
+      counters.guardsRefused,
+    ),
     usage('watches', replica.watches.heapBytes, memory.watchBytes, counters.watchesRefused),
     usage(
       'change-streams',

@@ -14,6 +14,7 @@ import type { Services } from './services.ts';
 import { Traffic } from './stats.ts';
 
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
+const GUARD_REFUSED = 'guard refused: too many guards; "quoll status" lists them';
 const REPLY_HEADER_BYTES = 20;
 const SLOW =
   'connection closed: output buffer limit exceeded because the client is not reading its replies';
@@ -183,6 +184,10 @@ export class Replies implements BodyWriter {
     const { replica, counters } = this.owner.context;
     if (outcome.error === Err.ok || outcome.opcode === Op.multi)
       counters.operations.add(outcome.opcode);
+    else if (outcome.opcode === Op.guard && outcome.error === Err.quotaExceeded) {
+      counters.guardsRefused++;
+      this.owner.context.refusals.log(GUARD_REFUSED, this.owner.remoteAddress, {});
+    }
     this.begin().copy(outcome.body.view, 0, outcome.body.at);
     this.closeReply(xid, outcome.zxid, outcome.error, 'writes');
     this.addLatencies(elapsedMs(replica.appliedMs, arrivedUs), 1, counters.updateLatencyMs);

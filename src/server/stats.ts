@@ -69,6 +69,7 @@ export class Counters {
   changeStreamsRefused = 0;
   treeWritesRefused = 0;
   aclsRefused = 0;
+  guardsRefused = 0;
   /** Tokens missing from the throttle's bucket, at each ConnectRequest. */
   readonly tokenDeficit: Summary = new Summary();
   /** Bytes of replies, without their length prefixes. */

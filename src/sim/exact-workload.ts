@@ -1,3 +1,4 @@
+import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import { CreateMode, Op } from '../protocol/constants.ts';
 import { GuardAction, NOW } from '../protocol/exact.ts';
 import type { MultiOp } from '../protocol/multi.ts';
@@ -12,6 +13,7 @@ export async function exactStep(actor: Actor): Promise<unknown> {
   const { prng, client } = actor;
   const guard = (action: number): Promise<unknown> =>
     client.call(Op.guard, { path: TOP, label: prng.pick(['undo', 'undo', 'cp']), action });
+  if (prng.chance(0.02)) return hoardGuards(actor);
   switch (prng.below(6)) {
     case 0:
       return actor.create(`${TOP}/s-`, '', CreateMode.ephemeralSequential);
@@ -32,6 +34,19 @@ export async function exactStep(actor: Actor): Promise<unknown> {
       }
       return prng.chance(0.8) ? guard(GuardAction.release) : null;
   }
+}
+
+/** Asks for more guards than one client may hold, so that all replicas must refuse the same. */
+async function hoardGuards({ prng, client }: Actor): Promise<unknown> {
+  const top = `/t/hoard-${prng.below(4)}`;
+  const guard = (path: string, action: number): Promise<unknown> =>
+    client.call(Op.guard, { path, label: 'cp', action });
+  const paths = Array.from(
+    { length: GUARD_CLIENT_SHARE * GUARDS_MAX + 2 },
+    (_, i) => `${top}/${i}`,
+  );
+  await Promise.all(paths.map((path) => guard(path, GuardAction.blockWrites)));
+  return guard(top, GuardAction.release);
 }
 
 function exactWrite(actor: Actor, path: string): MultiOp {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { GUARDS_MAX } from '../base/limits.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../protocol/exact.ts';
 import { CommandKind } from './command.ts';
@@ -105,10 +104,43 @@ describe('a guard', () => {
     expect(holder.create('/a').error).toBe(ERR_GUARDED);
   });
 
-  it('is refused above the limits', () => {
-    const { holder } = start();
-    expect(guard(holder, `/${'x'.repeat(300_000)}`)).toBe(Err.quotaExceeded);
-    for (let i = 0; i < GUARDS_MAX; i++) expect(guard(holder, `/g${i}`)).toBe(Err.ok);
-    expect(guard(holder, '/more')).toBe(Err.quotaExceeded);
+  /** Sets guards in a new session, which then ends, and returns how many it got. */
+  function hoard(harness: Harness, address: string, user = '', padding = ''): number {
+    const client = harness.open();
+    client.identities = new Identities([
+      { scheme: 'ip', id: address },
+      { scheme: 'digest', id: `${user}:hash` },
+    ]);
+    const first = harness.state.guards.length;
+    let count = 0;
+    while (guard(client, `/g${first + count}${padding}`) === Err.ok) count++;
+    expect(guard(client, `/more${padding}`)).toBe(Err.quotaExceeded);
+    client.send({ opcode: Op.closeSession });
+    return count;
+  }
+
+  it('is refused to a client with a quarter of all, and to an address with half', () => {
+    const { harness } = start();
+    const clients = ['a', 'a', 'a x', 'a y', 'b', 'c', 'd'].map((one) => one.split(' '));
+    const counts = clients.map(([address, user]) => hoard(harness, address, user));
+    expect(counts).toEqual([64, 0, 64, 0, 64, 64, 0]);
+  });
+
+  it('divides the room for long paths in the same way', () => {
+    const { harness } = start();
+    const clients = ['a', 'a x', 'a y', 'b'].map((one) => one.split(' '));
+    const counts = clients.map(([address, user]) =>
+      hoard(harness, address, user, 'x'.repeat(30_000)),
+    );
+    expect(counts).toEqual([2, 2, 0, 2]);
+  });
+
+  it('is refused to a named tenant with half of all', () => {
+    const { harness, other } = start();
+    other.identities = new Identities([{ scheme: 'super', id: '' }]);
+    const policy = { tenants: [{ name: 'web', members: ['ip:10.1.0.0/16'] }], paths: {} };
+    expect(other.send({ opcode: Op.setPolicy, policy }).error).toBe(Err.ok);
+    const addresses = ['10.1.0.1', '10.1.0.2', '10.1.0.3', '10.2.0.1'];
+    expect(addresses.map((address) => hoard(harness, address))).toEqual([64, 64, 0, 64]);
   });
 });

@@ -1,11 +1,11 @@
 /** The guard operation, and the check that every write passes. */
-import { equalBytes } from '../base/bytes.ts';
-import { GUARD_BYTES_MAX, GUARD_LABEL_BYTES_MAX, GUARDS_MAX } from '../base/limits.ts';
+import { GUARD_LABEL_BYTES_MAX } from '../base/limits.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../protocol/exact.ts';
 import { isValidPath, lastSlash } from '../protocol/paths.ts';
 import type { Context } from './context.ts';
-import { covers, type Guard, liesIn, overlaps } from './guards.ts';
+import { hasRoomFor } from './guard-shares.ts';
+import { covers, type Guard, isSame, liesIn, overlaps } from './guards.ts';
 import { isReservedPath } from './system-nodes.ts';
 import { nextInPreorder } from './tree/preorder.ts';
 
@@ -69,10 +69,8 @@ function acquire(c: Context, inner: readonly Guard[], others: readonly Guard[]):
     identities: c.identities().encoded,
     sinceMs: c.timeMs,
   };
-  const all = [...others, added];
-  const size = all.reduce((sum, one) => sum + one.path.length + one.identities.length, 0);
-  if (all.length > GUARDS_MAX || size > GUARD_BYTES_MAX) return Err.quotaExceeded;
-  c.sections.guards.set(all);
+  if (!hasRoomFor(added, others, c.sections.policy.value)) return Err.quotaExceeded;
+  c.sections.guards.set([...others, added]);
   return Err.ok;
 }
 
@@ -101,8 +99,4 @@ function isHolder({ header }: Context, { high, low }: Guard): boolean {
 
 function isOwn(c: Context, one: Guard): boolean {
   return isHolder(c, one) || isSame(one.identities, c.identities().encoded);
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
 }

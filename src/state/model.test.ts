@@ -170,6 +170,38 @@ describe('apply against the model', () => {
     );
   });
 
+  it('agrees on who gets a guard when clients hoard them', () => {
+    const user = fc.constantFrom('alice:hash', 'bob:hash', 'carol:hash');
+    const host = fc.constantFrom('10.1.0.1', '10.1.0.2', '10.2.0.1');
+    const bursts = fc.array(fc.tuple(host, user, fc.integer({ min: 30, max: 70 })), {
+      minLength: 8,
+      maxLength: 8,
+    });
+    const document = { tenants: [{ name: 'web', members: ['ip:10.1.0.0/16'] }], paths: {} };
+    const seen = new Set<number>();
+    fc.assert(
+      fc.property(bursts, fc.boolean(), (drawn, hasPolicy) => {
+        const pair = new Pair();
+        const setPolicy = { opcode: Op.setPolicy, policy: document };
+        if (hasPolicy)
+          pair.run({ ...SOUND, identities: [{ scheme: 'super', id: '' }], write: setPolicy });
+        for (const [burst, [address, id, count]] of drawn.entries()) {
+          const identities = [
+            { scheme: 'ip', id: address },
+            { scheme: 'digest', id },
+          ];
+          for (let i = 0; i < count; i++) {
+            const write = { opcode: Op.guard, path: `/g${burst}/${i}` };
+            seen.add(pair.run({ ...SOUND, identities, write }).error);
+          }
+        }
+        expect(dumpState(copyByImage(pair.harness.state))).toEqual(dumpModel(pair.model));
+      }),
+      { numRuns: 10 },
+    );
+    expect(seen).toEqual(new Set([Err.ok, Err.quotaExceeded]));
+  });
+
   it('agrees from counters that are about to wrap', () => {
     fc.assert(
       fc.property(intents, (sequence) => {

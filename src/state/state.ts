@@ -8,6 +8,7 @@ import { Context } from './context.ts';
 import type { Effects } from './effects.ts';
 import { Ensemble } from './ensemble.ts';
 import { disband, planReconfig } from './ensemble-commands.ts';
+import { mostGuardsOfOneClient } from './guard-shares.ts';
 import { finish, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
 import type { Identities } from './identities.ts';
 import { StateImage } from './image.ts';
@@ -96,6 +97,10 @@ export class State {
     const guards = this.context.sections.guards.value;
     if (guards === null) return 'none';
     return guards.every(({ high, low }) => this.sessions.get(high, low)) ? 'held' : 'abandoned';
+  }
+
+  get mostGuardsOfOneClient(): number {
+    return mostGuardsOfOneClient(this.context.sections.guards.value);
   }
 
   get guards(): GuardInfo[] {

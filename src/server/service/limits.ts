@@ -2,6 +2,7 @@
 export type LimitName =
   | 'tree'
   | 'acls'
+  | 'guards'
   | 'watches'
   | 'change-streams'
   | 'change-history'
@@ -68,6 +69,12 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     subject: 'memory for distinct ACLs',
     effect: 'writes with a new ACL are refused',
     advice: `Delete znodes that have an ACL of their own, or ${RAISE_HEAP}.`,
+  },
+  guards: {
+    ...LASTING,
+    subject: 'guards for one client',
+    effect: 'its large undos, copies and moves are refused',
+    advice: `Run fewer at a time, or remove abandoned guards with "quoll undo --release PATH". ${FIND_CLIENT}`,
   },
   watches: {
     ...DIVIDED,

@@ -1,5 +1,6 @@
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../../protocol/exact.ts';
+import type { Identity } from '../identities.ts';
 import { ensure, type ModelNode, type PlainWrite, parentOf } from './model-parts.ts';
 import { modelPathIsValid } from './model-rules.ts';
 
@@ -7,18 +8,19 @@ interface ModelGuard {
   readonly label: string;
   readonly blocksReads: boolean;
   readonly session: string;
-  readonly identities: string;
+  readonly identities: readonly Identity[];
 }
 
 /** What the guard operation sees of the model and of the command. */
 export interface GuardCaller {
   readonly session: string;
-  readonly identities: string;
+  readonly identities: readonly Identity[];
   readonly isInMulti: boolean;
   readonly nodes: ReadonlyMap<string, ModelNode>;
   readonly sessions: ReadonlyMap<string, unknown>;
   /** Whether the tenant policy grants ADMIN throughout the subtree. */
   mayAdminister(top: string): boolean;
+  tenantOf(identities: readonly Identity[]): string;
   require(node: ModelNode, mask: number): void;
 }
 
@@ -65,7 +67,8 @@ export class ModelGuards extends Map<string, ModelGuard> {
     const inner = [...this].filter(([top]) => isWithin(top, path));
     const authorize = (top: string): void => {
       const one = this.get(top);
-      if (one?.session !== session && one?.identities !== identities) requireControl(top, caller);
+      if (one?.session !== session && clientOf(one?.identities) !== clientOf(identities))
+        requireControl(top, caller);
     };
     if (action === GuardAction.release) {
       ensure(inner.length > 0, Err.noNode);
@@ -76,11 +79,31 @@ export class ModelGuards extends Map<string, ModelGuard> {
       for (const [, one] of inner)
         ensure(one.label === label || !caller.sessions.has(one.session), ERR_GUARDED);
       ensure(![...this.keys()].some((top) => top !== path && isWithin(path, top)), ERR_GUARDED);
+      const kept = [...this].filter(([top]) => !isWithin(top, path));
+      ensureRoom([...kept.map(([, one]) => one.identities), identities], caller);
     }
     for (const [top] of inner) this.delete(top);
     if (action === GuardAction.release) return;
     this.set(path, { label, blocksReads: action === GuardAction.blockAll, session, identities });
   }
+}
+
+function clientOf(identities: readonly Identity[] | undefined): string {
+  return JSON.stringify(identities);
+}
+
+/** The tests that use the model stay below the limits on bytes. */
+function ensureRoom(
+  holders: readonly (readonly Identity[])[],
+  { identities, tenantOf }: GuardCaller,
+): void {
+  const addressOf = (list: readonly Identity[]): string | undefined =>
+    list.find(({ scheme }) => scheme === 'ip')?.id;
+  const sharing = (key: (list: readonly Identity[]) => unknown): number =>
+    holders.filter((one) => key(one) === key(identities)).length;
+  ensure(holders.length <= 256 && sharing(clientOf) <= 64, Err.quotaExceeded);
+  ensure(addressOf(identities) === undefined || sharing(addressOf) <= 128, Err.quotaExceeded);
+  ensure(tenantOf(identities) === 'default' || sharing(tenantOf) <= 128, Err.quotaExceeded);
 }
 
 function requireControl(top: string, caller: GuardCaller): void {

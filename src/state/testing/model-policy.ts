@@ -30,7 +30,7 @@ function isSystem(path: string): boolean {
 /** The tenant policy as one caller meets it, by scanning the document for every question. */
 export class ModelPolicy {
   private readonly entries: [string, PolicyDocument['paths'][string]][];
-  private readonly tenant: string;
+  readonly tenant: string;
   private readonly hasOldClients: boolean;
 
   constructor({ tenants, paths }: PolicyDocument, identities: readonly Identity[]) {

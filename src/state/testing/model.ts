@@ -322,11 +322,13 @@ export class Model {
       case Op.guard:
         this.guards.apply(write, {
           session: this.sessionKey,
-          identities: JSON.stringify(this.command.identities),
+          identities: this.command.identities,
           isInMulti: this.command.opcode === Op.multi,
           nodes: this.nodes,
           sessions: this.sessions,
           mayAdminister: (top) => this.rules?.mayThroughout('a', top) ?? true,
+          tenantOf: (list) =>
+            this.policy ? new ModelPolicy(this.policy.document, list).tenant : 'default',
           require: (node, mask) => this.require(node, mask),
         });
         return;
