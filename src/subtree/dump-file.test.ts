@@ -115,8 +115,25 @@ it.each([
   expect([...dumpLines(subtree)].join('') === LARGE_TEXT).toBe(true);
 });
 
-it('reads a large dump on one line, and reports the problems of a large dump', async () => {
-  expect((await parse(LARGE_TEXT.replaceAll('\n', ''))).znodes).toHaveLength(3_001);
+it.each([0, 2])('parses a large dump in pieces, when it is indented by %i', async (indent) => {
+  // Data that looks like the end of a znode.
+  const text = `${'},{"path":"/x"},\n{'.repeat(50)}},{`;
+  const children = Array.from({ length: 4_000 }, (_, i) => ({ text, path: `/a/${i}` }));
+  const znodes = [{ path: '/a' }, ...children];
+  const file = JSON.stringify(
+    { znodes, format: 'quoll-subtree', version: 1, root: '/a' },
+    null,
+    indent,
+  );
+  const parsing = vi.spyOn(JSON, 'parse');
+  const subtree = await parse(file);
+  const longest = Math.max(...parsing.mock.calls.map(([piece]) => piece.length));
+  parsing.mockRestore();
+  expect(longest).toBeLessThan(file.length / 3);
+  expect(subtree.znodes.filter(({ data }) => `${data}` === text)).toHaveLength(4_000);
+});
+
+it('reports the problems of a large dump', async () => {
   await expect(parse(LARGE_TEXT.slice(0, -3))).rejects.toThrow('incomplete');
   await expect(parse(LARGE_TEXT.replace(/\n]}\n$/, ',\n]}'))).rejects.toThrow('invalid JSON');
   await expect(parse(LARGE_TEXT.replace('n-2000",', 'n-2000"'))).rejects.toThrow('line 2003');

@@ -138,14 +138,15 @@ async function parseJson(bytes: Uint8Array, valuesMax: number): Promise<unknown>
 }
 
 /**
- * One long `JSON.parse` would block heartbeats. This cuts the znodes at line ends, which no string
- * contains. Null for another layout, and for any problem, which only the whole text can describe.
+ * One long `JSON.parse` would block heartbeats. This cuts between two znodes, in any layout: no
+ * string contains a brace before an unescaped quote and a letter. Null for any problem, which only
+ * the whole text can describe.
  */
 async function parseInPieces(text: string, valuesMax: number): Promise<Fields | null> {
   const start = /"znodes"\s*:\s*\[/.exec(text);
   if (start === null) return null;
   const [first, end] = [start.index + start[0].length, text.lastIndexOf(']')];
-  const cut = /\},\r?\n/g;
+  const cut = /,\s*\{\s*"[a-z]/g;
   const znodes: unknown[] = [];
   try {
     const frame = parseBoundedJson(text.slice(0, first) + text.slice(end)) as Fields | null;
@@ -154,7 +155,7 @@ async function parseInPieces(text: string, valuesMax: number): Promise<Fields | 
     for (let from = first; from <= end; ) {
       await pause();
       cut.lastIndex = from + PIECE_CHARS;
-      const to = Math.min((cut.exec(text)?.index ?? end) + 1, end);
+      const to = Math.min(cut.exec(text)?.index ?? end, end);
       const share = (valuesMax * (to - from)) / text.length;
       const entries = parseBoundedJson(`[${text.slice(from, to)}]`, share) as unknown[];
       if (entries.length === 0) return null;
