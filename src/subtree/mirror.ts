@@ -68,20 +68,23 @@ export class Mirror {
   }
 
   /** Reads the whole destination, and fails if it is not as expected. Pass null to accept any. */
-  async loadDestination(expected: readonly LiveZnode[] | 'written' | null): Promise<LiveZnode[]> {
+  async loadDestination(
+    expected: readonly LiveZnode[] | 'written' | null,
+  ): Promise<readonly LiveZnode[]> {
     if (expected === 'written') await this.settle();
-    const znodes = await mapPaced(await this.readAll(this.to), (znode) => ({
-      ...znode,
-      path: this.sourcePath(znode.path),
-    }));
-    const found = await byPath(znodes);
-    if (expected === 'written') {
-      await eachPaced(znodes, (znode) => this.checkCopy(znode.path, znode));
-      await eachPaced(this.copies.keys(), (path) => found.has(path) || this.checkCopy(path, null));
-    } else if (expected !== null) await this.checkFirstCopy(expected, found);
-    this.copies = found;
-    this.children.clear();
-    await eachPaced(znodes, ({ path }) => this.link(path));
+    const read = await this.readAll(this.to);
+    const znodes =
+      this.from.path === this.to.path
+        ? read
+        : await mapPaced(read, (znode) => ({ ...znode, path: this.sourcePath(znode.path) }));
+    if (expected === 'written') await this.checkWritten(znodes);
+    else {
+      const found = await byPath(znodes);
+      if (expected !== null) await this.checkFirstCopy(expected, found);
+      this.copies = found;
+      this.children.clear();
+      await eachPaced(znodes, ({ path }) => this.link(path));
+    }
     this.rootCzxid = znodes[0]?.stat.czxid ?? -1;
     return znodes;
   }
@@ -121,11 +124,16 @@ export class Mirror {
   /** Makes the destination equal to a whole source. Returns the number of znodes written. */
   async updateAll(source: readonly LiveZnode[]): Promise<number> {
     await this.settle();
+    let copied = 0;
+    const wanted = await mapPaced(source, (znode): Wanted => {
+      if (this.copies.has(znode.path)) copied++;
+      return { path: znode.path, znode };
+    });
+    if (copied === this.copies.size) return this.write(wanted);
     const found = await byPath(source);
     const gone = await mapPaced(this.copies.keys(), (path) =>
       found.has(path) ? null : { path, znode: null },
     );
-    const wanted = await mapPaced(source, (znode): Wanted => ({ path: znode.path, znode }));
     return this.write(wanted.concat(gone));
   }
 
@@ -168,6 +176,17 @@ export class Mirror {
     const isCounted = this.copyPath(path) === '/' || (found?.counter ?? 0) <= (copy?.counter ?? 0);
     if (!isSameZnode(found, copy) || found?.stat.aversion !== copy?.stat.aversion || !isCounted)
       throw this.foreignWrite(path);
+  }
+
+  /** The application is stopped while this runs, so it builds no index unless a znode is missing. */
+  private async checkWritten(znodes: readonly LiveZnode[]): Promise<void> {
+    await eachPaced(znodes, (znode) => {
+      this.checkCopy(znode.path, znode);
+      this.copies.set(znode.path, znode);
+    });
+    if (znodes.length === this.copies.size) return;
+    const found = await byPath(znodes);
+    await eachPaced(this.copies.keys(), (path) => found.has(path) || this.checkCopy(path, null));
   }
 
   private async checkFirstCopy(
