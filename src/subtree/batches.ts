@@ -1,8 +1,6 @@
 /** Divides the changes of a write into transactions. */
-import { UNDO_LABEL } from './guard.ts';
 import { eachPaced } from './pace.ts';
 import { isWithin, parentOf } from './paths.ts';
-import type { Plan } from './plan.ts';
 import { type Change, requestBytes, type Tree } from './tree.ts';
 
 /** A longer multi would delay the other clients. */
@@ -10,8 +8,8 @@ export const ATOMIC_CHANGES_MAX = 3_000;
 export const BATCH_CHANGES = 500;
 /** Room for the guard's check, and for a temporary ACL entry in each change. */
 const BATCH_FILL = 0.5;
-/** With more subtrees than this, one guard covers them all. */
-const GUARDS_MAX = 32;
+/** Half of what a server lets one client hold. */
+const STAGE_GUARDS = 32;
 
 export function fitsOneRequest(tree: Tree, changes: readonly Change[]): boolean {
   return (
@@ -40,26 +38,47 @@ export async function batchesOf(
   return batches;
 }
 
-/**
- * The subtrees that are half-written between two transactions. For an undo that is the smallest one
- * with all changes. A copy guards only what it creates, so a live destination keeps working.
- */
-export async function guardRoots(
-  { root, label }: Plan,
-  batches: readonly (readonly Change[])[],
-): Promise<string[]> {
-  const split: string[] = [];
+/** Batches that are written under the same guards. */
+export interface Stage {
+  readonly guarded: readonly string[];
+  readonly batches: readonly (readonly Change[])[];
+}
+
+/** The smallest subtree with all changes in `root`. Undefined if there are none. */
+export async function commonRoot(
+  root: string,
+  changes: Iterable<{ readonly path: string }>,
+): Promise<string | undefined> {
   let common: string | undefined;
-  let top: string | undefined;
-  await eachPaced(batches, (batch) => {
+  await eachPaced(changes, ({ path }) => {
+    if (!isWithin(path, root)) return;
+    common ??= path;
+    while (!isWithin(path, common)) common = parentOf(common);
+  });
+  return common;
+}
+
+/**
+ * Guards each new subtree that takes several batches. That needs only the permission to create it,
+ * and the rest of a live destination keeps working.
+ */
+export async function stagesOf(root: string, batches: Stage['batches']): Promise<Stage[]> {
+  const split: { path: string; firstBatch: number }[] = [];
+  let top: (typeof split)[number] | undefined;
+  await eachPaced(batches.entries(), ([at, batch]) => {
     for (const [index, { kind, path }] of batch.entries()) {
       if (!isWithin(path, root)) continue;
-      common ??= path;
-      while (!isWithin(path, common)) common = parentOf(common);
-      if (top === undefined || !isWithin(path, top)) top = kind === 'create' ? path : undefined;
+      if (top === undefined || !isWithin(path, top.path))
+        top = kind === 'create' ? { path, firstBatch: at } : undefined;
       else if (index === 0 && split.at(-1) !== top) split.push(top);
     }
   });
-  if (label !== UNDO_LABEL && split.length <= GUARDS_MAX) return split;
-  return common === undefined ? [] : [common];
+  const stages: Stage[] = [];
+  for (let i = 0; i === 0 || i < split.length; i += STAGE_GUARDS) {
+    const [from, to] = [i === 0 ? 0 : split[i]?.firstBatch, split[i + STAGE_GUARDS]?.firstBatch];
+    // The last subtree of the previous stage may end in the first batch of this one.
+    const guarded = split.slice(Math.max(i - 1, 0), i + STAGE_GUARDS).map(({ path }) => path);
+    stages.push({ guarded, batches: batches.slice(from, to) });
+  }
+  return stages;
 }

@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest';
-import { GUARDS_MAX } from '../base/limits.ts';
+import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { GuardAction } from '../protocol/exact.ts';
@@ -10,6 +10,7 @@ import { moveSubtree } from './move.ts';
 import { sortByPath } from './pace.ts';
 import { readSubtree } from './read.ts';
 import { build, exactly, intercepted, plain, raise, treeOf } from './subtree.test-helper.ts';
+import { applyUndo, planUndo } from './undo.ts';
 import { copySubtree, writeSubtree } from './write.ts';
 
 const server = await startServer({ config: { extendedTypesEnabled: true, enforceQuota: true } });
@@ -114,13 +115,73 @@ it('guards only what it creates, and stops when it loses the guard', async () =>
   expect(seen).toEqual([-7, '/live/neighbour']);
 });
 
-it('writes nothing, and says why, when the ensemble has no room for a guard', async () => {
+/** Tries a write beside each znode that `small` creates below an earlier transaction's. */
+function intruded(root: string) {
+  const outcomes = new Set<unknown>();
+  const via = intercepted(small, async (changes) => {
+    for (const { kind, path } of changes) {
+      const parent = path.slice(0, path.lastIndexOf('/'));
+      if (
+        kind !== 'create' ||
+        !parent.startsWith(`${root}/`) ||
+        changes.some((one) => one.kind === kind && one.path === parent)
+      )
+        continue;
+      outcomes.add(await other.setData(parent, 'intruder').catch((error) => error.code));
+      await other.getChildren(root);
+    }
+  });
+  return { via, outcomes };
+}
+
+it('guards more new subtrees than a client may at once, without the admin permission', async () => {
+  const many = zk.multi().create('/forest');
+  for (let i = 0; i < 70; i++) {
+    many.create(`/forest/t${i}`);
+    for (let k = 0; k < 3; k++) many.create(`/forest/t${i}/k${k}`, 'x'.repeat(80));
+  }
+  await many.commit();
+  await zk.create('/planted', '', { acl: world(15) });
+  const { via, outcomes } = intruded('/planted');
+  await copySubtree(at('/forest'), at('/planted', via), { existing: 'merge', acl: false });
+  expect([...outcomes]).toEqual([-7]);
+  expect(await zk.getAllChildrenNumber('/planted')).toBe(280);
+  expect((await tree.announcement())?.guards).toEqual([]);
+});
+
+it('undoes without the admin permission: guards what it recreates, and says so in the plan', async () => {
+  await zk.create('/humble', '', { acl: world(15) });
+  for (const name of ['a', 'b']) await application(`/humble/${name}`);
+  const { znodes } = await readSubtree(tree, '/humble');
+  const earlier = {
+    root: '/humble',
+    znodes: znodes.map((one) => ({ ...one, czxid: one.stat.czxid })),
+    ancestors: [],
+    zxid: Number(zk.lastZxid),
+    timeMs: 0,
+    explained: new Set<string>(),
+  };
+  for (const name of ['a', 'b']) await zk.deleteRecursive(`/humble/${name}`);
+  const { via, outcomes } = intruded('/humble');
+  const plan = await planUndo(earlier, via);
+  expect(plan.write.notes).toEqual([expect.stringContaining('existing znodes of /humble')]);
+  const notes: string[] = [];
+  await applyUndo(via, plan, { onNote: (note) => notes.push(note) });
+  expect([[...outcomes], notes]).toEqual([[-7], []]);
+  expect(await zk.getAllChildrenNumber('/humble')).toBe(znodes.length - 1);
+});
+
+it('writes nothing, and says why, when its client has too many guards', async () => {
   await application('/crowded');
-  const paths = Array.from({ length: GUARDS_MAX }, (_, i) => `/full/${i}`);
+  const paths = Array.from({ length: GUARD_CLIENT_SHARE * GUARDS_MAX }, (_, i) => `/full/${i}`);
   await Promise.all(paths.map((path) => treeOf(other).guard(path, GuardAction.blockWrites, 'cp')));
   const copy = () => copySubtree(at('/crowded'), at('/crowded-copy', small));
-  await expect(copy()).rejects.toThrow('no room for another guard');
+  await expect(copy()).rejects.toThrow('too many guards');
   expect(await zk.exists('/crowded-copy')).toBeNull();
+  const neighbour = await connect(server.connectString);
+  await neighbour.addAuth('digest', 'neighbour:secret');
+  await copySubtree(at('/crowded'), at('/crowded-neighbour', treeOf(neighbour, 600)));
+  await neighbour.close();
   await releaseGuards(tree, '/full');
   expect((await copy()).created).toContain('/crowded-copy');
 });

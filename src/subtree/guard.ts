@@ -2,7 +2,7 @@
 import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol/exact.ts';
 import { SubtreeError, unless } from './errors.ts';
 import { checkPath, isWithin, rebase } from './paths.ts';
-import type { StepOptions } from './steps.ts';
+import { Steps } from './steps.ts';
 import type { Change, Tree } from './tree.ts';
 
 export const UNDO_LABEL = 'undo';
@@ -20,6 +20,10 @@ export function guardedError({ path, label, isSessionOpen }: GuardInfo): Subtree
   const advice = isSessionOpen ? 'wait for it, or if it has ended, run it again' : 'run it again';
   const message = `${path} is guarded by an unfinished ${label}; ${advice}, or give it up with "quoll undo --release ${path}"`;
   return new SubtreeError('guarded', message);
+}
+
+export function unguardedText(path: string): string {
+  return `other clients can use the existing znodes of ${path} while the undo is partly done; guarding them needs the admin permission on all of them`;
 }
 
 /** Removes the guards in a subtree, whatever state that is in. Returns their paths. */
@@ -59,14 +63,13 @@ export class HeldGuards {
     return this.held.slice(0, 1).map((path) => ({ kind: 'check the guard of', path }));
   }
 
-  async acquire(roots: readonly string[], { onNote }: StepOptions): Promise<void> {
-    for (const path of this.inherited) if (!this.covers(path)) await this.take(path);
-    for (const path of roots) {
-      if (this.covers(path) || (await unless(this.take(path), 'noAuth')) !== null) continue;
-      onNote?.(
-        `other clients can use ${path} while it is half-written; guarding it needs the admin permission on all of its znodes`,
-      );
-    }
+  /** Guards these subtrees and the inherited ones, and releases all others. */
+  async holdOnly(roots: readonly string[]): Promise<void> {
+    const isNeeded = (top: string): boolean =>
+      [...this.inherited, ...roots].some((path) => isWithin(path, top) || isWithin(top, path));
+    await this.release(this.held.filter((top) => !isNeeded(top)));
+    await this.take(this.inherited.filter((path) => !this.covers(path)));
+    await this.take(roots.filter((path) => !this.covers(path)));
   }
 
   /** After a lost connection: moves them to a new session, unless another run has them. */
@@ -76,26 +79,30 @@ export class HeldGuards {
     const own = guards.filter(
       ({ path, session }) => session === this.session && this.held.includes(path),
     );
-    for (const { path } of own) await this.take(path);
+    await this.take(own.map(({ path }) => path));
   }
 
-  async release(): Promise<void> {
-    for (const path of this.held)
+  async release(paths: readonly string[] = this.held): Promise<void> {
+    await new Steps({}, 'write', null).each(paths, async (path) => {
       await unless(this.tree.guard(path, GuardAction.release, this.label), 'noNode');
-    this.held = [];
+      this.held = this.held.filter((one) => one !== path);
+    });
   }
 
-  private async take(path: string): Promise<void> {
+  private async take(paths: readonly string[]): Promise<void> {
+    if (paths.length === 0) return;
     const { tree, label } = this;
     // The application of an undone subtree is running, and would take the part for the whole.
     const action = label === UNDO_LABEL ? GuardAction.blockAll : GuardAction.blockWrites;
-    if ((await unless(tree.guard(path, action, label), 'quotaExceeded')) === null) {
-      const message = `cannot guard ${path}: the ensemble has no room for another guard; "quoll status" lists them, and "quoll undo --release PATH" removes one`;
-      throw new SubtreeError('guarded', message);
-    }
-    this.held = [...this.held.filter((one) => !isWithin(one, path)), path];
+    await new Steps({}, 'write', null).each(paths, async (path) => {
+      if ((await unless(tree.guard(path, action, label), 'quotaExceeded')) === null) {
+        const message = `cannot guard ${path}: this client or the ensemble has too many guards; "quoll status" lists them, and "quoll undo --release PATH" removes one`;
+        throw new SubtreeError('guarded', message);
+      }
+      this.held = [...this.held.filter((one) => !isWithin(one, path)), path];
+    });
     const guards = guardsOf(tree, await tree.announcement());
-    this.session = guards.find((guard) => guard.path === path)?.session;
+    this.session = guards.find(({ path }) => paths.includes(path))?.session;
   }
 
   covers(path: string): boolean {

@@ -1,10 +1,12 @@
 /** Returns a subtree of a running ensemble to an earlier state. */
+import { Perm } from '../protocol/constants.ts';
+import { commonRoot, fitsOneRequest } from './batches.ts';
 import type { Target } from './changes.ts';
 import { type Difference, differingFields } from './diff.ts';
 import { RaceError, unless } from './errors.ts';
-import { UNDO_LABEL } from './guard.ts';
+import { UNDO_LABEL, unguardedText } from './guard.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
-import { checkWritable, parentOf } from './paths.ts';
+import { checkWritable, isWithin, parentOf } from './paths.ts';
 import { type Plan, planWrite } from './plan.ts';
 import { checkAllDeletable } from './policy.ts';
 import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
@@ -94,8 +96,9 @@ export async function planUndo(
   const contradictions = await mapPaced(live, (znode) =>
     contradicts(znode, then.get(znode.path), earlier) ? znode.path : null,
   );
+  const unguarded = await unguardedNotes(tree, write, live, doomed);
   return {
-    write,
+    write: { ...write, notes: [...write.notes, ...unguarded] },
     live,
     differences: await differencesOf(write, doomed),
     doomed: doomed.reverse(),
@@ -104,6 +107,24 @@ export async function planUndo(
     ),
     contradiction: contradictions[0] ?? null,
   };
+}
+
+/** The operator must learn before confirming that the undo will be neither atomic nor guarded. */
+async function unguardedNotes(
+  tree: Tree,
+  { announcement, root, changes }: Plan,
+  live: readonly LiveZnode[],
+  doomed: readonly LiveZnode[],
+): Promise<string[]> {
+  const locked = await mapPaced(live, ({ path, perms = 0 }) => (perms & Perm.admin ? null : path));
+  if (!announcement?.writes || locked.length === 0) return [];
+  const all = changes.concat(await deletionsOf(doomed));
+  const whole = fitsOneRequest(tree, all) ? undefined : await commonRoot(root, all);
+  return whole && locked.some((path) => isWithin(path, whole)) ? [unguardedText(whole)] : [];
+}
+
+function deletionsOf(doomed: readonly LiveZnode[]): Promise<Change[]> {
+  return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
 }
 
 /**
@@ -177,10 +198,7 @@ export async function applyUndo(
   const updated = await mapPaced(write.targets, ({ action, current }) =>
     action === 'update' ? current : null,
   );
-  const deletions = await mapPaced(
-    doomed,
-    ({ path, stat }): Change => ({ kind: 'delete', path, version: stat.version }),
-  );
+  const deletions = await deletionsOf(doomed);
   const isExact = write.announcement !== null;
   // The operator may have taken minutes to confirm, and a version restarts with a new znode.
   const check = async (): Promise<void> => {

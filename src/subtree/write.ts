@@ -1,8 +1,15 @@
-import { BATCH_CHANGES, batchesOf, fitsOneRequest, guardRoots } from './batches.ts';
+import {
+  BATCH_CHANGES,
+  batchesOf,
+  commonRoot,
+  fitsOneRequest,
+  type Stage,
+  stagesOf,
+} from './batches.ts';
 import { needsSetAcl } from './changes.ts';
 import { type Counter, raiseCounter } from './counters.ts';
 import { hasCode, isInDoubt, RaceError, SubtreeError, unless } from './errors.ts';
-import { HeldGuards } from './guard.ts';
+import { HeldGuards, UNDO_LABEL, unguardedText } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
 import { type Plan, type PlanOptions, planWrite } from './plan.ts';
@@ -152,7 +159,7 @@ class Run {
     const { tree, plan, options, guards } = this;
     const changes = plan.changes.concat(deletions);
     options.signal?.throwIfAborted();
-    await guards.acquire([], options);
+    await guards.holdOnly([]);
     if (fitsOneRequest(tree, changes)) {
       await check?.();
       if (changes.length === 0 || (await unless(this.commit(changes), 'noAuth')) !== null) {
@@ -164,16 +171,29 @@ class Run {
     const isSingly = await hasQuota({ tree, path: plan.root });
     const opened = (await this.temporary.open(plan.changes)).concat(deletions);
     const batches = await batchesOf(tree, opened, isSingly ? 1 : BATCH_CHANGES);
-    if (plan.announcement?.writes) await guards.acquire(await guardRoots(plan, batches), options);
-    await check?.();
-    await new Steps(options, 'write', changes.length).each(
-      batches,
-      (batch) => (isSingly ? this.commit(batch) : this.commitOnce(batch)),
-      {
-        window: isSingly ? undefined : 1,
-        sizeOf: (batch) => batch.length,
-      },
-    );
+    const steps = new Steps(options, 'write', changes.length);
+    for (const [index, stage] of (await this.stagesOf(opened, batches)).entries()) {
+      await guards.holdOnly(stage.guarded);
+      if (index === 0) await check?.();
+      await steps.each(
+        stage.batches,
+        (batch) => (isSingly ? this.commit(batch) : this.commitOnce(batch)),
+        { window: isSingly ? undefined : 1, sizeOf: (batch) => batch.length },
+      );
+    }
+  }
+
+  /** An undo guards all that it changes. Without the admin permission, it guards like a copy. */
+  private async stagesOf(changes: readonly Change[], batches: Stage['batches']): Promise<Stage[]> {
+    const { announcement, label, root, notes } = this.plan;
+    if (!announcement?.writes) return [{ guarded: [], batches }];
+    const whole = label === UNDO_LABEL ? await commonRoot(root, changes) : undefined;
+    if (whole !== undefined) {
+      if ((await unless(this.guards.holdOnly([whole]), 'noAuth')) !== null)
+        return [{ guarded: [whole], batches }];
+      if (!notes.includes(unguardedText(whole))) this.options.onNote?.(unguardedText(whole));
+    }
+    return stagesOf(root, batches);
   }
 
   async raiseCounters(): Promise<Counter[]> {
