@@ -33,7 +33,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
     .description('create a data directory from a backup, or from an earlier point in a log')
     .argument(
       '<source>',
-      "a backup file, - for standard input, an archive's URL, or a Quoll server's dataDir or zoo.cfg",
+      "a backup file, - for standard input, an archive's URL, or a server's dataDir or zoo.cfg (ZooKeeper's with --until)",
     )
     .option('--into <dir>', 'the new dataDir: must not contain data')
     .option('--until <zxid|time>', 'the last transaction to keep from a log', parseLogPosition)
