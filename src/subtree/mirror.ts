@@ -178,7 +178,7 @@ export class Mirror {
       throw this.foreignWrite(path);
   }
 
-  /** The application is stopped while this runs, so it builds no index unless a znode is missing. */
+  /** The application is stopped meanwhile, so this builds no index unless a znode is missing. */
   private async checkWritten(znodes: readonly LiveZnode[]): Promise<void> {
     await eachPaced(znodes, (znode) => {
       this.checkCopy(znode.path, znode);
