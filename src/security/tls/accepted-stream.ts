@@ -4,6 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { PeerCredentials, Stream, StreamHandler } from '../../io/network.ts';
+import { readOpenSocket } from '../../io/node/open-socket.ts';
 import { SocketStream } from '../../io/node/socket-stream.ts';
 import { HANDSHAKE_MS_MAX, type Handshakes } from './handshakes.ts';
 import { matchesHost, subjectOf, urisOf } from './names.ts';
@@ -194,11 +195,8 @@ export class AcceptedStream implements Stream {
   }
 }
 
-/** Handlers get a plain Uint8Array, because `slice` of a Buffer does not copy. */
 export function deliver(socket: Socket, stream: SocketStream, handler: StreamHandler): void {
-  socket.on('data', (bytes: Buffer) => {
-    handler.onData(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
-  });
+  readOpenSocket(socket, (bytes) => handler.onData(bytes));
   stream.attach(handler);
 }
 
