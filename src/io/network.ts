@@ -4,6 +4,8 @@ export interface StreamHandler {
   onData(bytes: Uint8Array): void;
   /** Everything handed to `write` has left; buffers given before are free again. */
   onDrain(): void;
+  /** The other side sends no more. Absent: the stream then ends its own output too. */
+  onEnd?(): void;
   /** Called exactly once, whichever side closed the stream. */
   onClose(): void;
 }
@@ -75,4 +77,9 @@ export interface Network {
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
   ): () => void;
+  /**
+   * Resolves when output waits only for peers that do not read. Absent: a write passes on all that
+   * the kernel takes.
+   */
+  whenSent?(): Promise<void>;
 }
