@@ -58,14 +58,16 @@ export function takeHandles(server: Server, take: (handle: AcceptedHandle) => vo
   };
 }
 
+/** A connection as Node or libuv has accepted it, or its descriptor. */
+export type Accepted = Socket | AcceptedHandle | number;
+
 /** Returns a socket that hands its bytes to `onData`; they are valid only during the call. */
-export function readInto(
-  accepted: Socket | AcceptedHandle,
-  onData: (bytes: Uint8Array) => void,
-): Socket {
+export function readInto(accepted: Accepted, onData: (bytes: Uint8Array) => void): Socket {
   if (accepted instanceof Socket) return accepted.on('data', onData);
-  accepted.setNoDelay(true);
-  const options = { handle: accepted, onread: sharedReading(onData) };
+  const onread = sharedReading(onData);
+  if (typeof accepted !== 'number') accepted.setNoDelay(true);
+  const options =
+    typeof accepted === 'number' ? { fd: accepted, onread } : { handle: accepted, onread };
   return new Socket(options as SocketConstructorOpts);
 }
 

@@ -2,6 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import {
+  type Accepted,
   type AcceptedHandle,
   readInto,
   sharedReading,
@@ -25,15 +26,7 @@ export class NodeNetwork implements Network {
     options: ListenOptions,
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener> {
-    const adopt = (accepted: Socket | AcceptedHandle): Socket => {
-      let handler: StreamHandler | null = null;
-      const socket = readInto(accepted, (bytes) => handler?.onData(bytes));
-      const stream = new SocketStream(socket, writerPastStream(socket));
-      handler = accept(stream);
-      if (handler === null) socket.destroy();
-      else stream.attach(handler);
-      return socket;
-    };
+    const adopt = (accepted: Accepted): Socket => adoptPlaintext(accepted, accept);
     return listenTcp(options, this.keepsAlive, adopt, adopt);
   }
 
@@ -64,6 +57,20 @@ export class NodeNetwork implements Network {
       socket.destroy();
     };
   }
+}
+
+/** Offers a connection to `accept` as a stream, and returns its socket. */
+export function adoptPlaintext(
+  accepted: Accepted,
+  accept: (stream: Stream) => StreamHandler | null,
+): Socket {
+  let handler: StreamHandler | null = null;
+  const socket = readInto(accepted, (bytes) => handler?.onData(bytes));
+  const stream = new SocketStream(socket, writerPastStream(socket));
+  handler = accept(stream);
+  if (handler === null) socket.destroy();
+  else stream.attach(handler);
+  return socket;
 }
 
 /**

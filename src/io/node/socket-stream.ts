@@ -33,6 +33,10 @@ export class SocketStream implements Stream {
     // An error is always followed by 'close', which is all that the handler needs to know.
     socket.on('error', () => {});
     socket.on('close', () => handler.onClose());
+    if (handler.onEnd !== undefined) {
+      socket.allowHalfOpen = true;
+      socket.on('end', () => handler.onEnd?.());
+    }
     socket.resume();
   }
 
@@ -78,6 +82,6 @@ export class SocketStream implements Stream {
 }
 
 /** An IPv4 client of a dual-stack listener shows as `::ffff:1.2.3.4`; ACLs want `1.2.3.4`. */
-function plainAddress(address: string): string {
+export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice(7) : address;
 }

@@ -1,4 +1,10 @@
-import { parentPort, Worker, workerData } from 'node:worker_threads';
+import {
+  parentPort,
+  type ResourceLimits,
+  receiveMessageOnPort,
+  Worker,
+  workerData,
+} from 'node:worker_threads';
 import { errorOf } from '../../base/error-of.ts';
 
 /** A thread of this process that runs a module of its own. */
@@ -14,7 +20,12 @@ export interface ThreadEvents {
   onEnd(error: Error | null): void;
 }
 
-export function startThread(module: URL, data: unknown, events: ThreadEvents): Thread {
+export function startThread(
+  module: URL,
+  data: unknown,
+  events: ThreadEvents,
+  resourceLimits: ResourceLimits = {},
+): Thread {
   // Output of its own would come by way of this thread, which may be blocked. Flags of the program
   // are for the program's modules: with --input-type, for example, no thread would start.
   // The file threads inherit descriptor tracking, whatever their own option says. With it, a thread
@@ -24,6 +35,7 @@ export function startThread(module: URL, data: unknown, events: ThreadEvents): T
     name: 'quoll',
     execArgv: [],
     trackUnmanagedFds: false,
+    resourceLimits,
   });
   let failure: Error | null = null;
   worker.on('message', (message) => events.onMessage(message));
@@ -44,6 +56,8 @@ export interface OwnThread {
   readonly data: unknown;
   send(message: unknown): void;
   listen(onMessage: (message: unknown) => void): void;
+  /** Takes the messages that have arrived, ahead of `listen`. */
+  takeMessages(onMessage: (message: unknown) => void): void;
   /** No message is waited for any more: the thread may end. */
   close(): void;
 }
@@ -56,6 +70,11 @@ export function ownThread(): OwnThread {
     data: workerData,
     send: (message) => port.postMessage(message),
     listen: (onMessage) => void port.on('message', onMessage),
+    takeMessages: (onMessage) => {
+      for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
+        onMessage(next.message);
+      }
+    },
     close: () => port.close(),
   };
 }
