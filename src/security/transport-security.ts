@@ -1,6 +1,5 @@
 import type { Finding } from '../base/finding.ts';
 import type { Gssapi } from '../io/gssapi.ts';
-import type { Network } from '../io/network.ts';
 import type {
   PeerHandshake,
   QuorumTls,
@@ -15,9 +14,8 @@ import { quorumTls } from './peers/quorum-tls.ts';
 import { rehearseQuorumAuth, rehearseQuorumTls } from './peers/rehearsal.ts';
 import { reviewClientTls } from './tls/client-rehearsal.ts';
 import type { ClientTlsConfig } from './tls/config.ts';
-import { namesAddress } from './tls/host-check.ts';
 import { TlsContext, type TlsIo } from './tls/tls-context.ts';
-import { TlsService } from './tls/tls-service.ts';
+import { type IoThreads, TlsService } from './tls/tls-service.ts';
 
 /** The quorum port's own limit on unidentified connections is lower. */
 const QUORUM_HANDSHAKES_MAX = 256;
@@ -28,7 +26,7 @@ interface Config {
   readonly quorumAuth: QuorumAuthConfig | null;
 }
 
-type SecurityIo = TlsIo & { readonly gssapi: Gssapi };
+type SecurityIo = TlsIo & { readonly gssapi: Gssapi; readonly threads?: IoThreads | null };
 
 /** Loads the configured credentials before any port opens. Throws CredentialsError or GssError. */
 export async function openTransportSecurity(
@@ -60,13 +58,10 @@ class NodeTransportSecurity implements TransportSecurity {
     this.io = io;
   }
 
-  async loadClientTls(config: ClientTlsConfig, io: TlsIo): Promise<void> {
+  async loadClientTls(config: ClientTlsConfig, io: SecurityIo): Promise<void> {
     const service = new TlsService(await TlsContext.open(config, io), io, config.handshakesMax);
     this.services.set('client', service);
-    const verifyCaller = config.verifiesCallerHost ? namesAddress : async () => true;
-    const network = (acceptsPlaintext: boolean): Network =>
-      service.network({ acceptsPlaintext, verifyCaller, verifiesServerHost: true });
-    this.clients = { secure: network(false), unified: network(true) };
+    this.clients = service.clientNetworks(io.threads ?? null);
   }
 
   async loadQuorum({ quorumTls: tls, quorumAuth }: Config, io: SecurityIo): Promise<void> {

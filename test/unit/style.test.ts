@@ -145,7 +145,7 @@ describe('style', () => {
             const folder = target.split('/')[0] ?? '';
             if (target.startsWith('../')) return target !== '../package.json';
             if (target.startsWith('io/node/'))
-              return !/^(io|cli|security\/tls)\/|^entry\/(server|client|client-tls|embedded|embedded-thread|kerberos)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
+              return !/^(io|cli|security\/tls)\/|^entry\/(server|client|client-tls|embedded|embedded-thread|io-thread|kerberos)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
                 source.name,
               );
             return folder !== source.folder && !IMPORTS[source.folder]?.includes(folder);

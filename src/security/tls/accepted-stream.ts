@@ -1,14 +1,14 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import type { SecureContext, TLSSocket } from 'node:tls';
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { PeerCredentials, Stream, StreamHandler } from '../../io/network.ts';
 import { readOpenSocket } from '../../io/node/open-socket.ts';
 import { SocketStream } from '../../io/node/socket-stream.ts';
+import type { TlsConfig } from './config.ts';
 import { HANDSHAKE_MS_MAX, type Handshakes } from './handshakes.ts';
 import { matchesHost, subjectOf, urisOf } from './names.ts';
-import type { TlsContext } from './tls-context.ts';
 
 /** The record type of a ClientHello. No four-letter word or valid frame starts with this byte. */
 const TLS_HANDSHAKE = 0x16;
@@ -17,7 +17,10 @@ const EARLY_BYTES_MAX = 65_536;
 const NO_BYTES = Buffer.alloc(0);
 
 export interface AcceptPolicy {
-  readonly context: TlsContext;
+  readonly context: {
+    material: { readonly secureContext: SecureContext };
+    readonly config: Pick<TlsConfig, 'clientAuth'>;
+  };
   readonly clock: Clock;
   readonly handshakes: Handshakes;
   readonly acceptsPlaintext: boolean;
@@ -181,7 +184,7 @@ export class AcceptedStream implements Stream {
   /** A caller that sent nothing, such as a TCP health check, or left the queue, is not counted. */
   private fail(reason: string): void {
     if (this.isAttempt) {
-      this.policy.handshakes.failed++;
+      this.policy.handshakes.noteFailed();
       this.policy.onFailure(this.remoteAddress, reason);
     }
     this.destroy();

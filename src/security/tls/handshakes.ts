@@ -8,6 +8,8 @@ const ACCEPTING_MS_MAX = 20;
 const ABANDONED_AFTER_MS = 100;
 export const HANDSHAKE_MS_MAX = 10_000;
 
+const Count = { outstanding: 0, failed: 1, exceeded: 2, abandoned: 3 } as const;
+
 export interface Handshake {
   start(): void;
   /** Closes the connection of a handshake that has not started, to make room for a newer one. */
@@ -22,12 +24,9 @@ export interface Handshake {
  * listen queue, which lets it see who has left, and then serves the newest caller.
  */
 export class Handshakes {
-  outstanding = 0;
-  failed = 0;
-  exceeded = 0;
-  /** Callers that hung up or timed out while they waited for their turn. */
-  abandoned = 0;
   readonly limit: number;
+  /** In shared memory: the I/O threads have a queue each, and one limit together. */
+  readonly counts: Int32Array;
   private readonly clock: Clock;
   /** With the time of arrival, oldest first. */
   private readonly waiting = new Map<Handshake, number>();
@@ -36,9 +35,31 @@ export class Handshakes {
   private isScheduled = false;
   private hasArrivals = false;
 
-  constructor(clock: Clock, limit: number) {
+  constructor(clock: Clock, limit: number, counts: Int32Array = newCounts()) {
     this.clock = clock;
     this.limit = limit;
+    this.counts = counts;
+  }
+
+  get outstanding(): number {
+    return this.count(Count.outstanding);
+  }
+
+  get failed(): number {
+    return this.count(Count.failed);
+  }
+
+  get exceeded(): number {
+    return this.count(Count.exceeded);
+  }
+
+  /** Callers that hung up or timed out while they waited for their turn. */
+  get abandoned(): number {
+    return this.count(Count.abandoned);
+  }
+
+  noteFailed(): void {
+    this.add(Count.failed, 1);
   }
 
   /** libuv accepts one connection per turn, so a turn without one shows that the queue is empty. */
@@ -48,14 +69,16 @@ export class Handshakes {
 
   /** Queues a handshake. Call the result once, when it ends. Null: the limit is reached. */
   admit(handshake: Handshake): (() => void) | null {
-    if (this.outstanding >= this.limit) {
-      this.exceeded++;
+    if (this.add(Count.outstanding, 1) > this.limit) {
+      this.add(Count.exceeded, 1);
       const [oldest] = this.waiting.keys();
-      if (oldest === undefined) return null;
+      if (oldest === undefined) {
+        this.add(Count.outstanding, -1);
+        return null;
+      }
       this.waiting.delete(oldest);
       oldest.displace();
     }
-    this.outstanding++;
     // If the caller has already hung up, the next turn reads that.
     this.hasArrivals = true;
     this.waiting.set(handshake, this.clock.monotonicMs());
@@ -65,11 +88,20 @@ export class Handshakes {
   }
 
   private release(handshake: Handshake): void {
-    this.outstanding--;
+    this.add(Count.outstanding, -1);
     const sinceMs = this.waiting.get(handshake);
     if (sinceMs === undefined) return;
     this.waiting.delete(handshake);
-    if (this.clock.monotonicMs() - sinceMs >= ABANDONED_AFTER_MS) this.abandoned++;
+    if (this.clock.monotonicMs() - sinceMs >= ABANDONED_AFTER_MS) this.add(Count.abandoned, 1);
+  }
+
+  private count(index: number): number {
+    return Atomics.load(this.counts, index) >>> 0;
+  }
+
+  /** Returns the new count. */
+  private add(index: number, amount: number): number {
+    return Atomics.add(this.counts, index, amount) + amount;
   }
 
   private schedule(): void {
@@ -97,4 +129,9 @@ export class Handshakes {
     this.isScheduled = false;
     this.schedule();
   }
+}
+
+function newCounts(): Int32Array {
+  const bytes = Object.keys(Count).length * Int32Array.BYTES_PER_ELEMENT;
+  return new Int32Array(new SharedArrayBuffer(bytes));
 }

@@ -20,7 +20,14 @@ export async function namesAddress(
   return false;
 }
 
-/** The same for any address of `host`. */
+/** Host name verification of a client's trusted certificate. */
+export function clientVerifier(config: {
+  readonly verifiesCallerHost: boolean;
+}): typeof namesAddress {
+  return config.verifiesCallerHost ? namesAddress : async () => true;
+}
+
+/** The same as `namesAddress` for any address of `host`. */
 export async function namesResolvedHost(
   certificate: X509Certificate,
   host: string,

@@ -35,6 +35,8 @@ export interface TlsIo {
 
 export interface TlsMaterial {
   readonly secureContext: SecureContext;
+  /** What it was made from. A context cannot be passed to another thread. */
+  readonly options: SecureContextOptions;
   readonly certificate: X509Certificate;
   /** The certificate that expires first among this server's and its issuers. */
   readonly firstToExpire: X509Certificate;
@@ -57,6 +59,7 @@ export class TlsContext {
   reloadFailures = 0;
   /** The context for outgoing connections: this one, unless they have their own stores. */
   outgoing: TlsContext = this;
+  onReloaded: () => void = () => {};
   private readonly stopPolling: () => void;
   private readonly io: TlsIo;
   private fingerprint: string;
@@ -123,6 +126,7 @@ export class TlsContext {
       throw new CredentialsError(`${config.keyStore.path}: the new certificate has expired`);
     }
     this.material = material;
+    this.onReloaded();
     this.lastFailure = null;
     this.warnedMs = Number.NEGATIVE_INFINITY;
     const fields = { path: config.keyStore.path, expires: material.certificate.validTo };
@@ -196,7 +200,7 @@ async function decode(config: TlsConfig, { keyStore, trustStore }: Files): Promi
   };
   try {
     const secureContext = process.getBuiltinModule('node:tls').createSecureContext(options);
-    return { secureContext, certificate, firstToExpire, trusted };
+    return { secureContext, options, certificate, firstToExpire, trusted };
   } catch (error) {
     const { origin, path } = config.keyStore;
     const reason = errorOf(error).message;

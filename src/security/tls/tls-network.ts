@@ -14,8 +14,10 @@ import { SocketStream } from '../../io/node/socket-stream.ts';
 import { AcceptedStream, type AcceptPolicy, deliver, reasonOf } from './accepted-stream.ts';
 import { namesAddress } from './host-check.ts';
 import { matchesHost } from './names.ts';
+import type { TlsContext } from './tls-context.ts';
 
 export interface TlsNetworkOptions extends AcceptPolicy {
+  readonly context: TlsContext;
   /** Whether a server's certificate must name the host that was dialled. */
   readonly verifiesServerHost: boolean;
 }

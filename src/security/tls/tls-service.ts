@@ -1,13 +1,19 @@
 import type { Network } from '../../io/network.ts';
+import type { IoThreads } from '../../io/node/threads/io-threads.ts';
 import { Seldom } from '../../io/seldom.ts';
-import type { TlsStatus } from '../../io/transport-security.ts';
+import type { TlsStatus, TransportSecurity } from '../../io/transport-security.ts';
 import { Handshakes } from './handshakes.ts';
+import { clientVerifier } from './host-check.ts';
+import type { ThreadTlsSettings } from './thread-tls.ts';
 import type { TlsContext, TlsIo } from './tls-context.ts';
 import { TlsNetwork, type TlsNetworkOptions } from './tls-network.ts';
 
 const LOG_EVERY_MS = 10_000;
 const PORT_NAMES = { ssl: 'client', 'ssl.quorum': 'quorum', 'metricsProvider.ssl': 'metrics' };
 
+export type { IoThreads };
+
+type ClientNetworks = NonNullable<TransportSecurity['clients']>;
 type Policy = Pick<TlsNetworkOptions, 'acceptsPlaintext' | 'verifiesServerHost' | 'verifyCaller'>;
 
 /** What the ports that share a key store have in common: limits, counters and logging. */
@@ -39,16 +45,42 @@ export class TlsService {
 
   network(policy: Policy): Network {
     const { context, handshakes, io } = this;
-    const port = PORT_NAMES[context.config.prefix];
-    return new TlsNetwork({
-      ...{ context, handshakes, clock: io.clock },
-      ...policy,
-      onFailure: (peer, reason) => {
-        if (port === 'client') io.audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
-        const suppressed = this.warnings.ask();
-        if (suppressed === null) return;
-        io.logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');
-      },
-    });
+    const onFailure = (peer: string, reason: string): void => this.reportFailure(peer, reason);
+    return new TlsNetwork({ context, handshakes, clock: io.clock, onFailure, ...policy });
+  }
+
+  /** The networks of the client ports. With `threads`, their handshakes run there. */
+  clientNetworks(threads: IoThreads | null): ClientNetworks {
+    const verifyCaller = clientVerifier(this.context.config);
+    const network = (mode: 'secure' | 'unified'): Network => {
+      const acceptsPlaintext = mode === 'unified';
+      const own = this.network({ acceptsPlaintext, verifyCaller, verifiesServerHost: true });
+      return threads?.network(mode, own) ?? own;
+    };
+    if (threads !== null) this.shareWith(threads);
+    return { secure: network('secure'), unified: network('unified') };
+  }
+
+  private shareWith(threads: IoThreads): void {
+    const { context, handshakes } = this;
+    const { clientAuth, verifiesCallerHost } = context.config;
+    threads.onTlsFailure = ({ address, reason }) => this.reportFailure(address, reason);
+    context.onReloaded = () =>
+      threads.configureTls({
+        options: context.material.options,
+        config: { clientAuth, verifiesCallerHost },
+        handshakesMax: handshakes.limit,
+        handshakeCounts: handshakes.counts,
+      } satisfies ThreadTlsSettings);
+    context.onReloaded();
+  }
+
+  private reportFailure(peer: string, reason: string): void {
+    const { audit, logger } = this.io;
+    const port = PORT_NAMES[this.context.config.prefix];
+    if (port === 'client') audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
+    const suppressed = this.warnings.ask();
+    if (suppressed === null) return;
+    logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');
   }
 }
