@@ -55,6 +55,7 @@ for (const [name, input] of Object.entries(entries)) {
 for (const [name, input] of Object.entries(entries)) {
   if (name !== 'server-thread') await writeWithoutMap(name, input, constants);
 }
+await writeWithoutMap('io-thread', 'src/entry/io-thread.ts', constants);
 write('http', await bundle('src/entry/http.ts', constants, 'cjs'), 'cjs');
 const program = await bundle('src/cli/main.ts', constants, 'cjs');
 const hash = writeProgram(program);
@@ -106,7 +107,7 @@ async function writeWithoutMap(name, input, define, minify = false) {
 
 /** The command line, as a function of `require` that src/cli/launch.ts calls; the result names it. */
 function writeProgram({ code, map }) {
-  const text = `(function (require, module, exports) {\n${ascii(code)}})\n`;
+  const text = `(function (require, __filename, module, exports) {\n${ascii(code)}})\n`;
   writeFileSync('dist/program.cjs', `${text}//# sourceMappingURL=program.cjs.map\n`);
   const moved = { ...map, mappings: `;${map.mappings}` };
   writeFileSync('dist/program.cjs.map', JSON.stringify(moved));

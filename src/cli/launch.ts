@@ -26,7 +26,7 @@ const script = new Script(readFileSync(program, 'latin1'), {
   filename: program,
   ...(cachedData === undefined ? {} : { cachedData }),
 });
-script.runInThisContext()(createRequire(program));
+script.runInThisContext()(createRequire(program), program);
 
 // Once for an installation and a version of Node.js, a server pauses for about 15 ms.
 if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {

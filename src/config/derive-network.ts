@@ -12,6 +12,7 @@ type ClientPort = Pick<
   | 'clientPort'
   | 'clientPortAddress'
   | 'listenBacklog'
+  | 'ioThreads'
   | 'fourLetterWhitelist'
   | 'keeperExtensions'
   | 'availabilityZone'
@@ -35,6 +36,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
     clientPort,
     clientPortAddress,
     listenBacklog: backlog <= 0 ? undefined : backlog,
+    ioThreads: d.settings.number('quoll.ioThreads'),
     fourLetterWhitelist: whitelist(d),
     keeperExtensions: d.settings.boolean('quoll.keeperExtensions'),
     availabilityZone: d.settings.text('quoll.availabilityZone') ?? null,

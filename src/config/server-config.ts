@@ -38,6 +38,8 @@ export interface ServerConfig {
   readonly clientPortAddress: string | undefined;
   /** Connections that wait to be accepted; undefined leaves it to the operating system. */
   readonly listenBacklog: number | undefined;
+  /** Threads for the sockets and TLS of clients; with 0 the main thread does that work. */
+  readonly ioThreads: number;
   /** Null: clients cannot use TLS. */
   readonly clientTls: ClientTlsConfig | null;
 

@@ -24,6 +24,11 @@ export interface ServerKeys {
    */
   readonly '4lw.commands.whitelist'?: string | readonly string[];
   /**
+   * Threads that read, write and encrypt for client connections. With 0, the main thread does.
+   * Default: 0.
+   */
+  readonly 'quoll.ioThreads'?: number;
+  /**
    * Serves ClickHouse Keeper's opcodes, handshakes and feature flags. With `false`, ClickHouse
    * treats the server as ZooKeeper. Default: true.
    */

@@ -29,6 +29,7 @@ import { resolver } from '../io/node/resolver.ts';
 import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { S3Store } from '../io/node/s3-store.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
+import { IoThreads } from '../io/node/threads/io-threads.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
@@ -49,6 +50,8 @@ export interface ServerDeps {
   readonly logger: Logger;
   /** Absent: that of this machine. */
   readonly network?: Network;
+  /** The program of an I/O thread. Absent: the file beside this bundle. */
+  readonly ioThreadModule?: URL | undefined;
   /** Opens the HTTP port even if the configuration does not mention it. */
   readonly opensHttpByDefault?: boolean;
   /** Ends a start that still waits for other servers: `startServer` throws its reason. */
@@ -57,6 +60,26 @@ export interface ServerDeps {
 
 /** Serves the data directory of the configuration by this process. */
 export async function startServer(config: ServerConfig, deps: ServerDeps): Promise<RunningServer> {
+  const threads = await startIoThreads(config, deps);
+  if (threads === null) return startWith(config, deps, null);
+  const stopped = AbortSignal.any([threads.failed, ...(deps.stopped ? [deps.stopped] : [])]);
+  const starting = startWith(config, { ...deps, stopped }, threads);
+  const stop = (): Promise<void> => threads.stop();
+  void starting.then(({ done }) => done).then(stop, stop);
+  return starting;
+}
+
+async function startIoThreads(config: ServerConfig, deps: ServerDeps): Promise<IoThreads | null> {
+  if (config.ioThreads === 0) return null;
+  const module = deps.ioThreadModule ?? new URL('./io-thread.cjs', import.meta.url);
+  return IoThreads.start(config.ioThreads, module, deps.logger);
+}
+
+async function startWith(
+  config: ServerConfig,
+  deps: ServerDeps,
+  threads: IoThreads | null,
+): Promise<RunningServer> {
   const { logger, stopped } = deps;
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
@@ -64,7 +87,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
   const clock = new NodeClock();
   const audit = await openAuditLog(config, clock, logger);
   const gssapi = new NodeGssapi(config.krb5Config);
-  const security = await openTransportSecurity(config, { clock, logger, audit, gssapi });
+  const security = await openTransportSecurity(config, { clock, logger, audit, gssapi, threads });
   const http = new HttpPorts(config, {
     clock,
     logger,
@@ -84,6 +107,7 @@ export async function startServer(config: ServerConfig, deps: ServerDeps): Promi
     audit,
     disk,
     network: deps.network ?? new NodeNetwork(),
+    ...(threads && { clientNetwork: threads.network('plaintext'), failed: threads.failed }),
     datagrams: new NodeDatagrams(),
     ciphers: new NodeCiphers(),
     secrets,

@@ -47,7 +47,7 @@ export class ClientListener {
     }
     const unified = config.clientTls?.clientPortMode === 'unified' ? tls?.unified : undefined;
     const accept: Accept = (stream) => this.accept(stream);
-    this.sockets = new ListenerSet(unified ?? io.network, accept);
+    this.sockets = new ListenerSet(unified ?? io.clientNetwork ?? io.network, accept);
     this.secureSockets = new ListenerSet(tls?.secure ?? io.network, accept);
   }
 

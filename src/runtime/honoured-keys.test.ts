@@ -615,6 +615,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'quoll.ignoreDigest': 'src/sim/scenarios/take-over-guards.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
+  'quoll.ioThreads': 'test/threads/run.mjs',
   ...Object.fromEntries(HTTP_KEYS.map((key) => [key, 'src/entry/http*.test.ts'])),
   'audit.enable': 'src/runtime/audit.test.ts',
   'quoll.auditLogFile': 'src/runtime/audit.test.ts',

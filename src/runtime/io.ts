@@ -30,6 +30,8 @@ export interface Io {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly network: Network;
+  /** For the plaintext client port. Absent: `network`. */
+  readonly clientNetwork?: Network;
   /** Absent: gossip is off. */
   readonly datagrams?: Datagrams;
   /** Absent: nothing can be encrypted. */
@@ -72,6 +74,8 @@ export interface Io {
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still loads its data or waits for other servers. */
   readonly stopped?: AbortSignal;
+  /** Aborted when a part of this interface has failed. The server then stops with that error. */
+  readonly failed?: AbortSignal;
   /** The token that proves local access (`local-access.ts`). Absent: local access is off. */
   readonly localToken?: string;
   /** Atomically edits a configuration file; absent: files are never rewritten. */

@@ -108,6 +108,7 @@ export class ServerProcess implements RunningServer {
       this.starting = started.catch(() => {});
       await started;
       this.io.audit?.start();
+      this.closeOnFailure();
     } catch (error) {
       this.status.stop();
       this.stopKeyFiles();
@@ -149,7 +150,14 @@ export class ServerProcess implements RunningServer {
     this.stopKeyFiles();
     await this.io.audit?.stop();
     // The instance may have failed before the shutdown began.
-    this.end(this.runner?.instance?.failure ?? failure);
+    this.end(this.runner?.instance?.failure ?? failure ?? this.io.failed?.reason ?? null);
+  }
+
+  /** The log is intact, so the server can still hand over its leadership and write a snapshot. */
+  private closeOnFailure(): void {
+    const { failed } = this.io;
+    if (failed?.aborted) void this.close();
+    else failed?.addEventListener('abort', () => void this.close());
   }
 
   private async loadCredentials(): Promise<void> {

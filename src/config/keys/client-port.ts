@@ -61,6 +61,13 @@ export const clientPort: KeySection = {
       'Enabled four-letter words, or `*` for all except `csnp`, `rqld` and `ydld`, which must be named. `srvr` is always enabled.',
     ),
     honoured(
+      'quoll.ioThreads',
+      { kind: 'integer', min: 0, max: 16, unit: null },
+      '0',
+      'Threads that read, write and encrypt for client connections. With 0, the main thread does.',
+      { property: 'quoll.ioThreads' },
+    ),
+    honoured(
       'quoll.keeperExtensions',
       boolean,
       'true',

@@ -227,6 +227,7 @@ export class ReplicaInstance {
     const isWritten = isDrained && (await this.drain.diskWrites());
     const archived = this.archiver?.flush().finally(() => this.archiver?.stop());
     if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
+    await io.clientNetwork?.whenSent?.();
     this.clientPort.close();
     if (isWritten) await this.saveHistory();
     await left;
