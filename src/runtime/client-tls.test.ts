@@ -19,6 +19,7 @@ async function start(lines: string[] = [], given?: TestCa) {
     `ssl.keyStore.location=${own.path}`,
     `ssl.trustStore.location=${ca.path}`,
     '4lw.commands.whitelist=*',
+    `quoll.ioThreads=${process.env.QUOLL_TEST_IO_THREADS ?? 0}`,
   ];
   const byKey = new Map([...defaults, ...lines].map((line) => [line.split('=')[0], line]));
   const run = await TestRun.start([...byKey.values()]);

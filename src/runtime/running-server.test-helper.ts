@@ -11,6 +11,7 @@ import { type RunningServer, startServer } from '../entry/server.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import { NodeNetwork } from '../io/node/network.ts';
+import { ioThreadModule } from '../io/node/threads/threads.test-helper.ts';
 import { Op, Xid } from '../protocol/constants.ts';
 import {
   type ConnectOptions,
@@ -126,7 +127,9 @@ export class TestRun {
     if (config === null) throw new Error(loaded.problems.map(formatProblem).join('\n'));
     const note = (_: unknown, message: string): void => said.note(message);
     const logger = { ...silentLogger, info: note, warn: note, error: note };
-    return new TestRun(await startServer(config, { logger, network, stopped }), directory, said);
+    const module = config.ioThreads > 0 ? await ioThreadModule() : undefined;
+    const server = await startServer(config, { logger, network, stopped, ioThreadModule: module });
+    return new TestRun(server, directory, said);
   }
 
   async connect(): Promise<Client> {

@@ -90,15 +90,19 @@ function defaultJvmFlags(configPath) {
   ];
 }
 
+/** CI sets the variable for the suites that alternate between the two modes. */
+const defaultIoThreads = Number(process.env.QUOLL_TEST_IO_THREADS ?? 0);
+
 async function commandLine(
   kind,
   configPath,
-  { binary = 'dist/quoll.cjs', jvmFlags, extraJars = [], args = [] },
+  { binary = 'dist/quoll.cjs', jvmFlags, extraJars = [], args = [], ioThreads = defaultIoThreads },
 ) {
   const release = /^released(?:-(.+))?$/.exec(kind);
   if (kind === 'quoll' || release !== null) {
     const program = release ? buildRelease(release[1]).binary : resolve(projectRoot, binary);
-    return [process.execPath, program, 'serve', configPath, ...args];
+    const threads = release === null && ioThreads > 0 ? [`-Dquoll.ioThreads=${ioThreads}`] : [];
+    return [process.execPath, program, 'serve', configPath, ...threads, ...args];
   }
   const zookeeper = /^zookeeper(?:-(.+))?$/.exec(kind);
   if (zookeeper === null) {

@@ -7,6 +7,14 @@ suite() { node --test-reporter=spec "$@"; }
 # One of two variants, chosen by the seed.
 either() { if ((SEED % 2 == 0)); then echo "$1"; else echo "$2"; fi; }
 
+# Runs a command whose servers have I/O threads for half of the seeds, independently of `either`.
+# QUOLL_TEST_IO_THREADS=N forces the number.
+io_mode() {
+  local count=${QUOLL_TEST_IO_THREADS:-$((SEED / 2 % 2 * 2))}
+  echo "quoll.ioThreads=$count"
+  QUOLL_TEST_IO_THREADS=$count "$@"
+}
+
 # Puts the Node.js LTS that the image uses first on PATH.
 use_lts() {
   PATH=$LTS_HOME/bin:$PATH
