@@ -12,6 +12,9 @@ export interface FailureContext {
   readonly connection: string;
 }
 
+/** Quoll answers with a timeout only for a guard. */
+export const GUARDED = 'an unfinished undo, copy or move guards it; "quoll status" names the guard';
+
 const CREATES: readonly number[] = [
   Op.create,
   Op.create2,
@@ -55,8 +58,9 @@ function causeOf(call: Call, context: FailureContext): string | null {
       if (call.failure !== 'notSent') return null;
       return 'invalid path: it must start with "/" and have no empty, "." or ".." segment and no control character';
     case Err.connectionLoss:
-    case Err.operationTimeout:
       return context.connection;
+    case Err.operationTimeout:
+      return call.failure === null ? GUARDED : context.connection;
     case Err.unimplemented:
       return call.op === Op.createTTL
         ? 'TTL znodes need extendedTypesEnabled=true on the servers'

@@ -214,9 +214,10 @@ it('keeps a half-restored subtree guarded until a second run or --release', asyn
   await interrupt();
   for (const request of [zk.create('/half/new'), zk.getChildren('/half')])
     await expect(request).rejects.toMatchObject({ code: -7, isOutcomeUnknown: false });
-  expect((await runWithStdio(['dump', '/half', '--server', server])).err).toContain(
-    'unfinished undo',
-  );
+  for (const command of ['dump', 'get', 'create'])
+    expect((await runWithStdio([command, '/half', '--server', server])).err).toContain(
+      'unfinished undo',
+    );
   const status = await runWithStdio(['status', '--server', server]);
   expect(status).toMatchObject({
     code: 4,

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
+import { GUARDED } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
@@ -48,7 +49,6 @@ const EXPLANATIONS = new Map<number, string>([
   [Err.badVersion, 'its data version differs from --if-version'],
   [Err.noAuth, 'the ACL denies it; see the connection options in --help'],
 ]);
-const GUARDED = 'an unfinished undo, copy or move guards it; "quoll status" names the guard';
 
 function describe(error: Error): string {
   // The client's own timeouts have a note. The server answers with one only for a guard.
