@@ -38,8 +38,10 @@ async function refusal(args) {
   return messageOf(stderr);
 }
 
+/** A server may still log after its fatal error. */
 function messageOf(log) {
-  const line = log.trim().split('\n').at(-1);
+  const lines = log.trim().split('\n');
+  const line = lines.findLast((one) => one.startsWith('error: ')) ?? lines.at(-1);
   return line.startsWith('{') ? JSON.parse(line).msg : line;
 }
 
