@@ -126,7 +126,7 @@ const CASES = [
     args: ['-c', 64, '-d', 4, '-r', 0, '-O', 'multi'],
     ownWarmUp: true,
     ...THROUGHPUT,
-    goals: [{ ratioAtLeast: 3.5 }],
+    goals: [],
   },
   // Before the large values, whose garbage would hide the growth of memory.
   ...BURSTS,

@@ -1,4 +1,5 @@
 // npm run bench:release [-- options]: the server's CPU time for each operation, against a release.
+import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -6,6 +7,7 @@ import {
   buildRelease,
   projectRoot,
   releasedCommit,
+  releasedCommits,
   scratchDirectory,
 } from '../test/lib/builds.mjs';
 import { killAll } from '../test/lib/commands.mjs';
@@ -14,28 +16,31 @@ import { casesFor } from './cases.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { busyness, describeMachine, machineFacts } from './machine.mjs';
 import { OwnServer } from './servers.mjs';
-import { formatNumber, median, quantile } from './stats.mjs';
+import { median, quantile } from './stats.mjs';
 
 const USUAL = ['reads-64x16', 'reads-64x1', 'writes-64x16', 'writes-64x1', 'multis-64x4', 'fanout'];
 const CASES = casesFor(1).filter(({ kind }) => kind === 'load' || kind === 'burst');
-const WARM_UP_SECONDS = 1.5;
-const BURSTS_PER_ROUND = 3;
+const BURSTS_PER_ROUND = 2;
+const SLICE_SECONDS = 0.25;
+const SLICE_WARM_UP_SECONDS = 0.05;
 const USAGE = `npm run bench:release -- [options]
-  --against COMMIT   any commit (the latest release, ${releasedCommit})
+  --against COMMIT   may be repeated (the latest release, ${releasedCommit})
   --case NAME        may be repeated (${USUAL.join(' ')})
                      ${CASES.map(({ name }) => name).join(' ')}
-  --rounds N         each round starts both servers again (9)
+  --rounds N         each round starts every server again (9)
   --seconds S        measured seconds of each sample (2)
+  --warm-up S        seconds before that (1)
   --at-least F       exit with 1 if a case's efficiency is below this (0.95)
   --busy             measure although the machine is in use
 `;
 
 const { values: options } = parseArgs({
   options: {
-    against: { type: 'string', default: releasedCommit },
+    against: { type: 'string', multiple: true, default: [releasedCommit] },
     case: { type: 'string', multiple: true, default: USUAL },
     rounds: { type: 'string', default: '9' },
     seconds: { type: 'string', default: '2' },
+    'warm-up': { type: 'string', default: '1' },
     'at-least': { type: 'string', default: '0.95' },
     busy: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -54,51 +59,107 @@ function caseNamed(name) {
   return found;
 }
 
-/** CPU time in µs for each operation of a load, or in ms for a whole burst. */
-async function measure(generator, server, testCase) {
-  if (testCase.kind === 'burst') {
-    const burst = { scale: 1, longRounds: BURSTS_PER_ROUND };
-    const bench = { servers: [server], generator, options: burst, progress() {} };
-    const [{ details }] = await measureBurst(bench, testCase);
-    return details.quoll.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / BURSTS_PER_ROUND;
+/** Builds are cached by name, so a name that can move, such as a branch, is resolved first. */
+function commitOf(name) {
+  if (releasedCommits.includes(name)) return name;
+  const args = ['rev-parse', '--short=8', '--verify', '--quiet', `${name}^{commit}`];
+  try {
+    return execFileSync('git', args, { cwd: projectRoot, encoding: 'utf8' }).trim();
+  } catch (cause) {
+    throw new Error(`no commit is called ${name}`, { cause });
   }
-  const timing = {
-    seconds: positive('seconds'),
-    warmupSeconds: WARM_UP_SECONDS,
-    pids: server.pids,
+}
+
+/** Each server's CPU time for a whole burst, in ms. */
+async function measureBursts(generator, servers, testCase) {
+  const bench = {
+    // The samples are keyed by name, and all of these servers have the same.
+    servers: servers.map((server, i) => Object.create(server, { name: { value: `build ${i}` } })),
+    generator,
+    options: { scale: 1, longRounds: BURSTS_PER_ROUND },
+    progress() {},
   };
-  const sample = await generator.measure([...testCase.args, server.address], timing);
-  if (sample.errors > 0) throw new Error(`${testCase.name}: ${sample.errors} requests failed`);
-  return (1e6 * sample.serverCores) / sample.opsPerSecond;
+  const [{ details }] = await measureBurst(bench, testCase);
+  return Object.values(details).map(
+    (bursts) => bursts.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / bursts.length,
+  );
 }
 
-/** Processes of one build differ by what V8 has compiled, so each sample has its own. */
-async function sample(generator, server, testCase) {
-  server.wipe();
-  await server.start('/');
-  return measure(generator, server, testCase).finally(() => server.stop('SIGKILL'));
+async function runSlice(generator, server, testCase, warmupSeconds) {
+  const timing = { seconds: SLICE_SECONDS, warmupSeconds, pids: server.pids };
+  server.resume();
+  const slice = await generator.measure([...testCase.args, server.address], timing);
+  server.pause();
+  if (slice.errors > 0) throw new Error(`${testCase.name}: ${slice.errors} requests failed`);
+  return slice;
 }
 
-async function compare(generator, servers, testCase) {
-  const [ours, theirs] = [[], []];
-  for (let round = 0; round < positive('rounds'); round++) {
-    for (const index of round % 2 === 0 ? [0, 1] : [1, 0]) {
-      [ours, theirs][index].push(await sample(generator, servers[index], testCase));
+/**
+ * Each server's CPU time for one operation, in µs. The speed of a virtual machine drifts within
+ * seconds, so the servers take turns in short slices.
+ */
+async function measureLoad(generator, servers, testCase) {
+  // In two parts, because V8 compiles much of the request path again after the first disconnects.
+  for (const server of [...servers, ...servers]) {
+    await runSlice(generator, server, testCase, positive('warm-up') / 2);
+  }
+  const totals = servers.map(() => ({ cores: 0, rate: 0 }));
+  for (let turn = 0; turn < positive('seconds') / SLICE_SECONDS; turn++) {
+    for (let i = 0; i < servers.length; i++) {
+      const index = (turn + i) % servers.length;
+      const slice = await runSlice(generator, servers[index], testCase, SLICE_WARM_UP_SECONDS);
+      totals[index].cores += slice.serverCores;
+      totals[index].rate += slice.opsPerSecond;
     }
   }
+  return totals.map(({ cores, rate }) => (1e6 * cores) / rate);
+}
+
+/** Processes of one build differ by what V8 has compiled, so each round has its own. */
+async function measureRound(generator, servers, testCase) {
+  try {
+    for (const server of servers) {
+      server.wipe();
+      await server.start('/');
+      server.pause();
+    }
+    const measure = testCase.kind === 'burst' ? measureBursts : measureLoad;
+    return await measure(generator, servers, testCase);
+  } finally {
+    for (const server of servers) await server.stop('SIGKILL');
+  }
+}
+
+/** Each server's samples. The order rotates, so that no build always runs first. */
+async function sampleAll(generator, servers, testCase) {
+  const samples = new Map(servers.map((server) => [server, []]));
+  for (let round = 0; round < positive('rounds'); round++) {
+    const order = servers.map((_, i) => servers[(round + i) % servers.length]);
+    const costs = await measureRound(generator, order, testCase);
+    for (const [i, server] of order.entries()) samples.get(server).push(costs[i]);
+  }
+  return [...samples.values()];
+}
+
+function printRow(name, ...cells) {
+  console.log(name.padEnd(18) + cells.map((cell) => cell.padStart(14)).join(''));
+}
+
+/** Prints one comparison. Efficiency is above 1 if this build takes less CPU time. */
+function report(testCase, commit, ours, theirs) {
   const ratios = ours.map((cost, round) => theirs[round] / cost);
   const unit = testCase.kind === 'burst' ? 'ms' : 'µs';
-  const cost = (samples) => `${formatNumber(median(samples))} ${unit}`.padStart(11);
+  const cost = (samples) => `${Number(median(samples).toPrecision(3))} ${unit}`;
   const quartiles = [0.25, 0.75].map((share) => quantile(ratios, share).toFixed(2)).join(' to ');
   const efficiency = median(ratios);
-  const row = `${testCase.name.padEnd(18)}${cost(ours)}${cost(theirs)}`;
-  console.log(`${row}${efficiency.toFixed(2).padStart(12)}  ${quartiles}`);
+  printRow(testCase.name, commit, cost(theirs), cost(ours), efficiency.toFixed(2), quartiles);
   return efficiency;
 }
 
 async function main() {
   if (options.help) return process.stdout.write(USAGE);
   const cases = options.case.map(caseNamed);
+  const commits = options.against.map(commitOf);
   const atLeast = positive('at-least');
   const machine = machineFacts(false);
   const busy = busyness(machine);
@@ -109,15 +170,17 @@ async function main() {
     rmSync(directory, { recursive: true, force: true });
   });
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-  const roots = [projectRoot, buildRelease(options.against).root];
+  const roots = [projectRoot, ...commits.map((commit) => buildRelease(commit).root)];
   const servers = roots.map((root, i) => new OwnServer('quoll', root, join(directory, `${i}`)));
   const outDir = join(projectRoot, '.tmp/bench');
   const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
   console.log(describeMachine(machine));
-  const builds = ['this build', options.against].map((name) => name.padStart(11)).join('');
-  console.log(`${'CPU time'.padEnd(18)}${builds}  efficiency  quartiles`);
+  printRow('CPU time', 'against', 'that build', 'this build', 'efficiency', 'quartiles');
   for (const testCase of cases) {
-    if ((await compare(generator, servers, testCase)) < atLeast) process.exitCode = 1;
+    const [ours, ...others] = await sampleAll(generator, servers, testCase);
+    for (const [i, commit] of commits.entries()) {
+      if (report(testCase, commit, ours, others[i]) < atLeast) process.exitCode = 1;
+    }
   }
 }
 
