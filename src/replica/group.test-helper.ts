@@ -15,6 +15,7 @@ import type { PeerPort } from './peer-port.ts';
 import { Replica } from './replica.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
 import { SessionIds } from './sessions/session-ids.ts';
+import { WatchedPaths } from './watched-paths.ts';
 import type { PathWatch } from './watches.ts';
 
 type Done = (error: Error | null) => void;
@@ -58,7 +59,7 @@ export class TestStore {
 
 /** A connection that records its notifications. */
 export class TestClient implements Client {
-  readonly watched: Set<PathWatch> = new Set();
+  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
   watchedBytes = 0;
   lastTrigger = 0;
   opening = 0;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Acl } from '../state/acl.ts';
 import { ChangeKind, Changes } from '../state/outcome.ts';
+import { WatchedPaths } from './watched-paths.ts';
 import { type PathWatch, type Watcher, Watches, WatchMode } from './watches.ts';
 
 const NAMES = ['', 'created', 'deleted', 'changed', 'children'];
@@ -9,7 +10,7 @@ const SECRET = { id: 9 } as unknown as Acl;
 const OPEN = { id: 0 } as unknown as Acl;
 
 class Listener implements Watcher {
-  readonly watched: Set<PathWatch> = new Set();
+  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
   watchedBytes = 0;
   readonly tenant = null;
   lastTrigger = 0;

@@ -5,6 +5,7 @@ import type { Acl } from '../state/acl.ts';
 import { ChangeKind, type Changes } from '../state/outcome.ts';
 import { SEE } from '../state/policy/place.ts';
 import type { Tenant } from '../state/policy/policy.ts';
+import type { WatchedPaths } from './watched-paths.ts';
 
 /** How a connection watches a path. ZooKeeper's two tables, folded into one set of bits. */
 export const WatchMode = {
@@ -35,7 +36,7 @@ export function watchBytes(count: number, chars: number): number {
 /** A client connection that holds watches. */
 export interface Watcher {
   /** Paths this watcher watches, kept by `Watches` so that a closed connection is forgotten. */
-  readonly watched: Set<PathWatch>;
+  readonly watched: WatchedPaths<PathWatch>;
   /** Owned by `Watches`: the heap that its watches would take if no other watcher shared them. */
   watchedBytes: number;
   /** Owned by `Watches`: the last trigger that reached this watcher. */
@@ -260,7 +261,7 @@ export class Watches {
       this.charge(watcher, entry, Math.sign(after) - Math.sign(before));
     if (after !== 0) {
       entry.modes.set(watcher, after);
-      watcher.watched.add(entry);
+      if (before === 0) watcher.watched.add(entry);
       return;
     }
     entry.modes.delete(watcher);

@@ -2,6 +2,7 @@ import type { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
+import { WatchedPaths } from '../replica/watched-paths.ts';
 import type { PathWatch } from '../replica/watches.ts';
 import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
@@ -32,7 +33,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly pending: Pending;
   readonly replies: Replies;
   readonly deferredIdentities: Identities[] = [];
-  readonly watched: Set<PathWatch> = new Set();
+  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
   readonly establishedMs: number;
   readonly acceptedMs: number;
   /** When the phase became `leaving`, or the client last read some of its remaining output. */
@@ -47,7 +48,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   sasl: SaslProgress | null = null;
   account: Account | null = null;
   phase: Phase = 'greeting';
-  nowMs: number;
+  nowMs = 0;
   lastOpcode = 0;
   hasReadKeeperFlags = false;
   isPrompt = false;
