@@ -1,3 +1,5 @@
+const TWO_32 = 4_294_967_296;
+
 /**
  * Up to this many bytes a loop beats `set(subarray())`, which costs about 90 ns for its view
  * whatever the length; the loop takes 2 ns a byte (measured on Node.js 20).
@@ -23,8 +25,8 @@ export function copyBytes(
 const WORD_COPY_MAX = 160;
 
 /**
- * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies four bytes
- * at a time at any alignment: 100 bytes take 80 ns instead of 190 on Node.js 20.
+ * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies eight bytes
+ * at a time at any alignment, as floats, because Node.js 20 allocates for each BigInt.
  */
 export function copyWords(
   source: DataView,
@@ -42,13 +44,24 @@ export function copyWords(
   let o = at;
   // V8 does not unroll loops, and checks both views again in every iteration.
   for (; i + 16 <= to; i += 16, o += 16) {
-    target.setInt32(o, source.getInt32(i, true), true);
-    target.setInt32(o + 4, source.getInt32(i + 4, true), true);
-    target.setInt32(o + 8, source.getInt32(i + 8, true), true);
-    target.setInt32(o + 12, source.getInt32(i + 12, true), true);
+    const first = source.getFloat64(i, true);
+    const second = source.getFloat64(i + 8, true);
+    // A NaN may be stored with other bits. Every other value is stored exactly.
+    if (Number.isNaN(first) || Number.isNaN(second)) break;
+    target.setFloat64(o, first, true);
+    target.setFloat64(o + 8, second, true);
   }
   for (; i + 4 <= to; i += 4, o += 4) target.setInt32(o, source.getInt32(i, true), true);
   for (; i < to; i++, o++) target.setUint8(o, source.getUint8(i));
+}
+
+/**
+ * Writes a zxid or a time: not negative, at most 2^53. The halves are truncated here, because
+ * Node.js 24 stops inlining a `setInt32` that has seen another number, and then allocates for it.
+ */
+export function setI64(view: DataView, at: number, value: number): void {
+  view.setInt32(at, (value / TWO_32) | 0);
+  view.setInt32(at + 4, value | 0);
 }
 
 /** A view, not a copy. It takes a third of the time of `subarray` on Node.js 20. */
@@ -68,9 +81,43 @@ export function equalBytes(
   return true;
 }
 
+/** Like `equalBytes`, for callers that have views. Compares four bytes at a time. */
+export function equalWords(
+  a: DataView,
+  aAt: number,
+  b: DataView,
+  bAt: number,
+  length: number,
+): boolean {
+  const last = length - 4;
+  if (last < 0) {
+    for (let i = 0; i < length; i++) if (a.getUint8(aAt + i) !== b.getUint8(bAt + i)) return false;
+    return true;
+  }
+  for (let i = 0; i < last; i += 4) {
+    if (a.getInt32(aAt + i, true) !== b.getInt32(bAt + i, true)) return false;
+  }
+  return a.getInt32(aAt + last, true) === b.getInt32(bAt + last, true);
+}
+
 /** A DataView over exactly the range of `bytes`. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+let lastBytes: Uint8Array = new Uint8Array(0);
+let lastView: DataView = viewOf(lastBytes);
+
+/**
+ * Like `viewOf`, but reuses the last view. Sockets share their read buffer, and the commands of a
+ * log entry share its body.
+ */
+export function sharedViewOf(bytes: Uint8Array): DataView {
+  if (bytes !== lastBytes) {
+    lastBytes = bytes;
+    lastView = viewOf(bytes);
+  }
+  return lastView;
 }
 
 export function hexOf(bytes: Uint8Array): string {

@@ -30,8 +30,9 @@ export class Reader {
   }
 
   reset(bytes: Uint8Array, view: DataView, at: number, end: number): void {
-    this.bytes = bytes;
-    this.view = view;
+    // Most messages share the buffer of the one before, and storing a reference has a barrier.
+    if (this.bytes !== bytes) this.bytes = bytes;
+    if (this.view !== view) this.view = view;
     this.at = at;
     this.end = end;
   }

@@ -17,9 +17,9 @@ export function sipHash32(
   let v3 = keyHigh ^ 0x74656462;
   let word = prefix | 0;
   let at = from;
-  // One round a word, then the word of the tail, then three rounds to finish: one loop for all of
-  // them, because the round is too long to be written out three times.
-  for (let roundsAfterTail = -2; ; ) {
+  // One round for each word, then one for the tail. The round is written out twice, because a
+  // function could not return its four words without allocating.
+  for (let isTail = false; ; ) {
     v3 ^= word;
     v0 = (v0 + v1) | 0;
     v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
@@ -39,15 +39,25 @@ export function sipHash32(
         ((bytes[at + 2] as number) << 16) |
         ((bytes[at + 3] as number) << 24);
       at += 4;
-      continue;
-    }
-    roundsAfterTail++;
-    if (roundsAfterTail === -1) {
+    } else if (isTail) break;
+    else {
+      isTail = true;
       word = (to - from + 4) << 24;
       for (let shift = 0; at < to; at++, shift += 8) word |= (bytes[at] as number) << shift;
-    } else if (roundsAfterTail === 0) {
-      word = 0;
-      v2 ^= 0xff;
-    } else if (roundsAfterTail === 3) return v1 ^ v3;
+    }
   }
+  v2 ^= 0xff;
+  for (let round = 0; round < 3; round++) {
+    v0 = (v0 + v1) | 0;
+    v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
+    v0 = (v0 << 16) | (v0 >>> 16);
+    v2 = (v2 + v3) | 0;
+    v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2;
+    v0 = (v0 + v3) | 0;
+    v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0;
+    v2 = (v2 + v1) | 0;
+    v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
+    v2 = (v2 << 16) | (v2 >>> 16);
+  }
+  return v1 ^ v3;
 }

@@ -1,4 +1,4 @@
-import { viewOf } from '../base/bytes.ts';
+import { sharedViewOf, viewOf } from '../base/bytes.ts';
 import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import type { Stream } from '../io/network.ts';
@@ -313,16 +313,4 @@ export class FrameReader implements HeldInput {
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
     return Math.max(0, Math.min(length, this.caller.context.limits.frameBytesMax)) + 4;
   }
-}
-
-let lastBytes: Uint8Array = new Uint8Array(0);
-let lastView: DataView = viewOf(lastBytes);
-
-/** Sockets share their read buffer, so equal requests of many connections need only one view. */
-function sharedViewOf(bytes: Uint8Array): DataView {
-  if (bytes !== lastBytes) {
-    lastBytes = bytes;
-    lastView = viewOf(bytes);
-  }
-  return lastView;
 }

@@ -1,7 +1,5 @@
-import { equalBytes } from '../base/bytes.ts';
 import type { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { lastSlash } from '../protocol/paths.ts';
 import { type Acl, AclTable } from './acl.ts';
 import { AclRequests } from './acl-requests.ts';
 import { grantedPerms, permitsAnyone } from './acl-rules.ts';
@@ -54,6 +52,7 @@ export class Context {
   timeMs = 0;
   /** The command being applied. */
   bytes: Uint8Array = new Uint8Array(0);
+  view: DataView = new DataView(new ArrayBuffer(0));
   /** The operation's number inside a multi; -1 outside. */
   multiIndex = -1;
   /** Under a tenant policy: the place of the operation's path among the enforced entries. */
@@ -62,15 +61,10 @@ export class Context {
   failedIndex = -1;
   /** The total length of the paths that this command's recursive deletes visited. */
   deletedPathBytes = 0;
-  /** The parent of the znode that `find` returned last, or 0, and its path in the command. */
-  private lastParent: Row = 0;
-  private lastParentFrom = 0;
-  private lastParentLength = 0;
   readonly identitiesCache: IdentitiesCache = new IdentitiesCache();
   private readonly aclRequests = new AclRequests();
   /** The caller's identities, decoded on first use. */
   private asker: KnownCaller | null = null;
-  private view: DataView = new DataView(new ArrayBuffer(0));
   /** Caches the caller's permissions by ACL, for the current command. */
   private readonly grants = new Map<Acl, number>();
 
@@ -95,13 +89,12 @@ export class Context {
   begin(command: Reader): void {
     const { header, outcome } = this;
     header.decode(command);
-    this.bytes = command.bytes;
-    this.view = command.view;
+    if (this.bytes !== command.bytes) this.bytes = command.bytes;
+    if (this.view !== command.view) this.view = command.view;
     // Time may go backwards. Otherwise one clock that is far ahead would freeze the tree's time.
     if (Number.isSafeInteger(header.timeMs) && header.timeMs >= 0) this.timeMs = header.timeMs;
     this.aclRequests.begin();
     this.asker = null;
-    this.lastParent = 0;
     if (this.grants.size > 0) this.grants.clear();
     outcome.verdict = 0;
     outcome.kind = header.kind;
@@ -122,7 +115,7 @@ export class Context {
   }
 
   takeZxid(): void {
-    const counter = this.zxid % TWO_32;
+    const counter = this.zxid >>> 0;
     // An exhausted counter starts the next epoch without an election. Counter 0 is skipped, as it
     // is for a new leader.
     this.zxid += counter === COUNTER_MAX ? 2 : 1;
@@ -140,32 +133,9 @@ export class Context {
     return this.zxid < (EPOCHS_MAX - 1) * TWO_32;
   }
 
-  /**
-   * The row of a path in the command, or 0. The paths of a multi often have the same parent, which
-   * is then not hashed and verified again.
-   */
+  /** The row of a path in the command, or 0. */
   find(from: number, to: number): Row {
-    const { tree, bytes } = this;
-    if (this.multiIndex < 0) return tree.find(bytes, from, to);
-    const slash = lastSlash(bytes, from, to);
-    const length = slash - from;
-    if (
-      this.lastParent !== 0 &&
-      length === this.lastParentLength &&
-      equalBytes(bytes, from, bytes, this.lastParentFrom, length)
-    ) {
-      return tree.findChild(this.lastParent, bytes, from, slash, to);
-    }
-    const row = tree.find(bytes, from, to);
-    this.lastParent = row === 0 ? 0 : tree.parent(row);
-    this.lastParentFrom = from;
-    this.lastParentLength = length;
-    return row;
-  }
-
-  /** Call when a znode is removed, because its row may be reused for another path. */
-  forget(row: Row): void {
-    if (row === this.lastParent) this.lastParent = 0;
+    return this.tree.find(this.bytes, from, to);
   }
 
   hasFlag(flag: number): boolean {

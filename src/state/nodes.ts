@@ -103,7 +103,6 @@ export function removeNode(c: Context, row: Row, path: Uint8Array, from: number,
   c.effects?.deleting(row, path, from, to, acls.get(aclId));
   if (list !== 0) tree.listRemove(list, row);
   tree.remove(row);
-  c.forget(row);
   acls.release(aclId);
   tree.setPzxid(parent, c.zxid);
   c.quota.add(path, from, to, -1, -dataLength);

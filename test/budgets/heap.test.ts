@@ -27,7 +27,7 @@ const BUDGETS: Record<string, { heapBytes: number; copiedBytes: number; sentByte
   // Each write is copied twice: to the outbox, and from there into the leader's batch.
   set: { heapBytes: 5_140_000, copiedBytes: 3_300_000, sentBytes: 880_000 },
   'create and delete': { heapBytes: 4_170_000, copiedBytes: 2_020_000, sentBytes: 230_000 },
-  'get after set': { heapBytes: 4_000_000, copiedBytes: 2_115_000, sentBytes: 1_400_000 },
+  'get after set': { heapBytes: 3_640_000, copiedBytes: 2_115_000, sentBytes: 1_400_000 },
   ping: { heapBytes: 300_000, copiedBytes: 0, sentBytes: 200_000 },
 };
 const ALLOWANCE = 1.5;

@@ -91,15 +91,17 @@ export class Digest {
 
   /** Before a saved row's data changes, and when a row becomes a znode (with DIGEST 0). */
   touchContent(row: Row, newBytes: number): void {
-    const flags = this.rows.int(row, BLOB);
+    const ints = this.rows.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
+    const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
+    const flags = ints[at + BLOB] as number;
     if ((flags & FLAG_SYSTEM) !== 0) return;
-    const counted = (flags & FLAG_CONTENT) === 0 ? 0 : this.rows.int(row, DATA_LENGTH);
+    const counted = (flags & FLAG_CONTENT) === 0 ? 0 : (ints[at + DATA_LENGTH] as number);
     if (newBytes > counted) this.touchedBytes += newBytes - counted;
     if ((flags & FLAG_TOUCHED) === 0) {
-      this.subtract(this.rows.int(row, DIGEST) >>> 0);
+      this.subtract((ints[at + DIGEST] as number) >>> 0);
       this.touched[this.touchedCount++] = row;
     }
-    this.rows.setInt(row, BLOB, flags | FLAG_TOUCHED | FLAG_CONTENT);
+    ints[at + BLOB] = flags | FLAG_TOUCHED | FLAG_CONTENT;
   }
 
   /** Call when a saved row is removed. A touched row has already left the sum. */

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { equalBytes } from '../../base/bytes.ts';
+import { equalBytes, equalWords } from '../../base/bytes.ts';
 import type { Arena } from './arena.ts';
 import { HashPartitions } from './hash-partitions.ts';
 import {
@@ -61,13 +61,13 @@ export class PathIndex {
     return this.directory[hash >>> (32 - this.depth)] as Int32Array;
   }
 
-  /** The row whose path is `bytes[from, to)`, given that path's hash; or 0. */
-  find(hash: number, bytes: Uint8Array, from: number, to: number): Row {
+  /** The row whose path is `path[from, to)`, given that path's hash; or 0. */
+  find(hash: number, path: DataView, from: number, to: number): Row {
     const segment = this.segment(hash);
     for (let slot = home(hash); ; slot = after(slot)) {
       const row = segment[slot * 2 + 1] as number;
       if (row === 0) return 0;
-      if (segment[slot * 2] === hash && this.hasPath(row, bytes, from, to)) return row;
+      if (segment[slot * 2] === hash && this.hasPath(row, path, from, to)) return row;
     }
   }
 
@@ -90,7 +90,7 @@ export class PathIndex {
     return equalBytes(chunk, offset, bytes, from, length);
   }
 
-  private hasPath(row: Row, bytes: Uint8Array, from: number, to: number): boolean {
+  private hasPath(row: Row, path: DataView, from: number, to: number): boolean {
     let end = to;
     for (let at = row; ; ) {
       const ints = this.rows.ints[at >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
@@ -101,12 +101,9 @@ export class PathIndex {
       const short = blob >>> NAME_SHIFT;
       const length = short === NAME_IS_LONG ? this.rows.nameLength(at) : short;
       end -= length + 1;
-      if (end < from || bytes[end] !== SLASH) return false;
-      const chunk = this.arena.chunks[ints[word + BLOB_CHUNK] as number] as Uint8Array;
-      const offset = blob & OFFSET_MASK;
-      for (let i = 0; i < length; i++) {
-        if (chunk[offset + i] !== bytes[end + 1 + i]) return false;
-      }
+      if (end < from || path.getUint8(end) !== SLASH) return false;
+      const chunk = this.arena.views[ints[word + BLOB_CHUNK] as number] as DataView;
+      if (!equalWords(chunk, blob & OFFSET_MASK, path, end + 1, length)) return false;
       at = parent;
     }
   }

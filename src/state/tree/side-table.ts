@@ -77,8 +77,9 @@ export class SideTable {
   read(row: Row, target: Int32Array, at: number): void {
     const page = this.pages[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
     const from = (row & ROW_IN_CHUNK) * this.words;
-    const isThere = page.length !== 0;
-    for (let i = 0; i < this.words; i++) target[at + i] = isThere ? (page[from + i] as number) : 0;
+    const { words } = this;
+    if (page.length === 0) for (let i = 0; i < words; i++) target[at + i] = 0;
+    else for (let i = 0; i < words; i++) target[at + i] = page[from + i] as number;
   }
 
   /** Puts back what `read` gave. */

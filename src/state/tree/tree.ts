@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { copyBytes, copyWords, viewOf } from '../../base/bytes.ts';
-import { sipHash32 } from '../../base/siphash.ts';
+import { copyBytes, copyWords, sharedViewOf } from '../../base/bytes.ts';
 import { Arena } from './arena.ts';
 import { Digest, type NativeCrc32 } from './digest.ts';
 import { TreeImage } from './image.ts';
@@ -49,6 +48,7 @@ import {
 import { Lists } from './lists.ts';
 import { Names } from './names.ts';
 import type { Parts, Totals } from './parts.ts';
+import { PathHasher } from './path-hasher.ts';
 import { PathIndex } from './path-index.ts';
 import { Rows } from './rows.ts';
 import { isSystemParent } from './system.ts';
@@ -88,12 +88,8 @@ export class Tree extends Znodes implements Parts {
   readonly lists: Lists;
   readonly digest: Digest;
   private readonly undo: Undo;
-  private readonly keyLow: number;
-  private readonly keyHigh: number;
+  private readonly hasher: PathHasher;
   private image: TreeImage | null = null;
-  /** Caches the view of the last data source, since an entry's commands share one buffer. */
-  private source: Uint8Array = NO_BYTES;
-  private sourceView: DataView = viewOf(NO_BYTES);
   private countBefore = 0;
   private dataBytesBefore = 0;
 
@@ -101,8 +97,7 @@ export class Tree extends Znodes implements Parts {
     const rows = loaded?.rows ?? new Rows(options.firstRow ?? 1);
     const arena = loaded?.arena ?? new Arena(options.firstChunk);
     super(loaded?.names ?? new Names(rows, arena));
-    this.keyLow = options.seed[0] | 0;
-    this.keyHigh = options.seed[1] | 0;
+    this.hasher = new PathHasher(options.seed);
     this.maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
     this.index = loaded?.index ?? new PathIndex(this.rows, this.arena);
     this.lists = loaded?.lists ?? new Lists(this.rows);
@@ -150,14 +145,8 @@ export class Tree extends Znodes implements Parts {
   /** The row of the absolute path `bytes[from, to)`; 0 if it is missing or malformed. */
   find(bytes: Uint8Array, from: number, to: number): Row {
     if (to - from === 1 && bytes[from] === SLASH) return this.root;
-    let hash = ROOT_HASH;
-    for (let at = from; at < to; ) {
-      let end = at + 1;
-      while (end < to && bytes[end] !== SLASH) end++;
-      hash = sipHash32(this.keyLow, this.keyHigh, hash, bytes, at + 1, end);
-      at = end;
-    }
-    return this.index.find(hash, bytes, from, to);
+    const view = sharedViewOf(bytes);
+    return this.index.find(this.hasher.ofPath(bytes, view, from, to), view, from, to);
   }
 
   /** The row of a valid path, or else of its nearest ancestor that exists. */
@@ -179,7 +168,7 @@ export class Tree extends Znodes implements Parts {
     // The root, and malformed paths with an empty name: "/", "//a", "/a/".
     if (slash + 1 === to || slash === from + 1) return this.find(bytes, from, to);
     const parentHash = this.rows.int(parent, PATH_HASH);
-    const hash = sipHash32(this.keyLow, this.keyHigh, parentHash, bytes, slash + 1, to);
+    const hash = this.hasher.ofChild(parentHash, bytes, slash + 1, to);
     return this.index.findChild(hash, parent, bytes, slash + 1, to);
   }
 
@@ -202,7 +191,7 @@ export class Tree extends Znodes implements Parts {
     assert(nameTo > nameFrom, 'znode without a name');
     for (let i = nameFrom; i < nameTo; i++) assert(name[i] !== SLASH, 'slash in a name');
     const parentHash = rows.int(parent, PATH_HASH);
-    const hash = sipHash32(this.keyLow, this.keyHigh, parentHash, name, nameFrom, nameTo);
+    const hash = this.hasher.ofChild(parentHash, name, nameFrom, nameTo);
     const row = this.place(parent, hash, name, nameFrom, nameTo, data, dataFrom, dataLength);
     const floats = rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
     const at = (row & ROW_IN_CHUNK) * ROW_FLOATS;
@@ -346,19 +335,20 @@ export class Tree extends Znodes implements Parts {
     const { rows, arena } = this;
     rows.save(row);
     this.digest.touchContent(row, length);
+    const ints = rows.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
+    const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
     const size = Math.max(length, 0);
     const nameLength = rows.nameLength(row);
-    const word = rows.int(row, BLOB);
-    const isOwn = !rows.undoing || (word & FLAG_FRESH) !== 0;
-    if (!isOwn || !arena.fits(rows.int(row, BLOB_CHUNK), nameLength + size)) {
+    const isOwn = !rows.undoing || ((ints[at + BLOB] as number) & FLAG_FRESH) !== 0;
+    if (!isOwn || !arena.fits(ints[at + BLOB_CHUNK] as number, nameLength + size)) {
       this.moveName(row, nameLength, size);
     }
-    const target = (rows.int(row, BLOB) & OFFSET_MASK) + nameLength;
-    this.putData(bytes, from, size, rows.int(row, BLOB_CHUNK), target);
-    const growth = size - Math.max(rows.int(row, DATA_LENGTH), 0);
-    if (growth !== 0) this.climb(rows.int(row, PARENT), 0, growth, 0);
+    const target = ((ints[at + BLOB] as number) & OFFSET_MASK) + nameLength;
+    this.putData(bytes, from, size, ints[at + BLOB_CHUNK] as number, target);
+    const growth = size - Math.max(ints[at + DATA_LENGTH] as number, 0);
+    if (growth !== 0) this.climb(ints[at + PARENT] as number, 0, growth, 0);
     this.dataBytes += growth;
-    rows.setInt(row, DATA_LENGTH, length);
+    ints[at + DATA_LENGTH] = length;
   }
 
   private putData(
@@ -368,13 +358,9 @@ export class Tree extends Znodes implements Parts {
     chunk: number,
     at: number,
   ): void {
-    if (bytes !== this.source) {
-      this.source = bytes;
-      this.sourceView = viewOf(bytes);
-    }
     const { chunks, views } = this.arena;
     const target = chunks[chunk] as Uint8Array;
-    copyWords(this.sourceView, from, from + length, target, views[chunk] as DataView, at);
+    copyWords(sharedViewOf(bytes), from, from + length, target, views[chunk] as DataView, at);
   }
 
   /** Moves the row's name to a new blob, with space for `size` bytes of data after it. */
@@ -394,8 +380,10 @@ export class Tree extends Znodes implements Parts {
 
   setModified(row: Row, version: number, zxid: number, timeMs: number): void {
     this.setVersion(row, version);
-    this.rows.setFloat(row, MZXID, zxid);
-    this.rows.setFloat(row, MTIME, timeMs);
+    const floats = this.rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
+    const at = (row & ROW_IN_CHUNK) * ROW_FLOATS;
+    floats[at + MZXID] = zxid;
+    floats[at + MTIME] = timeMs;
   }
 
   setMzxid(row: Row, zxid: number): void {

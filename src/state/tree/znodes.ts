@@ -1,3 +1,4 @@
+import { setI64 } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { type Arena, SLAB_MAX_BYTES } from './arena.ts';
@@ -34,7 +35,6 @@ import type { Rows } from './rows.ts';
 const SLASH = 0x2f;
 const CONTAINER_OWNER_HIGH: number = 0x80000000 | 0;
 const TTL_TOP_BYTE = 0xff;
-const TWO_32 = 4_294_967_296;
 /** The size of a Stat on the wire. */
 const STAT_BYTES = 68;
 
@@ -205,29 +205,32 @@ export abstract class Znodes {
     const ownerLow = extras.get(row, OWNER_LOW);
     const isContainer = ownerHigh === CONTAINER_OWNER_HIGH && ownerLow === 0;
     const isSession = !isContainer && ownerHigh >>> 24 !== TTL_TOP_BYTE;
-    writer.reserve(STAT_BYTES);
-    const { view, at: to } = writer;
+    // All loads come first: after a store through a view, V8 checks every array again.
+    const version = ints[at + VERSION] as number;
+    // Creates plus deletes, in 32 bits that wrap.
+    const cversion = (families.get(row, CVERSION) * 2 - children) | 0;
+    const aversion = extras.get(row, AVERSION);
     const floats = this.rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
     const float = (row & ROW_IN_CHUNK) * ROW_FLOATS;
-    setI64(view, to, floats[float + CZXID] as number);
-    setI64(view, to + 8, floats[float + MZXID] as number);
-    setI64(view, to + 16, floats[float + CTIME] as number);
-    setI64(view, to + 24, floats[float + MTIME] as number);
-    view.setInt32(to + 32, ints[at + VERSION] as number);
-    // Creates plus deletes, in 32 bits that wrap.
-    view.setInt32(to + 36, families.get(row, CVERSION) * 2 - children);
-    view.setInt32(to + 40, extras.get(row, AVERSION));
+    const czxid = floats[float + CZXID] as number;
+    const mzxid = floats[float + MZXID] as number;
+    const ctime = floats[float + CTIME] as number;
+    const mtime = floats[float + MTIME] as number;
+    const pzxid = floats[float + PZXID] as number;
+    writer.reserve(STAT_BYTES);
+    const { view, at: to } = writer;
+    setI64(view, to, czxid);
+    setI64(view, to + 8, mzxid);
+    setI64(view, to + 16, ctime);
+    setI64(view, to + 24, mtime);
+    view.setInt32(to + 32, version);
+    view.setInt32(to + 36, cversion);
+    view.setInt32(to + 40, aversion);
     view.setInt32(to + 44, isSession ? ownerHigh : 0);
     view.setInt32(to + 48, isSession ? ownerLow : 0);
     view.setInt32(to + 52, Math.max(length, 0));
     view.setInt32(to + 56, children);
-    setI64(view, to + 60, floats[float + PZXID] as number);
+    setI64(view, to + 60, pzxid);
     writer.at = to + STAT_BYTES;
   }
-}
-
-/** A number that is a zxid or a time: not negative, at most 2^53. */
-function setI64(view: DataView, at: number, value: number): void {
-  view.setInt32(at, value / TWO_32);
-  view.setInt32(at + 4, value);
 }
