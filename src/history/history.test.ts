@@ -1,14 +1,17 @@
 import { expect, it } from 'vitest';
+import type { Writer } from '../base/writer.ts';
+import { Op, Perm } from '../protocol/constants.ts';
+import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
 import { History } from './history.ts';
 import type { RecordView } from './record.ts';
 
 const MIB = 1024 * 1024;
 
-function start(capacity: number) {
+function start(capacity: number, Kind = History) {
   const harness = new Harness();
   const zk = harness.open();
-  const history = new History(harness.state, capacity);
+  const history = new Kind(harness.state, capacity);
   harness.state.observe(history);
   return { zk, history };
 }
@@ -43,3 +46,29 @@ it.each([4 * MIB + 8, 6 * MIB])(
     expect(record.bytes.length).toBe(capacity);
   },
 );
+
+class EncodingFromTree extends History {
+  override dataSet(request: DataView, from: number, _to: number, _reply: Writer, acl: Acl): void {
+    const path = new Uint8Array(request.buffer, request.byteOffset + from + 4);
+    const length = request.getInt32(from);
+    this.dataChanged(this.state.find(path, 0, length), path, 0, length, acl);
+  }
+}
+
+it('a record copied from a setData equals the one encoded from the tree', () => {
+  const [copied, encoded] = [History, EncodingFromTree].map((Kind) => {
+    const { zk, history } = start(MIB, Kind);
+    zk.create('/open');
+    zk.create('/unreadable', '', 0, [{ perms: Perm.write, scheme: 'world', id: 'anyone' }]);
+    for (const path of ['/open', '/unreadable']) {
+      for (const data of [null, '', 'a', 'ab', 'abc', 'x'.repeat(100), 'x'.repeat(40_000)]) {
+        zk.setData(path, data);
+        const set = { opcode: Op.setData, path, data, version: -1 };
+        zk.multi(set, set);
+      }
+    }
+    expect(pathsIn(history, history.newView())).toHaveLength(2 + 2 * 7 * 3);
+    return Buffer.concat(history.save()).toString('hex');
+  });
+  expect(copied).toBe(encoded);
+});

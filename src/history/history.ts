@@ -1,4 +1,4 @@
-import { viewOf } from '../base/bytes.ts';
+import { copyWords, setI64, viewOf } from '../base/bytes.ts';
 import { Writer } from '../base/writer.ts';
 import { ChangeCode, NO_CHECK, type Position, PositionErr } from '../protocol/changes.ts';
 import { Perm } from '../protocol/constants.ts';
@@ -15,6 +15,8 @@ import {
   NO_EFFECT,
   RecordView,
   STAT_AT,
+  STAT_BYTES,
+  STAT_END,
   TIME_AT,
   writeZnode,
   ZXID_AT,
@@ -30,7 +32,6 @@ const LAP_END_BYTES = 4;
  * garbage collection, which would delay every start.
  */
 const FIRST_BYTES = 4 * 1024 * 1024;
-const TWO_32 = 4_294_967_296;
 
 /** The address of the first record after a position. */
 interface Mark extends Position {
@@ -144,6 +145,20 @@ export class History implements Effects, Position {
     this.add(ChangeCode.dataChanged, row, path, from, to, acl, null);
   }
 
+  dataSet(request: DataView, from: number, to: number, reply: Writer, acl: Acl): void {
+    const aclBytes = storedBytes(acl);
+    const size = padded(STAT_END + to - from + aclBytes);
+    if (!this.makeRoom(size)) return;
+    const { ring } = this;
+    const { at, bytes, view } = ring;
+    this.writeHeader(size, ChangeCode.dataChanged, aclBytes, 0);
+    setI64(view, at + TIME_AT, this.state.timeMs);
+    copyWords(reply.view, reply.at - STAT_BYTES, reply.at, bytes, view, at + STAT_AT);
+    copyWords(request, from, to, bytes, view, at + STAT_END);
+    if (aclBytes > 0) bytes.set(acl.encoded, at + STAT_END + to - from);
+    ring.at = at + size;
+  }
+
   aclChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl, before: Acl): void {
     this.add(ChangeCode.aclChanged, row, path, from, to, acl, before);
     this.lastAclChangeAt = this.lapAt + this.ring.at;
@@ -218,12 +233,11 @@ export class History implements Effects, Position {
     const dataBytes = withData ? Math.max(state.tree.dataLength(row), 0) : 0;
     const aclBytes = storedBytes(acl);
     const beforeBytes = before === null ? 0 : storedBytes(before);
-    const size = (FIXED_BYTES + to - from + dataBytes + aclBytes + beforeBytes + 3) & ~3;
+    const size = padded(FIXED_BYTES + to - from + dataBytes + aclBytes + beforeBytes);
     if (!this.makeRoom(size)) return;
     const { at, view } = ring;
     this.writeHeader(size, code, aclBytes, beforeBytes);
-    view.setInt32(at + TIME_AT, state.timeMs / TWO_32);
-    view.setInt32(at + TIME_AT + 4, state.timeMs);
+    setI64(view, at + TIME_AT, state.timeMs);
     ring.at = at + STAT_AT;
     writeZnode(ring, state.tree, row, path, from, to, withData);
     if (aclBytes > 0) ring.raw(acl.encoded);
@@ -233,13 +247,11 @@ export class History implements Effects, Position {
 
   private writeHeader(size: number, code: number, aclBytes: number, beforeBytes: number): void {
     const { at, view } = this.ring;
-    const { zxid } = this.state;
     view.setInt32(at, size);
     view.setInt32(at + ACL_BYTES_AT, aclBytes);
     view.setInt32(at + BEFORE_BYTES_AT, beforeBytes);
     view.setInt32(at + CODE_AT, code);
-    view.setInt32(at + ZXID_AT, zxid / TWO_32);
-    view.setInt32(at + ZXID_AT + 4, zxid);
+    setI64(view, at + ZXID_AT, this.state.zxid);
     view.setInt32(at + CHECK_AT, this.entryCheck);
     this.ring.at = at + TIME_AT;
   }
@@ -302,6 +314,10 @@ export class History implements Effects, Position {
     this.nextMarkAt = 0;
     this.endTransaction(zxid, check);
   }
+}
+
+function padded(bytes: number): number {
+  return (bytes + 3) & ~3;
 }
 
 function storedBytes(acl: Acl): number {

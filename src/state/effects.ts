@@ -1,3 +1,4 @@
+import type { Writer } from '../base/writer.ts';
 import type { Acl } from './acl.ts';
 import type { Row } from './tree/layout.ts';
 
@@ -10,6 +11,11 @@ export interface Effects {
   beginEntry(hash: Uint8Array): void;
   created(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;
   dataChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;
+  /**
+   * In place of `dataChanged` for a setData, whose parts are encoded already: `request[from, to)` is
+   * `path:buffer data:buffer`, and `reply` ends with the new stat.
+   */
+  dataSet(request: DataView, from: number, to: number, reply: Writer, acl: Acl): void;
   aclChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl, before: Acl): void;
   /** Called while the znode is still in the tree. */
   deleting(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;

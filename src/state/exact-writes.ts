@@ -48,7 +48,10 @@ export function setExact(c: Context): number {
   tree.setModified(row, version, c.zxid, isModified ? mtime : tree.mtime(row));
   if (request.aversion > aversion) tree.setAversion(row, request.aversion);
   if (request.counter > counter) tree.setCversion(row, request.counter);
-  noteDataChange(c, row, Math.max(tree.dataLength(row), 0) - sizeBefore);
+  const acl = c.aclOf(row);
+  tree.writeStat(row, c.outcome.body);
+  c.effects?.dataChanged(row, bytes, request.pathFrom, request.pathTo, acl);
+  noteDataChange(c, row, acl, Math.max(tree.dataLength(row), 0) - sizeBefore);
   return Err.ok;
 }
 

@@ -1,5 +1,6 @@
 import { Err, Perm } from '../protocol/constants.ts';
 import { hasNul, isValidPath, lastSlash } from '../protocol/paths.ts';
+import type { Acl } from './acl.ts';
 import { CommandFlag } from './command.ts';
 import type { Context } from './context.ts';
 import { removeNode } from './nodes.ts';
@@ -10,6 +11,7 @@ import type { Row } from './tree/layout.ts';
 
 /** Matches any version. */
 const ANY_VERSION = -1;
+const LENGTH_BYTES = 4;
 
 export function matchesVersion(wanted: number, current: number): boolean {
   return wanted === ANY_VERSION || wanted === current;
@@ -48,15 +50,19 @@ export function setData(c: Context): number {
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
   const row = c.find(from, to);
   if (row === 0) return Err.noNode;
-  const error = checkSetData(c, row);
+  const growth = growthOf(c, row);
+  const error = checkSetData(c, row, growth);
   if (error !== Err.ok) return error;
   const current = tree.version(row);
   if (!matchesVersion(version, current)) return Err.badVersion;
 
-  const growth = growthOf(c, row);
   tree.setData(row, bytes, request.dataFrom, dataLength);
   tree.setModified(row, (current + 1) | 0, c.zxid, c.timeMs);
-  noteDataChange(c, row, growth);
+  const acl = c.aclOf(row);
+  tree.writeStat(row, c.outcome.body);
+  const end = request.dataFrom + Math.max(dataLength, 0);
+  c.effects?.dataSet(c.view, from - LENGTH_BYTES, end, c.outcome.body, acl);
+  noteDataChange(c, row, acl, growth);
   return Err.ok;
 }
 
@@ -65,10 +71,9 @@ function growthOf({ tree, request }: Context, row: Row): number {
 }
 
 /** Whether the ACL and the quota allow the request's data in this znode. */
-export function checkSetData(c: Context, row: Row): number {
+export function checkSetData(c: Context, row: Row, growth: number = growthOf(c, row)): number {
   if (!c.allows(row, Perm.write)) return Err.noAuth;
   const { pathFrom: from, pathTo: to } = c.request;
-  const growth = growthOf(c, row);
   if (
     c.hasFlag(CommandFlag.enforceQuota) &&
     c.quota.exceeds(c.bytes, from, to, c.multiIndex, 0, growth)
@@ -78,17 +83,12 @@ export function checkSetData(c: Context, row: Row): number {
   return checkSize(c, row, c.bytes, from, to, 0, growth);
 }
 
-/** Reports a change of the request's znode to watches, the history, the reply and the quota. */
-export function noteDataChange(c: Context, row: Row, growth: number): void {
+/** Reports a change of the request's znode to watches and the quota. */
+export function noteDataChange(c: Context, row: Row, acl: Acl, growth: number): void {
   const { tree, bytes } = c;
   const { pathFrom: from, pathTo: to } = c.request;
-  const acl = c.aclOf(row);
-  const parent = tree.parent(row);
-  const parentAcl = parent === 0 ? acl : c.aclOf(parent);
-  c.outcome.changes.add(ChangeKind.dataChanged, bytes, from, to, acl, parentAcl);
+  c.outcome.changes.add(ChangeKind.dataChanged, bytes, from, to, acl, acl);
   c.outcome.changes.describeLast(tree.dataLength(row), false);
-  c.effects?.dataChanged(row, bytes, from, to, acl);
-  tree.writeStat(row, c.outcome.body);
   c.quota.add(bytes, from, to, 0, growth);
 }
 

@@ -69,6 +69,7 @@ export class Changes {
     return this.acls[i] as Acl;
   }
 
+  /** Only for a create or a delete: no other change notifies the parent's watchers. */
   parentAcl(i: number): Acl {
     return this.parentAcls[i] as Acl;
   }

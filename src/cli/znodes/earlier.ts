@@ -123,6 +123,7 @@ function deletionEffects(look: (row: Row, path: string) => (() => void) | null):
     beginEntry: ignore,
     created: ignore,
     dataChanged: ignore,
+    dataSet: ignore,
     aclChanged: ignore,
     deleting(row, path, from, to) {
       const step = look(row, utf8Decode(path, from, to));

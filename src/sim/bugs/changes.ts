@@ -77,7 +77,7 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
     'the history stores no ACLs',
     'ACLs apply to every change',
     'history/history.ts',
-    'const aclBytes = storedBytes(acl);',
-    'const aclBytes = 0;',
+    '!== 0 ? 0 : acl.encoded.length;',
+    '!== 0 ? 0 : 0;',
   ),
 ];
