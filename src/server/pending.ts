@@ -97,7 +97,7 @@ export class Pending {
 
   push(kind: number, xid: number, detail: number, extra: number, writeBytes = 0): void {
     if (this.count * FIELDS === this.ring.length) this.grow();
-    const at = (this.head + this.count * FIELDS) % this.ring.length;
+    const at = this.wrap(this.head + this.count * FIELDS);
     this.ring[at] = kind;
     this.ring[at + 1] = xid;
     this.ring[at + 2] = detail;
@@ -161,11 +161,11 @@ export class Pending {
         this.hasCostlyRead = false;
       }
     } else if (this.kind === PendingKind.running) this.hasCostlyRead = false;
-    if (this.large[0] === this.popped) this.releaseLarge();
+    if (this.large.length > 0 && this.large[0] === this.popped) this.releaseLarge();
     const writeBytes = this.ring[this.head + 4] as number;
     this.writeBytes -= writeBytes;
     this.account?.addPending(-1, -writeBytes);
-    this.head = (this.head + FIELDS) % this.ring.length;
+    this.head = this.wrap(this.head + FIELDS);
     this.count--;
     this.popped++;
     this.inFlight.requests--;
@@ -180,6 +180,10 @@ export class Pending {
     this.writeBytes = 0;
     this.count = this.requests = this.barriers = 0;
     this.bytesFrom = this.bytesTo = 0;
+  }
+
+  private wrap(at: number): number {
+    return at < this.ring.length ? at : at - this.ring.length;
   }
 
   private releaseLarge(): void {

@@ -57,7 +57,13 @@ function submit(
     refuse(caller, xid, Err.systemError);
     return;
   }
-  caller.pending.push(PendingKind.write, xid, opcode, caller.nowMs * 1000, end - from + extraBytes);
+  caller.pending.push(
+    PendingKind.write,
+    xid,
+    opcode,
+    (caller.nowMs * 1000) | 0,
+    end - from + extraBytes,
+  );
   if (caller.account?.writes) {
     const parts = opcode === Op.multi ? Math.max(multiLength(reader) - 1, 0) : 0;
     caller.meter?.charge('writes', parts + extraBytes / DELETE_BYTES);

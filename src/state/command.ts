@@ -122,7 +122,7 @@ export class CommandHeader {
     view.setFloat64(at + 24, this.sequence);
     view.setFloat64(at + 32, this.timeMs);
     view.setInt32(at + 40, identities.length);
-    writer.at = at + COMMAND_HEADER_BYTES;
-    writer.raw(identities);
+    writer.bytes.set(identities, at + COMMAND_HEADER_BYTES);
+    writer.at = at + COMMAND_HEADER_BYTES + identities.length;
   }
 }

@@ -1,3 +1,4 @@
+/** A power of two, because the remainder of a number above 2^31 is slow. */
 const EVERY_ZXIDS = 128;
 const POINTS_MAX = 1_024;
 
@@ -17,7 +18,7 @@ export class DigestPoints {
   private last = 0;
 
   note(zxid: number, tree: Digested): void {
-    if (zxid % EVERY_ZXIDS !== 0 || zxid === this.last) return;
+    if ((zxid & (EVERY_ZXIDS - 1)) !== 0 || zxid === this.last) return;
     this.last = zxid;
     this.points.push(zxid, tree.digestHigh, tree.digestLow);
     if (this.points.length > 3 * POINTS_MAX) this.points.splice(0, 3);

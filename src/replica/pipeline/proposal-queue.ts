@@ -231,7 +231,7 @@ function countSubmittable(view: DataView, from: number, to: number): number {
     const length = view.getInt32(at);
     const kind = view.getUint8(at + LENGTH_BYTES);
     if (length < COMMAND_HEADER_BYTES || length > to - at - LENGTH_BYTES) return -1;
-    if (!SUBMITTABLE.includes(kind)) return -1;
+    if (kind !== CommandKind.write && !SUBMITTABLE.includes(kind)) return -1;
     const identitiesLength = view.getInt32(at + LENGTH_BYTES + IDENTITIES_LENGTH_AT);
     if (identitiesLength < 0 || identitiesLength > length - COMMAND_HEADER_BYTES) return -1;
     at += LENGTH_BYTES + length;
