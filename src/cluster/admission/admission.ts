@@ -299,7 +299,7 @@ export class Admission implements Gate {
     const hasMoved = (id: number): boolean =>
       this.counts(id) &&
       !areDisjoint(this.callers.get(id)?.report?.used.current ?? former, current);
-    const isDone = former.length > 0 && directory.otherVoters.every(hasMoved);
+    const isDone = former.length > 0 && current.length > 0 && directory.otherVoters.every(hasMoved);
     this.pollsAfterMove = isDone ? this.pollsAfterMove + 1 : 0;
     if (this.pollsAfterMove === POLLS_AFTER_MOVE) memory.used = { current, former: [] };
   }

@@ -6,23 +6,17 @@ import { hasWildcard } from '../../protocol/server-line.ts';
 import { type Membership, membershipText } from '../../state/membership.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { peerAddresses } from '../voters.ts';
-import {
-  addressesOf,
-  isAloneAtOwnAddress,
-  pointsAtLog,
-  quorumAddresses,
-  sameAddress,
-} from './addresses.ts';
+import { addressesOf, isAloneAtOwnAddress, pointsAtLog, sameAddress } from './addresses.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import {
+  addressesOfAll,
   addressTexts,
   areDisjoint,
+  boundTo,
   isForeign,
   type UsedAddresses,
   usedWith,
 } from './used-addresses.ts';
-
-const LEARNED_MAX = 256;
 
 export interface DirectoryOptions {
   readonly serverId: number;
@@ -45,7 +39,6 @@ export class Directory {
   private summed: { readonly membership: Membership; readonly checksum: number } | null = null;
   /** The server lines as they are on disk now, which an operator edits before a rolling restart. */
   edited: readonly NamedServer[] = [];
-  private readonly learned = new Set<string>();
 
   constructor(options: DirectoryOptions) {
     this.options = options;
@@ -82,14 +75,13 @@ export class Directory {
   get present(): string[] {
     const { files, membership, memory } = this.options;
     const logged = memory.trustsLog ? (membership()?.members ?? []) : [];
-    return addressTexts([...files, ...logged].flatMap(quorumAddresses));
+    return addressesOfAll([...files, ...logged]);
   }
 
   /** The same, with those that this volume was used with. */
   get known(): string[] {
     const { current, former } = this.options.memory.used;
-    const edited = addressTexts(this.edited.flatMap(quorumAddresses));
-    return [...new Set([...this.present, ...edited, ...current, ...former, ...this.learned])];
+    return [...new Set([...this.present, ...addressesOfAll(this.edited), ...current, ...former])];
   }
 
   /**
@@ -97,8 +89,9 @@ export class Directory {
    * this volume has been used, a shared address therefore makes all of a peer's addresses known.
    */
   learnFrom({ current }: UsedAddresses): void {
-    if (this.options.memory.used.current.length > 0 || areDisjoint(current, this.present)) return;
-    for (const address of current) if (this.learned.size < LEARNED_MAX) this.learned.add(address);
+    const { memory } = this.options;
+    if (memory.used.current.length === 0 && !areDisjoint(current, this.present))
+      memory.used = boundTo(memory.used, current);
   }
 
   /** True for a volume that was last used in a clone of this ensemble, or in its source. */

@@ -1,9 +1,9 @@
 import type { Checksums } from '../../io/checksums.ts';
 import { isVoter, type NamedServer } from '../../protocol/ensemble-text.ts';
 import { sameId } from '../transport/hello.ts';
-import { addressLines, parseAddressLines, socketNames } from './addresses.ts';
+import { addressLines, socketNames } from './addresses.ts';
 import { type PeerNotes, parsePeerNotes } from './peer-notes.ts';
-import { addressTexts, NEVER_USED, type UsedAddresses } from './used-addresses.ts';
+import { addressesOfAll, boundTo, NEVER_USED } from './used-addresses.ts';
 
 export interface StartFacts {
   readonly serverId: number;
@@ -34,7 +34,8 @@ export function initialNotes(
   if (stored === null || !sameId(stored.clusterId, clusterId)) {
     const knownVoters = wasReconfigured ? listed : [];
     const trustsLog = file === null && facts.hasSameLines;
-    const empty = { voters: new Map(), openings: [], used: NEVER_USED };
+    const used = boundTo(NEVER_USED, addressesOfAll([...facts.files, ...facts.logged]));
+    const empty = { voters: new Map(), openings: [], used };
     const own = facts.files.filter(({ id }) => id === facts.serverId);
     return {
       clusterId,
@@ -47,16 +48,8 @@ export function initialNotes(
   }
   return {
     ...stored,
-    used: stored.lines === lines ? stored.used : usedBefore(stored),
     lines,
     trustsLog: stored.trustsLog && stored.lines === lines,
     knownVoters: stored.knownVoters.filter((id) => listed.includes(id)),
   };
-}
-
-/** A volume that has stopped before its first decided entry still belongs to its former lines. */
-function usedBefore({ used, lines }: PeerNotes): UsedAddresses {
-  if (used.current.length > 0 || used.former.length > 0) return used;
-  const addresses = parseAddressLines(lines).flatMap(([, all]) => all);
-  return { current: [], former: addressTexts(addresses) };
 }

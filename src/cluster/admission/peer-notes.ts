@@ -13,6 +13,7 @@ import { parseAddressLines, quorumAddresses, socketName } from './addresses.ts';
 import { putStanding, takeStanding } from './report.ts';
 import {
   addressTexts,
+  boundTo,
   NEVER_USED,
   putAddresses,
   putUsed,
@@ -171,7 +172,7 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
   const sockets = rows.flatMap(([id, all]) => all.map((address) => socketName(id, address)));
   return {
     ...notes,
-    used: isOneSided ? NEVER_USED : usedWith(NEVER_USED, addresses),
+    used: (isOneSided ? boundTo : usedWith)(NEVER_USED, addresses),
     ownSockets: notes.trustsLog ? sockets : [],
   };
 }

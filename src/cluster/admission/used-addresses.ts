@@ -14,7 +14,7 @@ const ADDRESSES_MAX = 32;
  */
 export interface UsedAddresses {
   readonly current: readonly string[];
-  /** Those before a move, until every voter has moved too. */
+  /** Those before a move, until every voter has moved too, and those of `boundTo`. */
   readonly former: readonly string[];
 }
 
@@ -56,9 +56,14 @@ export function usedWith(used: UsedAddresses, addresses: readonly string[]): Use
   return { current, former: former.slice(0, ADDRESSES_MAX) };
 }
 
-/** Of an empty volume that joins an ensemble, whose addresses its file may spell differently. */
-export function joining({ current, former }: UsedAddresses): UsedAddresses {
-  return { current: [], former: [...current, ...former].slice(0, ADDRESSES_MAX) };
+/**
+ * Ties a volume that has not been used yet to more addresses: those of its first files and log, or
+ * of the ensemble that it joins. Its file may list only some of them, or spell them differently.
+ */
+export function boundTo(used: UsedAddresses, addresses: readonly string[]): UsedAddresses {
+  if (addresses.every((one) => used.former.includes(one))) return used;
+  const former = [...new Set([...addresses, ...used.former])];
+  return { current: [], former: former.slice(0, ADDRESSES_MAX) };
 }
 
 /** `count:i32 ustring*` */

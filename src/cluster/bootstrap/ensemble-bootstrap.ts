@@ -2,8 +2,6 @@ import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { announcedBy } from '../admission/addresses.ts';
-import { NEVER_USED, type UsedAddresses } from '../admission/used-addresses.ts';
-import { hasQuorum } from '../lineage/relatives.ts';
 import { latest, type Sighting, type Survey } from '../survey.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
@@ -113,13 +111,13 @@ export class EnsembleBootstrap {
     this.stopAsking();
   }
 
-  /** The addresses of the chosen ensemble. A server without a quorum may be a stray clone. */
-  async addressesOf({ from }: Entrance): Promise<UsedAddresses> {
+  /** The addresses of the chosen ensemble. A volume from elsewhere may be a stray clone's. */
+  async addressesOf({ from }: Entrance): Promise<string[]> {
     const { survey } = this.options;
     const peers = this.peers().filter(({ serverId }) => serverId === from);
     if (this.unlisted.has(from)) await survey.ask('lineage', peers);
-    const note = latest(survey.read('lineage', peers))[0]?.reply;
-    return note?.details && hasQuorum(note) ? note.details.used : NEVER_USED;
+    const details = latest(survey.read('lineage', peers))[0]?.reply.details;
+    return details?.isAtHome ? [...details.used.current, ...details.used.former] : [];
   }
 
   /** A member of an existing ensemble has dialled this server. */

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
-import { joining, NEVER_USED } from '../../cluster/admission/used-addresses.ts';
+import { boundTo } from '../../cluster/admission/used-addresses.ts';
 import {
   EnsembleBootstrap,
   type BootstrapResult as Negotiation,
@@ -84,7 +84,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private bootstrapper: EnsembleBootstrap | null = null;
   private peerMemory: PeerMemory | null = null;
   /** The addresses of the ensemble that this server has found while it was empty. */
-  private joined = NEVER_USED;
+  private joined: readonly string[] = [];
 
   constructor(
     io: Io,
@@ -182,7 +182,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     }
     if (plan.kind === 'bootstrap') {
       result = await this.bootstrapFromPeers(storage, recovered);
-      if (this.joined.current.length > 0) this.memory.used = joining(this.joined);
+      this.memory.used = boundTo(this.memory.used, this.joined);
       await fetchFirstSnapshot(this, io, storage, result);
     }
     const isNew = this.bootstrapper !== null || result.state.membership === null;
@@ -273,7 +273,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       const configuration = configurationOf(config);
       return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
     }
-    this.joined = (await this.bootstrapper?.addressesOf(result)) ?? NEVER_USED;
+    this.joined = (await this.bootstrapper?.addressesOf(result)) ?? [];
     const { clusterId: id, genesis, founder, configuration } = result.ensemble;
     const first = genesis === null ? null : genesisEntry(chain, founder, genesis);
     return { clusterId: id, genesis: first, configuration };

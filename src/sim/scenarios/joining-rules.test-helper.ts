@@ -128,6 +128,20 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       site.kill(1);
       await site.create(3, '/voted');
     },
+    'so does one that finds its ensemble without a quorum': async (site) => {
+      site.kill(2, 3);
+      await site.wait(5);
+      site.runByAddress(4, [1, 4]);
+      await site.wait(5);
+      site.run([2], ALL);
+      await site.expectTree('data', 4);
+    },
+    'and a voter with such a file that has lost its notes about peers': async (site) => {
+      site.kill(2, 3);
+      site.server(3).disk.loseEntry('/data/quoll/peers');
+      site.runByAddress(3, ALL);
+      await site.expectTree('data', 1, 3);
+    },
   },
   2: {
     'an old volume with later writes is kept and named, and the successor serves': async (site) => {
