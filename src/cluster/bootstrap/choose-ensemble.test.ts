@@ -12,14 +12,21 @@ function seen<T>(serverId: number, reply: unknown): Sighting<T> {
   return { serverId, address, state: 'reply', refusal: null, reply: reply as T, ageMs: 0 };
 }
 
-/** `-` is empty, `c` a clone of `a`, `s` and `t` are its successors, and `x` a contested one. */
+/**
+ * `-` is empty, `c` a clone of `a`, and `n` is `a` in another spelling. `s` and `t` are successors
+ * of `a`, `x` a contested one, and `r` one whose volume was brought from staging.
+ */
 function lineageOf(letter: string): Partial<LineageNote> {
   const succession = letter === 'x' ? Succession.contested : Succession.served;
-  const ancestors = 'stx'.includes(letter)
+  const ancestors = 'stxr'.includes(letter)
     ? [{ clusterId: idOf('a'), succession } as Ancestor]
     : [];
-  const used = { current: [letter === 'c' ? 'staging:2888' : 's1:2888'], former: [] };
-  return { ancestors, details: { used } as unknown as LineageNote['details'] };
+  const host = { c: 'staging', r: 'staging', n: '10.0.0.1' }[letter] ?? 's1';
+  const used = { current: [`${host}:2888`], former: [] };
+  return {
+    ancestors,
+    details: { used, isAtHome: host !== 'staging' } as unknown as LineageNote['details'],
+  };
 }
 
 it.each<[string, number[] | null]>([
@@ -28,6 +35,9 @@ it.each<[string, number[] | null]>([
   ['ac', null],
   ['aab', [1, 2]],
   ['aca', [1, 3]],
+  ['nc', null],
+  ['ncn', [1, 3]],
+  ['raa', [2, 3]],
   ['aabb', null],
   ['sa', [1]],
   ['saa', [1]],
@@ -38,7 +48,7 @@ it.each<[string, number[] | null]>([
 ])('among the volumes %s, an empty server joins %j', (volumes, members) => {
   const ids = [...volumes].map((_, i) => i + 1);
   const ensembleOf = (letter: string) =>
-    letter === '-' ? null : { clusterId: idOf(letter === 'c' ? 'a' : letter) };
+    letter === '-' ? null : { clusterId: idOf('cn'.includes(letter) ? 'a' : letter) };
   const notes = [...volumes].map((one, i) =>
     seen<BootstrapNote>(i + 1, { ensemble: ensembleOf(one) }),
   );

@@ -13,6 +13,8 @@ interface Seen {
   /** The cluster id. A clone is an ensemble of its own. */
   readonly key: string;
   readonly lineage: LineageNote | undefined;
+  /** Its volume was brought from other addresses, so it replaces no ensemble here. */
+  readonly isStray: boolean;
 }
 
 export interface Choice {
@@ -35,16 +37,24 @@ export function chooseEnsemble(
   const addresses = addressTexts(notes.map(({ address }) => address));
   const recent = <T>(all: readonly Sighting<T>[], id: number): T | undefined =>
     latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < NOTE_MS_MAX)?.reply;
+  const usedAt = (id: number) => recent(lineages, id)?.details?.used.current ?? [];
   const seen = idsOf(notes).flatMap((serverId): Seen[] => {
     const [note, lineage] = [recent(notes, serverId), recent(lineages, serverId)];
     // A server that is still loading answers only about its lineage.
     const clusterId = note === undefined ? lineage?.clusterId : note.ensemble?.clusterId;
-    const isClone = areDisjoint(lineage?.details?.used.current ?? [], addresses);
-    return clusterId
-      ? [{ serverId, key: hexOf(clusterId) + (isClone ? ' clone' : ''), lineage }]
-      : [];
+    if (!clusterId) return [];
+    const isElsewhere = areDisjoint(usedAt(serverId), addresses);
+    // The file may spell the addresses differently, so such servers are compared with each other.
+    const site = idsOf(notes).find((id) =>
+      usedAt(id).some((one) => usedAt(serverId).includes(one)),
+    );
+    const isStray = isElsewhere && lineage?.details?.isAtHome === false;
+    return [
+      { serverId, key: hexOf(clusterId) + (isElsewhere ? ` ${site}` : ''), lineage, isStray },
+    ];
   });
-  const isLeftBy = (old: Seen, { lineage }: Seen): boolean =>
+  const isLeftBy = (old: Seen, { lineage, isStray }: Seen): boolean =>
+    !isStray &&
     old.lineage?.hasLeader !== true &&
     !!lineage?.ancestors.some(
       ({ clusterId, succession }) =>
