@@ -1,6 +1,6 @@
 import { type Heard, idsOf } from '../survey.ts';
 import type { LineageNote } from './note.ts';
-import type { Relation } from './relatives.ts';
+import { hasQuorum, type Relation } from './relatives.ts';
 import { addressesIn } from './sides.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -14,16 +14,21 @@ export interface Neighbor extends Heard<LineageNote> {
   readonly isListed: boolean;
   /** Its ensemble has reached this server, or has an address in common with it by name. */
   readonly knowsThisServer: boolean;
+  /** Its ensemble takes this server for a member. */
+  readonly hasDialled: boolean;
   /** How long it has answered with this relation. */
   readonly seenForMs: number;
 }
 
 export interface ServiceFacts {
   readonly note: LineageNote;
-  /** It has seen an ancestor serving, or the ensemble that it has replaced by mistake. */
+  /** It has seen an ancestor serving. */
   readonly isContested: boolean;
-  /** It has been waiting for a sibling, which the operator's choice turns into a successor. */
-  readonly wasSplit: boolean;
+  /**
+   * It has created an ensemble alone. A server that has lost its data, and whose file lists only
+   * itself, does so if its former peers cannot reach it in time.
+   */
+  readonly isSoleCreator: boolean;
   /** About a successor; null if it has found none. */
   readonly verdict: Verdict | null;
   /** Connected members whose decided entries differ from those here. */
@@ -49,6 +54,8 @@ export interface Finding {
 export interface ServicePlan {
   readonly refusesClients: boolean;
   readonly holdsElections: boolean;
+  /** A sole creator has been dialled by its former quorum, and must not serve its empty tree. */
+  readonly isClaimed: boolean;
   /** See `Details.rivalRank`. */
   readonly rivalRank: number;
   /** What `quoll resolve` can settle; `side` is this server's. */
@@ -57,16 +64,35 @@ export interface ServicePlan {
   readonly misplaced: Finding | null;
 }
 
+export const UNDISPUTED: ServicePlan = {
+  refusesClients: false,
+  holdsElections: false,
+  isClaimed: false,
+  rivalRank: -1,
+  conflict: null,
+  misplaced: null,
+};
+
 /**
  * Whether a server elects and serves, given the other ensembles that it has seen. What has stopped
  * it stays in force while its source is silent, because that may go on serving out of reach. Pure.
  */
-export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[]): ServicePlan {
+export function planService(
+  facts: ServiceFacts,
+  neighbors: readonly Neighbor[],
+  before: ServicePlan,
+): ServicePlan {
   const { verdict, note } = facts;
   const siblings = neighbors.filter(({ relation }) => relation === 'sibling');
   const rivalRank = Math.max(-1, ...siblings.map(({ reply }) => reply.details?.rank ?? 0));
-  const conflict = conflictOf(facts, neighbors, rivalRank);
-  const misplaced = misplacedOf(facts, neighbors);
+  const claimants = facts.isSoleCreator ? neighbors.filter(isClaimant) : [];
+  const isClaimed = before.isClaimed || claimants.some(({ reply }) => hasQuorum(reply));
+  // The operator's choice turns the sibling that it has been waiting for into a successor.
+  const wasSplit = before.conflict?.code === 'split-ensemble';
+  const conflict = isClaimed
+    ? { side: 'new' as const, ...found('contested-ensemble', claimants) }
+    : conflictOf(facts, neighbors, rivalRank, wasSplit);
+  const misplaced = isClaimed ? null : misplacedOf(facts, neighbors, claimants);
   const isSuccessor = (one: Neighbor) =>
     one.relation === 'successor' && one.isListed && isAnswering(one);
   const isUnjudged = verdict === null && !note.hasLeader && neighbors.some(isSuccessor);
@@ -74,6 +100,7 @@ export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[])
   return {
     refusesClients: conflict?.code === 'contested-ensemble' || conflict?.code === 'split-ensemble',
     holdsElections: isOut || misplaced?.code === 'foreign-volume',
+    isClaimed,
     rivalRank,
     conflict,
     misplaced,
@@ -81,9 +108,10 @@ export function planService(facts: ServiceFacts, neighbors: readonly Neighbor[])
 }
 
 function conflictOf(
-  { note, isContested, wasSplit, verdict }: ServiceFacts,
+  { note, isContested, verdict }: ServiceFacts,
   neighbors: readonly Neighbor[],
   rivalRank: number,
+  wasSplit: boolean,
 ): ServicePlan['conflict'] {
   const all = (relation: Relation): Neighbor[] =>
     neighbors.filter((one) => one.relation === relation);
@@ -109,14 +137,19 @@ function conflictOf(
 function misplacedOf(
   { note, conflicts }: ServiceFacts,
   neighbors: readonly Neighbor[],
+  claimants: readonly Neighbor[],
 ): Finding | null {
   const listed = neighbors.filter(({ isListed }) => isListed);
   const residents = listed.filter(({ relation }) => relation === 'resident');
   if (residents.length > 0 && !note.hasLeader) return found('foreign-volume', residents);
   const isForeign = ({ relation, serverId }: Neighbor): boolean =>
     relation === 'clone' || relation === 'unrelated' || conflicts.includes(serverId);
-  const foreign = listed.filter((one) => isAnswering(one) && isForeign(one));
+  const foreign = [...listed.filter((one) => isAnswering(one) && isForeign(one)), ...claimants];
   return foreign.length > 0 ? found('foreign-server', foreign) : null;
+}
+
+export function isClaimant(one: Neighbor): boolean {
+  return one.relation === 'unrelated' && one.hasDialled && isAnswering(one);
 }
 
 export function isAnswering({ state }: Neighbor): boolean {

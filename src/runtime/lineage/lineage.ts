@@ -4,11 +4,12 @@ import { addressesOfAll, areDisjoint } from '../../cluster/admission/used-addres
 import type { Obstacle } from '../../cluster/bootstrap/plan.ts';
 import { findAncestor, Succession } from '../../cluster/lineage/ancestor.ts';
 import { isOfEnsemble, type LineageNote, putNote } from '../../cluster/lineage/note.ts';
-import { hasQuorum, siblingRank } from '../../cluster/lineage/relatives.ts';
+import { siblingRank } from '../../cluster/lineage/relatives.ts';
 import {
   type Neighbor,
   planService,
   type ServicePlan,
+  UNDISPUTED,
 } from '../../cluster/lineage/service-plan.ts';
 import { idsOf, type Survey } from '../../cluster/survey.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
@@ -24,11 +25,11 @@ import { type Configuration, isVoter } from '../../paxos/configuration.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { REASONS } from '../../server/service/reasons.ts';
+import type { Membership } from '../../state/membership.ts';
 import type { State } from '../../state/state.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { readSuperblocks } from '../../storage/superblock.ts';
 import type { Io } from '../io.ts';
-import { genesisOf } from '../roles/bootstrap.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { Ancestry } from './ancestry.ts';
 import { Neighbors } from './neighbors.ts';
@@ -47,13 +48,6 @@ const LOGGED: Partial<Record<string, string>> = {
   'replaced-ensemble':
     'a rescued or restored copy of this ensemble runs at a listed address: choose one of them with "quoll resolve"',
 };
-const UNDISPUTED = {
-  refusesClients: false,
-  holdsElections: false,
-  rivalRank: -1,
-  conflict: null,
-  misplaced: null,
-};
 
 export interface LineageSelf {
   readonly serverId: number;
@@ -61,6 +55,8 @@ export interface LineageSelf {
   readonly servers: readonly NamedServer[];
   readonly initialConfiguration: Configuration;
   readonly config: { readonly mayHaveGrown?: boolean } | null;
+  /** The members in slot 1, if the log still has that entry. */
+  readonly firstMembership?: Membership | null;
   readonly listener: PeerListener;
   readonly survey: Survey;
   /** What keeps an empty server from joining. */
@@ -78,8 +74,6 @@ export class Lineage {
   ancestry: Ancestry;
   plan: ServicePlan = UNDISPUTED;
   readonly neighbors: Neighbors;
-  /** The cluster id of an ensemble that this server left by creating one of its own. */
-  claimedBy: Uint8Array | null = null;
   /** Set while `quoll recover` acts on this server. */
   isRecovering = false;
   /** The operator's choice, while this server of the old ensemble passes it on. */
@@ -261,21 +255,31 @@ export class Lineage {
     const { current, former } = this.own.memory.used;
     const known = peering?.knownAddresses ?? [...listed, ...current, ...former];
     this.neighbors.update({ note: this.note, listed, known });
-    const isContested = this.ancestry.refusesClients || this.claimedBy !== null;
-    const conflicts = peering?.admissionStatus?.conflicts ?? [];
-    const [before, { verdict }] = [this.plan, this.successors];
-    const wasSplit = before.conflict?.code === 'split-ensemble';
-    this.plan = planService(
-      { note: this.note, isContested, wasSplit, verdict, conflicts },
-      this.neighbors.all,
-    );
+    const membership = this.own.instance?.replica.state.membership;
+    const isAlone = membership?.number === 1 && membership.members.length === 1;
+    const [before, { verdict }, { config, firstMembership }] = [
+      this.plan,
+      this.successors,
+      this.self,
+    ];
+    const facts = {
+      note: this.note,
+      verdict,
+      isContested: this.ancestry.refusesClients,
+      // Rescued data has no first membership.
+      isSoleCreator: isAlone && config?.mayHaveGrown === true && !!firstMembership,
+      conflicts: peering?.admissionStatus?.conflicts ?? [],
+    };
+    this.plan = planService(facts, this.neighbors.all, before);
     for (const key of ['conflict', 'misplaced'] as const) {
       const found = this.plan[key];
       if (found === null || found.code === before[key]?.code) continue;
       const why = verdict !== null &&
         'why' in verdict &&
         key === 'conflict' && { reason: verdict.why };
-      const message = this.claimedBy ? SPLIT : (LOGGED[found.code] ?? REASONS[found.code].message);
+      const message = this.plan.isClaimed
+        ? SPLIT
+        : (LOGGED[found.code] ?? REASONS[found.code].message);
       this.io.logger.error({ servers: found.servers, addresses: found.detail, ...why }, message);
     }
   }
@@ -342,7 +346,6 @@ export class Lineage {
     await this.askUnsettled();
     this.takeNews();
     ancestry.watch(neighbors);
-    if (instance !== null) await this.watchClaims(instance);
     const verdict = await this.successors.judge(this.note);
     this.review();
     this.isLooking = false;
@@ -378,25 +381,5 @@ export class Lineage {
         state === 'refused' || (state === 'reply' && reply && isOfEnsemble(reply, this.clusterId));
       if (isMember && isConnected(serverId)) settled.add(serverId);
     }
-  }
-
-  /**
-   * A server that lost its data, and whose file lists only itself, creates a new ensemble if its
-   * former peers cannot reach it in time. It must not serve its empty tree once their quorum does.
-   */
-  private async watchClaims({ replica, storage }: LineageInstance): Promise<void> {
-    const { membership } = replica.state;
-    if (
-      !this.self.config?.mayHaveGrown ||
-      membership?.number !== 1 ||
-      membership.members.length > 1
-    )
-      return;
-    const dialling = [...this.neighbors.callers.values()].filter(({ hasDialled }) => hasDialled);
-    const claimant = this.neighbors
-      .answering('unrelated')
-      .find(({ serverId, reply }) => hasQuorum(reply) && idsOf(dialling).includes(serverId));
-    // Rescued data has no genesis entry.
-    if (claimant && (await genesisOf(storage)) !== null) this.claimedBy = claimant.reply.clusterId;
   }
 }

@@ -40,7 +40,7 @@ export interface NeighborsOptions {
 /** The addresses that lineage surveys, and what their answers mean to this server. */
 export class Neighbors {
   all: readonly Neighbor[] = [];
-  readonly callers: Map<string, Caller> = new Map();
+  private readonly callers: Map<string, Caller> = new Map();
   private readonly options: NeighborsOptions;
   private sinceMs = new Map<string, number>();
 
@@ -132,12 +132,17 @@ export class Neighbors {
         const sinceMs = before.get(key) ?? nowMs;
         if (one.state === 'reply') this.sinceMs.set(key, sinceMs);
         const { reply } = one;
-        const hasCalled = [...this.callers.values()].some((it) =>
-          isOfEnsemble(reply, it.clusterId),
-        );
-        const relation = relationOf(own, reply, { address, isMutual: isListed && hasCalled });
-        const knowsThisServer = hasCalled || !areDisjoint(usedBy(reply).current, own.known);
-        return [{ ...one, reply, relation, isListed, knowsThisServer, seenForMs: nowMs - sinceMs }];
+        const calls = [...this.callers.values()].filter((it) => isOfEnsemble(reply, it.clusterId));
+        const isMutual = isListed && calls.length > 0;
+        return {
+          ...one,
+          reply,
+          isListed,
+          relation: relationOf(own, reply, { address, isMutual }),
+          knowsThisServer: calls.length > 0 || !areDisjoint(usedBy(reply).current, own.known),
+          hasDialled: calls.some(({ hasDialled }) => hasDialled),
+          seenForMs: nowMs - sinceMs,
+        };
       });
     for (const [key, caller] of this.callers) {
       // A sibling may go on serving out of reach.

@@ -1,7 +1,7 @@
 import { type Ancestor, findAncestor, Succession } from '../../cluster/lineage/ancestor.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
-import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
+import { isClaimant, type Neighbor } from '../../cluster/lineage/service-plan.ts';
 import { type Member, type Side, sideOf } from '../../cluster/lineage/sides.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Lineage } from './lineage.ts';
@@ -32,13 +32,11 @@ export function sidesOf(lineage: Lineage, side: OwnSide): Side[] {
 }
 
 function rivalsOf(lineage: Lineage, side: OwnSide): Neighbor[] {
-  if (lineage.claimedBy === null)
-    return lineage.neighbors.answering(
-      ({ old: 'successor', new: 'ancestor', sibling: 'sibling' } as const)[side],
-    );
-  return lineage.neighbors
-    .answering('unrelated')
-    .filter(({ reply }) => isOfEnsemble(reply, lineage.claimedBy));
+  const { neighbors, plan } = lineage;
+  if (plan.isClaimed) return neighbors.all.filter(isClaimant);
+  return neighbors.answering(
+    ({ old: 'successor', new: 'ancestor', sibling: 'sibling' } as const)[side],
+  );
 }
 
 /** Carries out the operator's choice. Returns the reason if it cannot. */
@@ -53,7 +51,7 @@ export async function resolve(lineage: Lineage, side: OwnSide, keep: Keep): Prom
     return `the ${keep === 'this' ? 'chosen' : keep} ensemble has no reachable quorum, so no server gives way to it; start its servers, or keep the other one`;
   if (side === 'old') return chooseFromOld(lineage, rivals, isOwn ? 'old' : 'new');
   const { ancestry } = lineage;
-  if (lineage.claimedBy !== null) {
+  if (lineage.plan.isClaimed) {
     if (isOwn)
       return 'this ensemble was not made from the other one; correct the server lines of that one, then restart this server';
     lineage.startOverSoon(

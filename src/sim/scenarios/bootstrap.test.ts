@@ -18,12 +18,12 @@ function newScene(seed = 1) {
   return scene;
 }
 
-/** Grown from one to three by reconfig, after which server 1 has lost its data. */
-async function grownAndWiped(seed: number) {
+/** Grown from one voter by reconfig, after which server 1 has lost its data. */
+async function grownAndWiped(seed: number, added = [2, 3]) {
   const scene = newScene(seed);
   scene.start(1, file(1));
   await scene.follow(1);
-  for (const id of [2, 3]) {
+  for (const id of added) {
     scene.start(id, file(1, id));
     await scene.electedMeanwhile();
     expect(await scene.reconfig(1, line(id), null)).toBe(Err.ok);
@@ -61,6 +61,16 @@ it('a wiped server that its peers reach too late stops serving, also after a res
   await scene.electedMeanwhile();
   expect([1, 2, 3].map((id) => scene.isServing(id))).toEqual([false, true, true]);
   expect(scene.said.join()).toContain('possible split brain');
+});
+
+it('a wiped voter of two that its peer reaches too late names that peer', async () => {
+  const scene = await grownAndWiped(1, [2]);
+  scene.network.links.split(['s1'], ['s2']);
+  scene.start(1, file(1));
+  await scene.until(() => scene.isServing(1));
+  scene.network.links.heal();
+  await scene.until(() => scene.said.some((one) => /s1 logs error: .*addresses=s2:2888/.test(one)));
+  expect(scene.isServing(1)).toBe(true);
 });
 
 it('a wiped server is reached in time although most of its addresses are dead', async () => {
