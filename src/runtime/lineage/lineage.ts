@@ -85,8 +85,6 @@ export class Lineage {
   /** True until the first round has ended. */
   private isLooking = true;
   private startedMs = 0;
-  /** Connected members that need not be asked again. */
-  private readonly settled = new Set<number>();
   private rounds = 0;
   private round: Promise<void> | null = null;
   private wantsRound = false;
@@ -360,26 +358,28 @@ export class Lineage {
     await neighbors.sendTo('successor', Purpose[verdict.kind]);
   }
 
-  /** A connected member is asked once, unless there is a dispute. */
+  /** A connected member that has a leader is not asked again, unless there is a dispute. */
   private async askUnsettled(): Promise<void> {
-    const { settled, neighbors, plan } = this;
+    const { neighbors, plan, own } = this;
     const isDue = this.ancestry.ancestors.length > 0 && ++this.rounds % FULL_ROUND_EVERY === 0;
     // A note from before a move would look like a clone's once the former addresses are forgotten.
-    const isMoving = this.own.memory.used.former.length > 0;
-    if (isDue || isMoving || plan.conflict !== null || plan.misplaced !== null) settled.clear();
-    const peering = this.own.instance?.peering;
-    // A server can restart on another volume between two rounds.
-    const isConnected = (id: number): boolean =>
-      peering?.isConnected(id) === true && peering.isForeign?.(id) !== true;
-    for (const id of settled) if (!isConnected(id)) settled.delete(id);
-    const skipsMembers = settled.size > 0;
-    await this.ask(neighbors.peers().filter(({ serverId }) => !settled.has(serverId)));
+    const isMoving = own.memory.used.former.length > 0;
+    if (isDue || isMoving || plan.conflict !== null || plan.misplaced !== null) return this.ask();
+    const peering = own.instance?.peering;
+    const isSettled = (peer: PeerAddress): boolean =>
+      // A server can restart on a clone's volume between two rounds.
+      peering?.isMember?.(peer.serverId) === true &&
+      this.self.survey
+        .read('lineage', [peer])
+        .some(
+          ({ state, reply }) =>
+            state === 'refused' ||
+            (state === 'reply' && reply?.hasLeader && isOfEnsemble(reply, this.clusterId)),
+        );
+    const unsettled = neighbors.peers().filter((peer) => !isSettled(peer));
+    await this.ask(unsettled);
     // The verdict needs to know whether any member serves.
-    if (skipsMembers && neighbors.answering('successor').length > 0) await this.ask();
-    for (const { serverId, state, reply } of this.self.survey.read('lineage', neighbors.peers())) {
-      const isMember =
-        state === 'refused' || (state === 'reply' && reply && isOfEnsemble(reply, this.clusterId));
-      if (isMember && isConnected(serverId)) settled.add(serverId);
-    }
+    const hasSkipped = unsettled.length < neighbors.peers().length;
+    if (hasSkipped && neighbors.answering('successor').length > 0) await this.ask();
   }
 }

@@ -140,8 +140,8 @@ export class MemberPeering implements Peering {
     return this.peers.isConnected(serverId);
   }
 
-  isForeign(serverId: number): boolean {
-    return this.admission.gate.isForeign(serverId);
+  isMember(serverId: number): boolean {
+    return this.isConnected(serverId) && !this.admission.gate.isForeign(serverId);
   }
 
   get reachesLeader(): boolean {
@@ -285,7 +285,7 @@ export class MemberPeering implements Peering {
     return diagnose({
       serverId,
       quorums: replica.paxos.configuration.quorums,
-      reached: idsOf(({ serverId: id }) => this.isConnected(id) && !this.isForeign(id)),
+      reached: idsOf(({ serverId: id }) => this.isMember(id)),
       unresolved: idsOf(({ addresses }) => addresses.some(({ host }) => unresolvedHosts.has(host))),
       isCorrupt: replica.paxos.isDamaged,
       admission: this.admission.status,

@@ -46,8 +46,8 @@ export interface Peering {
   /** Absent: not a member. Null: not running. */
   readonly leaderTransfer?: LeaderTransfer | null;
   isConnected(serverId: number): boolean;
-  /** True if the server's volume was last used in a clone. */
-  isForeign?(serverId: number): boolean;
+  /** The server is connected, and its volume is no clone's. */
+  isMember?(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others?(): readonly PeerAddress[];
   /** The same, at the addresses in the log and the files. */
