@@ -111,6 +111,18 @@ export class Survey {
     return this.read(topic, peers);
   }
 
+  /** The replicas that run under a server id now. Only a leader passes its `clusterId`. */
+  async probe(
+    serverId: number,
+    addresses: readonly Peer[],
+    clusterId: Uint8Array | null = null,
+  ): Promise<ProbeReply[]> {
+    const asked = addresses.map((one) =>
+      this.askAt('probe', { serverId, address: one }, { clusterId }),
+    );
+    return (await Promise.all(asked)).filter((reply) => reply !== null);
+  }
+
   /** An entry at or before `slot` that is decided at an address; null if it names none. */
   async anchorAt(target: Target, clusterId: Uint8Array, slot: number): Promise<Anchor | null> {
     if (this.isStopped) return null;
@@ -129,16 +141,20 @@ export class Survey {
     this.asker.stop();
   }
 
-  /** True if the address has replied. */
-  private async askAt(topic: Topic, target: Target, fields: Partial<Hello>): Promise<boolean> {
-    if (this.isStopped) return false;
+  /** Null unless the address has replied. */
+  private async askAt<T extends Topic>(
+    topic: T,
+    target: Target,
+    fields: Partial<Hello>,
+  ): Promise<Replies[T] | null> {
+    if (this.isStopped) return null;
     const { peerIo } = this.self;
     const hello = this.hello(target, { purpose: Purpose[topic], ...fields });
-    const row: Row<unknown> = this.row(topic, target);
+    const row = this.row(topic, target);
     const number = ++row.asked;
     row.askedMs = peerIo.nowMs();
     row.inFlight++;
-    const answer = await this.asker.ask<unknown>(target.address, { ...QUESTIONS[topic], hello });
+    const answer = await this.asker.ask<Replies[T]>(target.address, { ...QUESTIONS[topic], hello });
     row.inFlight--;
     if (number > row.ended) {
       Object.assign(row, { state: answer.kind, ended: number });
@@ -146,7 +162,7 @@ export class Survey {
       if (answer.kind === 'reply')
         Object.assign(row, { reply: answer.reply, repliedMs: peerIo.nowMs(), refusal: null });
     }
-    return answer.kind === 'reply';
+    return answer.kind === 'reply' ? answer.reply : null;
   }
 
   private hello(target: Target, fields: Partial<Hello> & Pick<Hello, 'purpose'>): Hello {

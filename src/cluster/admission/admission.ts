@@ -8,7 +8,6 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { Gate, Welcome } from '../transport/gate.ts';
 import type { Greeting, Hello } from '../transport/hello.ts';
-import type { Directory } from './directory.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import { Processes, type ProcessesOptions, processName } from './processes.ts';
 import {
@@ -33,8 +32,7 @@ const POLLS_BEFORE_UNLISTED = 6;
 const POLLS_AFTER_MOVE = 20;
 
 export interface AdmissionOptions
-  extends Pick<ProcessesOptions, 'clock' | 'connections' | 'probes'> {
-  readonly directory: Directory;
+  extends Pick<ProcessesOptions, 'clock' | 'connections' | 'directory' | 'survey'> {
   readonly memory: PeerMemory;
   readonly logger: Logger;
   /** Checks the cluster id and the replica id. */
@@ -79,10 +77,8 @@ export class Admission implements Gate {
   private running: { readonly replica: Replica; readonly rollbacks: Rollbacks } | null = null;
 
   constructor(options: AdmissionOptions) {
-    const { clock, connections, directory, probes } = options;
     this.options = options;
-    const onVerified = (id: number): void => this.changed(id);
-    this.processes = new Processes({ clock, connections, directory, probes, onVerified });
+    this.processes = new Processes({ ...options, onVerified: (id) => this.changed(id) });
   }
 
   start(replica: Replica, forceSync: boolean): void {

@@ -1,6 +1,6 @@
 import { hexOf } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Probes } from '../reconciler/probe.ts';
+import type { Survey } from '../survey.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
 import { type Greeting, sameId } from '../transport/hello.ts';
 import type { Directory } from './directory.ts';
@@ -24,7 +24,7 @@ export interface ProcessesOptions {
   readonly clock: Clock;
   readonly connections: () => Connections;
   readonly directory: Directory;
-  readonly probes: Pick<Probes, 'ask' | 'stop'>;
+  readonly survey: Survey;
   readonly onVerified: (id: number) => void;
 }
 
@@ -38,6 +38,7 @@ export class Processes {
   private readonly verified = new Map<number, string>();
   private readonly probedMs = new Map<number, number>();
   private readonly refusedMs = new Map<number, number>();
+  private isStopped = false;
 
   constructor(options: ProcessesOptions) {
     this.options = options;
@@ -97,7 +98,7 @@ export class Processes {
   }
 
   stop(): void {
-    this.options.probes.stop();
+    this.isStopped = true;
   }
 
   /** False if another verified process is still running. */
@@ -115,15 +116,15 @@ export class Processes {
    * process is there, that one is verified: it may never call, being connected to a copy too.
    */
   private probe(hello: Greeting): void {
-    const { clock, directory, probes, connections, onVerified } = this.options;
+    const { clock, directory, survey, connections, onVerified } = this.options;
     const id = hello.serverId;
     const nowMs = clock.monotonicMs();
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
-    void probes.ask(id, directory.configured(id)).then((replies) => {
+    void survey.probe(id, directory.configured(id)).then((replies) => {
       const found = replies.filter((reply) => sameId(reply.identity, hello.identity));
       const process = found.find((reply) => processName(reply) === processName(hello)) ?? found[0];
-      if (process === undefined || !this.verify(id, process)) return;
+      if (this.isStopped || process === undefined || !this.verify(id, process)) return;
       const [caller, welcome] = [connections().callerOf(id), connections().welcomeOf(id)];
       if (caller !== null && !this.isVerified(id, caller)) connections().letGo(id);
       if (welcome !== null && !this.isVerified(id, welcome)) connections().redial(id);

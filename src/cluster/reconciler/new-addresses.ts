@@ -1,7 +1,7 @@
 import type { Member } from '../../state/membership.ts';
 import { sameId } from '../transport/hello.ts';
 import { peerAddresses } from '../voters.ts';
-import type { Probes } from './probe.ts';
+import type { Probe } from './probe.ts';
 import { sameLine } from './server-lines.ts';
 
 interface Check {
@@ -13,11 +13,11 @@ interface Check {
 
 /** Checks that servers answer at addresses that only the other servers' files have for them. */
 export class NewAddresses {
-  private readonly probes: Pick<Probes, 'ask'>;
+  private readonly ask: Probe;
   private checks: Check[] = [];
 
-  constructor(probes: Pick<Probes, 'ask'>) {
-    this.probes = probes;
+  constructor(ask: Probe) {
+    this.ask = ask;
   }
 
   /** The lines at which their server answered the last probe. */
@@ -42,7 +42,7 @@ export class NewAddresses {
     const { member } = check;
     check.isProbing = true;
     const addresses = peerAddresses([member], null).flatMap((peer) => peer.addresses);
-    const replies = await this.probes.ask(member.id, addresses);
+    const replies = await this.ask(member.id, addresses);
     check.answers = replies.some(({ identity }) => sameId(identity, member.identity));
     check.isProbing = false;
   }

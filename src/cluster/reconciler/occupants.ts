@@ -2,7 +2,7 @@ import type { Clock } from '../../io/clock.ts';
 import { sameId } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import type { Occupant } from './plan.ts';
-import type { ProbeReply, Probes } from './probe.ts';
+import type { Probe, ProbeReply } from './probe.ts';
 
 interface Watch {
   isProbing: boolean;
@@ -11,17 +11,13 @@ interface Watch {
 
 /** Tracks which replica answers at the address of each disconnected voter. */
 export class Occupants {
-  private readonly probes: Pick<Probes, 'ask'>;
+  private readonly ask: Probe;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly clusterId: Uint8Array;
   private watches = new Map<number, Watch>();
 
-  constructor(
-    probes: Pick<Probes, 'ask'>,
-    clock: Pick<Clock, 'monotonicMs'>,
-    clusterId: Uint8Array,
-  ) {
-    this.probes = probes;
+  constructor(ask: Probe, clock: Pick<Clock, 'monotonicMs'>, clusterId: Uint8Array) {
+    this.ask = ask;
     this.clock = clock;
     this.clusterId = clusterId;
   }
@@ -42,7 +38,7 @@ export class Occupants {
 
   private async probe({ serverId, addresses }: PeerAddress, watch: Watch): Promise<void> {
     watch.isProbing = true;
-    const [reply, ...others] = await this.probes.ask(serverId, addresses);
+    const [reply, ...others] = await this.ask(serverId, addresses);
     const { seen } = watch;
     watch.isProbing = false;
     watch.seen = null;

@@ -1,9 +1,7 @@
 import type { Reader } from '../../base/reader.ts';
-import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { NEVER_USED, putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
-import { Asker } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose, takeId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
@@ -57,31 +55,7 @@ export function serveProbes(
 }
 
 /** Asks which replicas run under a server id at the given addresses. */
-export class Probes {
-  private readonly self: Prober;
-  private readonly asker: Asker;
-  private readonly clusterId: Uint8Array | null;
-
-  /** Only a leader passes its `clusterId`. */
-  constructor(self: Prober, clock: Clock, clusterId: Uint8Array | null = null) {
-    this.clusterId = clusterId;
-    this.self = self;
-    this.asker = new Asker(self.peerIo, clock);
-  }
-
-  async ask(toServerId: number, addresses: readonly Peer[]): Promise<ProbeReply[]> {
-    const { serverId, identity } = this.self;
-    const { clusterId } = this;
-    const hello = { purpose: Purpose.probe, clusterId, serverId, identity, toServerId, line: '' };
-    const question = { hello, replyType: FrameType.probeReply, decode: decodeProbeReply };
-    const answers = await Promise.all(addresses.map((one) => this.asker.ask(one, question)));
-    return answers.flatMap((answer) => (answer.kind === 'reply' ? [answer.reply] : []));
-  }
-
-  stop(): void {
-    this.asker.stop();
-  }
-}
+export type Probe = (serverId: number, addresses: readonly Peer[]) => Promise<ProbeReply[]>;
 
 export function decodeProbeReply(reader: Reader): ProbeReply {
   return {

@@ -1,12 +1,13 @@
 import type { Replica } from '../../replica/replica.ts';
 import { Level } from '../../state/ensemble.ts';
 import { isBound, type Membership } from '../../state/membership.ts';
+import type { Survey, Surveyor } from '../survey.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { NewAddresses } from './new-addresses.ts';
 import { Occupants } from './occupants.ts';
 import { plan, type ServerView, STOPPED_AFTER_MS, type Step, votersOf } from './plan.ts';
-import { type Prober, Probes } from './probe.ts';
+import type { Probe } from './probe.ts';
 import { decodeServerLines, type ServerLines, sameLines } from './server-lines.ts';
 
 const INTERVAL_MS = 200;
@@ -18,7 +19,7 @@ const WARN_EVERY_MS = 60_000;
 const APPLYING = 'applying the edited server lines';
 
 export interface ReconcilerOptions {
-  readonly self: Prober;
+  readonly self: Surveyor & { readonly survey: Survey };
   readonly replica: Replica;
   readonly clusterId: Uint8Array;
   readonly lines: ServerLines | null;
@@ -35,7 +36,6 @@ export interface ReconcilerOptions {
 /** Gathers the leader's view, and proposes what `plan` makes of it. */
 export class Reconciler {
   private readonly options: ReconcilerOptions;
-  private readonly probes: Probes;
   private readonly occupants: Occupants;
   private readonly newAddresses: NewAddresses;
   private readonly cancelTimer: () => void;
@@ -51,16 +51,15 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     const { clock } = options.replica;
     this.options = options;
-    this.probes = new Probes(options.self, clock, options.clusterId);
-    this.occupants = new Occupants(this.probes, clock, options.clusterId);
-    this.newAddresses = new NewAddresses(this.probes);
+    const probe: Probe = (id, at) => options.self.survey.probe(id, at, options.clusterId);
+    this.occupants = new Occupants(probe, clock, options.clusterId);
+    this.newAddresses = new NewAddresses(probe);
     this.quietSinceMs = clock.monotonicMs();
     this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
   }
 
   stop(): void {
     this.cancelTimer();
-    this.probes.stop();
   }
 
   /** This server's files are meant to control the membership, and differ from it. */

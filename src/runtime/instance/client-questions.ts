@@ -1,6 +1,5 @@
 import { processName } from '../../cluster/admission/processes.ts';
 import { ClientQuestions } from '../../cluster/client-questions.ts';
-import { Probes } from '../../cluster/reconciler/probe.ts';
 import { type Hello, sameId } from '../../cluster/transport/hello.ts';
 import { MemberPeering, NOT_A_MEMBER } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
@@ -20,7 +19,7 @@ export function startClientQuestions(
   const refuseUnlisted = async (hello: Hello): Promise<string | null> => {
     const { serverId } = hello;
     const addresses = others().find((one) => one.serverId === serverId)?.addresses ?? [];
-    const replies = await new Probes(role, clock).ask(serverId, addresses);
+    const replies = await role.survey.probe(serverId, addresses);
     const isThere = replies.some(
       (reply) =>
         reply.clusterId !== null &&

@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import { type Prober, Probes } from '../../cluster/reconciler/probe.ts';
+import type { Survey, Surveyor } from '../../cluster/survey.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
 import {
   hasWildcard,
@@ -37,18 +37,16 @@ export class PublishedAddress {
   /** The stored line is only another name of the bound address. Version 0.2.0 stored such lines. */
   isStoredAlias = false;
   private readonly io: Io;
-  private readonly self: Prober;
+  private readonly self: Surveyor & { readonly survey: Survey };
   private readonly dataDir: string;
-  private readonly probes: Probes;
   private stored = '';
   private isNew = false;
   private isStopped = false;
 
-  constructor(io: Io, self: Prober, dataDir: string) {
+  constructor(io: Io, self: PublishedAddress['self'], dataDir: string) {
     this.io = io;
     this.self = self;
     this.dataDir = dataDir;
-    this.probes = new Probes(self, io.clock);
   }
 
   /** `isNew`: the server has just found its ensemble, so the addresses in the log are no other's. */
@@ -74,7 +72,6 @@ export class PublishedAddress {
 
   stop(): void {
     this.isStopped = true;
-    this.probes.stop();
   }
 
   private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
@@ -100,9 +97,9 @@ export class PublishedAddress {
   }
 
   private async leadsHere({ addresses }: ServerLine): Promise<boolean> {
-    const { serverId, identity } = this.self;
+    const { serverId, identity, survey } = this.self;
     const peers = addresses.map(({ host, quorumPort: port }) => ({ host, port }));
-    const replies = await this.probes.ask(serverId, peers);
+    const replies = await survey.probe(serverId, peers);
     return replies.some((reply) => sameId(reply.identity, identity));
   }
 

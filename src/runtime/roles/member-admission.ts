@@ -17,7 +17,6 @@ import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
-import { Probes } from '../../cluster/reconciler/probe.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { peerAddresses, serversInFiles } from '../../cluster/voters.ts';
@@ -90,12 +89,11 @@ export class MemberAdmission {
       onTrust,
     });
     const { directory } = this;
-    const probes = new Probes(role, clock);
     this.gate = new Admission({
       clock,
       logger,
       connections,
-      probes,
+      survey: role.survey,
       directory,
       memory,
       refuse,

@@ -95,8 +95,8 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'cluster/reconciler/occupants.ts',
-        'this.probes.ask(serverId, addresses)',
-        "this.probes.ask(serverId, [...addresses, { host: 'impostor', port: 2888 }])",
+        'this.ask(serverId, addresses)',
+        "this.ask(serverId, [...addresses, { host: 'impostor', port: 2888 }])",
       ),
     ],
     faultEdits: [edit('sim/nemesis.ts', 'const FAULT_MS_MIN = 20;', 'const FAULT_MS_MIN = 4_000;')],
