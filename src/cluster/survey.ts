@@ -1,6 +1,7 @@
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
 import type { Anchor } from '../paxos/entry.ts';
+import { decodeJoiningNote, type FoundEnsemble } from './bootstrap/joining.ts';
 import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
 import { requestEntries } from './catch-up/fetcher.ts';
 import { takeAnchor } from './lineage/ancestor.ts';
@@ -12,9 +13,10 @@ import { type Hello, Purpose } from './transport/hello.ts';
 import type { PeerIo } from './transport/listener.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
-/** Released versions answer these three questions. */
+/** Released versions answer these questions. */
 interface Replies {
   readonly bootstrap: BootstrapNote;
+  readonly joining: FoundEnsemble;
   readonly probe: ProbeReply;
   readonly lineage: LineageNote;
 }
@@ -22,6 +24,7 @@ type Topic = keyof Replies;
 
 const QUESTIONS: { readonly [T in Topic]: Omit<Question<Replies[T]>, 'hello'> } = {
   bootstrap: { replyType: FrameType.bootstrap, decode: decodeNote, timeoutMs: 5_000, isLong: true },
+  joining: { replyType: FrameType.joining, decode: decodeJoiningNote, isLong: true },
   probe: { replyType: FrameType.probeReply, decode: decodeProbeReply },
   lineage: { replyType: FrameType.lineage, decode: takeNote },
 };
@@ -63,11 +66,14 @@ export interface Surveyor extends Pick<Hello, 'serverId' | 'identity'> {
 export class Survey {
   isStopped = false;
   private readonly self: Surveyor;
+  private readonly clock: Clock;
   private readonly asker: Asker;
+  private readonly timers = new Set<() => void>();
   private readonly rows = new Map<string, Row<unknown>>();
 
   constructor(self: Surveyor, clock: Clock) {
     this.self = self;
+    this.clock = clock;
     this.asker = new Asker(self.peerIo, clock);
   }
 
@@ -80,11 +86,11 @@ export class Survey {
   }
 
   /** Asks at each address that has no question in flight, and had none within `intervalMs`. */
-  poll(
-    topic: Topic,
+  poll<T extends Topic>(
+    topic: T,
     peers: readonly PeerAddress[],
     intervalMs: number,
-    onAnswer: () => void,
+    onAnswer: (reply: Replies[T] | null) => void,
     hello: Partial<Hello> = {},
   ): void {
     for (const target of targetsOf(peers)) {
@@ -136,8 +142,16 @@ export class Survey {
     return answer.kind === 'reply' ? answer.reply : null;
   }
 
+  /** Repeats a round of questions until the returned function is called, or the survey stops. */
+  every(intervalMs: number, round: () => void): () => void {
+    const cancel = this.clock.every(intervalMs, round);
+    this.timers.add(cancel);
+    return () => void (this.timers.delete(cancel) && cancel());
+  }
+
   stop(): void {
     this.isStopped = true;
+    for (const cancel of this.timers) cancel();
     this.asker.stop();
   }
 

@@ -1,6 +1,7 @@
 import { hexOf } from '../../base/bytes.ts';
+import { findEnsemble } from '../../cluster/bootstrap/find-ensemble.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
-import { type FoundEnsemble, Joining } from '../../cluster/bootstrap/joining.ts';
+import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { configurationIn as configurationOfMembers } from '../../cluster/voters.ts';
 import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server-config.ts';
@@ -32,7 +33,6 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   trustsLog = false;
   private readonly addresses: readonly JoinAddress[];
   private saving: Promise<void> = Promise.resolve();
-  private joining: Joining | null = null;
   private fetchPort: Promise<number> | null = null;
 
   private constructor(options: {
@@ -140,12 +140,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
 
   /** Gets the members from the first join address that answers. */
   async findEnsemble(): Promise<FoundEnsemble> {
-    const { peerIo, io, addresses, identity, config } = this;
-    const hello = { serverId: config.serverId, identity, line: '' };
-    this.joining?.stop();
-    const joining = new Joining({ io: peerIo, clock: io.clock, addresses, hello });
-    this.joining = joining;
-    const found = await joining.find();
+    const found = await findEnsemble(this.survey, this.addresses, this.io.logger);
     this.config = { ...this.config, servers: found.servers };
     return found;
   }
@@ -169,7 +164,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   }
 
   async close(): Promise<void> {
-    this.joining?.stop();
+    this.survey.stop();
     await this.listener.close();
     await this.saving;
   }

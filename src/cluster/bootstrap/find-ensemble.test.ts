@@ -6,7 +6,8 @@ import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { Turn } from '../../replica/turn.ts';
-import { Joining } from './joining.ts';
+import { Survey } from '../survey.ts';
+import { findEnsemble } from './find-ensemble.ts';
 
 it('an observer that finds no ensemble logs that once, and keeps polling', async () => {
   const world = new World(1);
@@ -19,11 +20,10 @@ it('an observer that finds no ensemble logs that once, and keeps polling', async
     ...{ turn: new Turn(clock), nowMs: () => clock.monotonicMs() },
     logger: { ...silentLogger, warn: (fields: object) => void said.push(fields) },
   };
-  const hello = { serverId: 1, identity: new Uint8Array(16), line: '' };
+  const survey = new Survey({ peerIo: io, serverId: 1, identity: new Uint8Array(16) }, clock);
   const addresses = [{ host: 'localhost', port: 7 }];
-  const joining = new Joining({ io, clock, addresses, hello });
-  void joining.find();
+  void findEnsemble(survey, addresses, io.logger);
   await world.run(60_000_000);
   expect(said).toEqual([{ asked: { 'localhost:7': 'does not answer' } }]);
-  joining.stop();
+  survey.stop();
 });

@@ -1,0 +1,43 @@
+import type { Logger } from '../../io/logger.ts';
+import type { Peer } from '../../io/network.ts';
+import type { Survey } from '../survey.ts';
+import { ANYBODY } from '../transport/hello.ts';
+import type { FoundEnsemble } from './joining.ts';
+
+const ASK_EVERY_MS = 500;
+const LOG_EVERY_ROUNDS = 4;
+const NOT_FOUND =
+  'found no ensemble to join yet: use a quorum port (the first port of a server line); a standalone server must be started with --joinable';
+
+/** Polls an observer's join addresses until a member answers. */
+export function findEnsemble(
+  survey: Survey,
+  addresses: readonly Peer[],
+  logger: Logger,
+): Promise<FoundEnsemble> {
+  const peers = [{ serverId: ANYBODY, addresses, identity: null }];
+  let rounds = 0;
+  let logged = '';
+  const logReasons = (): void => {
+    const reasons = survey
+      .read('joining', peers)
+      .map(({ address, state, refusal }) => [
+        `${address.host}:${address.port}`,
+        state === 'refused' ? refusal : 'does not answer',
+      ]);
+    if (reasons.join() !== logged) logger.warn({ asked: Object.fromEntries(reasons) }, NOT_FOUND);
+    logged = reasons.join();
+  };
+  return new Promise((resolve) => {
+    const ask = (): void => {
+      if (++rounds % LOG_EVERY_ROUNDS === 0) logReasons();
+      survey.poll('joining', peers, 0, (found) => {
+        if (found === null) return;
+        stop();
+        resolve(found);
+      });
+    };
+    const stop = survey.every(ASK_EVERY_MS, ask);
+    ask();
+  });
+}
