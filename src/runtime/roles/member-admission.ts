@@ -176,6 +176,8 @@ export class MemberAdmission {
 
   isForeignTo(addresses: readonly string[] | null): boolean {
     const { serverId, memory } = this.options.role;
+    // A released version names none. After a move, its vote for the first entry may need a fetch.
+    if (addresses === null && this.running?.replica.paxos.leaderId === serverId) return false;
     return this.directory.isForeign(serverId, memory.used, addresses ?? this.directory.present);
   }
 

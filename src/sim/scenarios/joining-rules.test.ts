@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemberAdmission } from '../../runtime/roles/member-admission.ts';
 import { RULES, runCase } from './joining-rules.test-helper.ts';
+import { Site, STAGING } from './joining-site.test-helper.ts';
 
 const seed = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
@@ -8,3 +10,19 @@ describe.each(Object.entries(RULES))('rule %s', { timeout: 120_000 }, (_, accide
     await expect(runCase(accident, seed)).resolves.toBeUndefined();
   });
 });
+
+it('after a move, a lagging voter whose version names no addresses catches up', async () => {
+  const { isForeignTo } = MemberAdmission.prototype;
+  const spy = vi.spyOn(MemberAdmission.prototype, 'isForeignTo');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: MemberAdmission) {
+    return isForeignTo.call(this, null);
+  });
+  const site = await Site.formed(seed);
+  site.copy(2, 5);
+  for (const name of ['a', 'b', 'c']) await site.create(1, `/${name}`);
+  await site.wait(2);
+  site.copy(1, 4);
+  site.runAt([4, 5], STAGING);
+  expect(await site.names(4, 5)).toEqual(['a b c data', 'a b c data']);
+}, 120_000);
