@@ -218,7 +218,9 @@ class RoleStart {
     const { config, io, process, found } = this;
     const { status } = process;
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
-    if ((gossips || role.isReplicated) && !config.authenticatesPeers) {
+    // A standalone successor has a quorum port too, at which a caller can contest it.
+    const hasPeerPort = gossips || role.isReplicated || role.lineage !== null;
+    if (hasPeerPort && !config.authenticatesPeers) {
       io.logger.warn({}, UNENCRYPTED);
     }
     const runner = new RoleRunner({ ...config, ensemble: role.config }, io, role, process);

@@ -216,7 +216,8 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   },
   'foreign-server': {
     ...NEEDS_OPERATOR,
-    message: 'a server with the data of a clone or of another ensemble runs at a listed address',
+    message:
+      'a server with the data of a clone or of another ensemble runs at a listed address, or lists this one',
     advice: 'Give it its own volume back, or correct DNS or the server lines.',
   },
   'foreign-volume': {

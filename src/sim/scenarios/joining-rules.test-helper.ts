@@ -220,8 +220,10 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
     'a standalone successor is found, and stops for an ancestor that serves': async (site) => {
       site.kill(1);
       await site.succeed(1);
+      const warnings = site.count('not encrypted or authenticated');
       site.runAt([1], [1]);
       await site.wait(10);
+      expectSame(site.count('not encrypted or authenticated'), warnings + 1, 'warnings');
       expectSame(site.serving(), [2, 3], 'serving');
       site.expectReason(1, 'contested-ensemble');
       await site.ask(1, { command: 'resolve', keep: 'new' });
