@@ -2,6 +2,7 @@ import { printable } from '../base/printable.ts';
 import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
 import type { Position } from '../cluster/lineage/position.ts';
 import { rescue } from '../datadir/rescue.ts';
+import { zxidText } from '../datadir/zookeeper/format.ts';
 import { ExitCode } from './exit-code.ts';
 import { offlineIo } from './offline.ts';
 import { printJson, type Terminal } from './terminal.ts';
@@ -24,25 +25,35 @@ export async function runRescue(
   terminal: Terminal,
 ): Promise<number> {
   const io = offlineIo();
-  const { configurationId, ballot, slot, isDamaged, znodes } = await rescue({
+  const { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs } = await rescue({
     ...io,
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
   });
   const addresses = (await loadPeerNotes(io, dataDir))?.used.current ?? [];
+  const time = timeMs === 0 ? null : new Date(timeMs).toISOString();
   if (json) {
     const position = positionFields({ configurationId, ballot, slot });
-    printJson(terminal, { into, position, znodes, addresses, isLogCorrupt: isDamaged });
+    printJson(terminal, {
+      into,
+      position,
+      znodes,
+      zxid: zxidText(zxid),
+      time,
+      addresses,
+      isLogCorrupt: isDamaged,
+    });
     return ExitCode.ok;
   }
   terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
   terminal.out(
-    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. If several servers survive, use the highest.\n`,
+    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. Of survivors with one history, use the highest.\n`,
   );
-  if (addresses.length > 0)
-    terminal.out(
-      `Last used with ${printable(addresses.join(', '))}. A clone's position cannot be compared.\n`,
-    );
+  terminal.out(`The data ends at zxid ${zxidText(zxid)}${time === null ? '' : ` (${time})`}.\n`);
+  if (addresses.length > 0) terminal.out(`Last used with ${printable(addresses.join(', '))}.\n`);
+  terminal.out(
+    'The position of a clone or of a rolled-back server cannot be compared. Only "quoll recover" on a running server checks the histories.\n',
+  );
   if (isDamaged) {
     terminal.out(
       'The source log is corrupt: acknowledged writes may be missing. Prefer another server or a backup at the same position or higher.\n',

@@ -26,6 +26,9 @@ export interface Rescued extends Position {
   /** It may lack entries that it had acknowledged, and that its peers were to restore. */
   readonly isDamaged: boolean;
   readonly znodes: number;
+  /** Of its last transaction. */
+  readonly zxid: number;
+  readonly timeMs: number;
 }
 
 /**
@@ -43,8 +46,8 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
     return loaded;
   };
   const seeded = await seedDirectory(options, { dataDir: into }, 'rescue', load);
-  const { configurationId, ballot, slot, isDamaged, znodes } = seeded;
-  return { configurationId, ballot, slot, isDamaged, znodes };
+  const { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs } = seeded;
+  return { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs };
 }
 
 /** The first state of an ensemble that succeeds the one in `from`. */
@@ -83,7 +86,8 @@ export function loadStopped(
     const isComplete = !isDamaged && (state.membership?.number ?? 1) >= configurationId;
     const { clusterId } = identity;
     const parent = { clusterId, end, decidedSlot, position: isComplete ? position : null };
+    const { zxid, timeMs } = state;
     await beforeUnlock?.(state);
-    return { ...position, state, isDamaged, znodes: state.tree.count, parent };
+    return { ...position, state, isDamaged, znodes: state.tree.count, zxid, timeMs, parent };
   });
 }

@@ -81,6 +81,7 @@ describe('quoll import and export', () => {
     expect(exported.position).toEqual(Array(4).fill(expect.any(Number)));
     const { position, znodes } = exported;
     expect(recovered).toMatchObject({ position, znodes, isLogCorrupt: false });
+    expect(recovered.zxid).toMatch(/^0x3[0-9a-f]{8}$/);
   });
 
   it('fence the source of an export, unless it is a rehearsal', async () => {
