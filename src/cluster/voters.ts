@@ -8,16 +8,14 @@ import type { PeerAddress } from './transport/peers.ts';
 /** The id of a server that no configuration names. */
 export const LONE_SERVER_ID = 1;
 
-export const LONE_CONFIGURATION: Configuration = {
-  id: 1,
-  quorums: {
-    voters: [{ id: LONE_SERVER_ID, weight: 1, group: 0 }],
-    electionSize: 0,
-    writeSize: 0,
-    hierarchical: false,
-  },
-  observers: [],
-};
+export const LONE_CONFIGURATION: Configuration = soleVoter(LONE_SERVER_ID);
+
+/** The first configuration of a server that is alone. */
+export function soleVoter(id: number): Configuration {
+  const voters = [{ id, weight: 1, group: 0 }];
+  const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
+  return { id: 1, quorums, observers: [] };
+}
 
 /** The first configuration of an ensemble, from the files of one of its servers. */
 export function configurationOf(ensemble: EnsembleConfig): Configuration {

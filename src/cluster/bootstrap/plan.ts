@@ -110,14 +110,12 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly Entrance
   const listed = notes.filter((one) => idsOf(lineages).includes(one.serverId));
   const { members, hasQuorum, servers } = chooseEnsemble(voters, listed, lineages);
   if (members === null) return { kind: 'wait', reason: 'ensembles', servers };
+  const chosen = ensembles.filter(({ from }) => members.includes(from));
+  const callers = ensembles.filter(({ from }) => !idsOf(listed).includes(from));
   // A lagging peer may not know of this replica's admission.
-  const [newest] = ensembles
-    .filter(({ from }) => members.includes(from) || !idsOf(listed).includes(from))
-    .filter(
-      ({ from }, _, all) =>
-        members.includes(from) || !all.some((one) => members.includes(one.from)),
-    )
-    .sort((a, b) => b.ensemble.configuration.id - a.ensemble.configuration.id);
+  const [newest] = (chosen.length > 0 ? chosen : callers).sort(
+    (a, b) => b.ensemble.configuration.id - a.ensemble.configuration.id,
+  );
   if (newest === undefined) return FOR_PEERS;
   const isMember = newest.ensemble.members.some((one) => sameId(one.identity, identity));
   const isEarly = facts.ensembleAgeMs < OTHER_ENSEMBLES_MS_MAX;

@@ -1,9 +1,13 @@
 import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
-import { type PeerAnswer, planRecovery } from '../../cluster/lineage/recovery-plan.ts';
+import {
+  type PeerAnswer,
+  planRecovery,
+  type Survivor,
+} from '../../cluster/lineage/recovery-plan.ts';
 import { type Member, sideOf } from '../../cluster/lineage/sides.ts';
-import { answering } from '../../cluster/survey.ts';
+import { answering, idsOf } from '../../cluster/survey.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
@@ -40,9 +44,7 @@ export class LineageCommands implements LineageStatus {
 
   get conditions(): Condition[] {
     const { conflict = null, misplaced = null } = this.current?.plan ?? {};
-    return [conflict, misplaced, this.current?.self.obstacle ?? null].flatMap((found) =>
-      found === null ? [] : [found],
-    );
+    return [conflict, misplaced, this.current?.self.obstacle].filter((found) => found != null);
   }
 
   get setAside(): readonly SetAside[] {
@@ -165,24 +167,13 @@ async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> 
   const answers = await Promise.all(peers.map(compare));
   const plan = planRecovery(note, answers, replica.paxos.configuration.quorums, keep === 'this');
   const { zxid, timeMs } = replica.state;
-  const having = (test: (one: (typeof plan.servers)[number]) => boolean): Member[] =>
-    heard.filter(({ serverId }) =>
-      plan.servers.some((one) => one.serverId === serverId && test(one)),
-    );
+  const having = (test: (one: Survivor) => boolean): Member[] =>
+    heard.filter(({ serverId }) => idsOf(plan.servers.filter(test)).includes(serverId));
+  const ours = having(({ position }) => position !== null);
+  const conflicting = having(({ state }) => state === 'conflicting');
   // Those that conflict with this server may conflict with each other too.
-  const others = having(({ state }) => state === 'conflicting').map((one) =>
-    sideOf('other', [one]),
-  );
-  const sides =
-    others.length === 0
-      ? []
-      : [
-          sideOf(
-            'this',
-            having((one) => one.position !== null),
-          ),
-          ...others,
-        ];
+  const others = conflicting.map((one) => sideOf('other', [one]));
+  const sides = others.length === 0 ? [] : [sideOf('this', ours), ...others];
   // Whether a server without data is empty or unreachable changes nothing that may be lost.
   const compared = plan.servers.filter(
     (one) => one.position !== null || one.state === 'conflicting',

@@ -179,7 +179,10 @@ export class Lineage {
 
   /** Set once the operator has chosen the ensemble that this one was meant to replace. */
   get abandonment(): StartOverRequest | null {
-    if (this.ancestry.in(Succession.keptOld).length === 0) return null;
+    return this.ancestry.in(Succession.keptOld).length === 0 ? null : this.abandon();
+  }
+
+  abandon(): StartOverRequest {
     return this.setAsideRequest('abandoned', 'the operator chose the old ensemble');
   }
 
@@ -202,14 +205,9 @@ export class Lineage {
     const rank = siblingRank({ voters: held.length, isQuorum }, this.ancestry.ancestors, listed);
     const isAtHome = own.hasLeader || !areDisjoint(own.used.current, listed);
     return {
-      ...{
-        serverId,
-        clusterId,
-        isRecovering,
-        keepsOld: keeps === 'old',
-        keepsNew: keeps === 'new',
-      },
-      ...own,
+      ...{ ...own, serverId, clusterId, isRecovering },
+      keepsOld: keeps === 'old',
+      keepsNew: keeps === 'new',
       listed: servers.map(({ id }) => id),
       ancestors: clusterId === null ? [] : this.ancestry.ancestors,
       details: { ...own, isAtHome, rank, rivalRank: this.plan.rivalRank },
@@ -238,7 +236,7 @@ export class Lineage {
     });
   }
 
-  setAsideRequest(reason: string, detail: string): StartOverRequest {
+  private setAsideRequest(reason: string, detail: string): StartOverRequest {
     const change = async (): Promise<void> => {
       await setAside(this.io, this.directories, { reason, detail });
     };
@@ -255,17 +253,13 @@ export class Lineage {
     this.neighbors.update({ note: this.note, listed, known });
     const membership = this.own.instance?.replica.state.membership;
     const isAlone = membership?.number === 1 && membership.members.length === 1;
-    const [before, { verdict }, { config, firstMembership }] = [
-      this.plan,
-      this.successors,
-      this.self,
-    ];
+    const [before, { verdict }] = [this.plan, this.successors];
     const facts = {
       note: this.note,
       verdict,
       isContested: this.ancestry.refusesClients,
       // Rescued data has no first membership.
-      isSoleCreator: isAlone && config?.mayHaveGrown === true && !!firstMembership,
+      isSoleCreator: isAlone && !!this.self.config?.mayHaveGrown && !!this.self.firstMembership,
       conflicts: peering?.admissionStatus?.conflicts ?? [],
     };
     this.plan = planService(facts, this.neighbors.all, before);
@@ -283,24 +277,17 @@ export class Lineage {
   }
 
   private noteQuestion(hello: Hello): void {
-    const { clusterId, ancestry, self } = this;
+    const { clusterId, ancestry } = this;
     const { purpose } = hello;
     if (clusterId === null) return;
-    if (purpose === Purpose.lineageNews)
-      self.survey.poll('lineage', this.neighbors.peers(), 0, () => this.takeNews(), {
-        clusterId,
-        line: self.line,
-      });
+    if (purpose === Purpose.lineageNews) this.neighbors.poll(() => this.takeNews());
     if (hello.clusterId === null || sameId(hello.clusterId, clusterId)) return;
     this.neighbors.noteCaller(hello);
     const ancestor = findAncestor(ancestry.ancestors, hello.clusterId);
     const before = ancestry.ancestors;
+    const contests = purpose === Purpose.contest || purpose === Purpose.appeal;
     // Version 0.2.0 sends no line, and contests without a quorum too. It has to be seen serving.
-    if (
-      ancestor &&
-      hello.line !== '' &&
-      (purpose === Purpose.contest || purpose === Purpose.appeal)
-    )
+    if (ancestor && contests && hello.line !== '')
       ancestry.contest(ancestor, purpose === Purpose.appeal);
     // The caller may be a relative that has just started.
     if (ancestry.ancestors === before && (ancestor !== undefined || !this.asksBack)) return;

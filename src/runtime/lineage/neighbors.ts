@@ -91,6 +91,11 @@ export class Neighbors {
     ]);
   }
 
+  /** Asks the listed servers that have no question in flight. */
+  poll(onAnswer: () => void): void {
+    this.options.survey.poll('lineage', this.peers(), 0, onAnswer, this.options.hello());
+  }
+
   /** The listed servers that answer with this relation. */
   peersThatAre(relation: Relation): PeerAddress[] {
     const ids = idsOf(this.answering(relation));
@@ -153,13 +158,10 @@ export class Neighbors {
   }
 
   private unlisted(): Caller[] {
-    const listed = this.options.listed();
-    const isListed = ({ serverId, addresses }: Caller): boolean =>
-      listed.some(
-        (one) =>
-          one.serverId === serverId &&
-          one.addresses.some((a) => addresses.some((b) => sameAddress(a, b))),
-      );
-    return [...this.callers.values()].filter((caller) => !isListed(caller));
+    const listed = this.peers();
+    return [...this.callers.values()].filter(({ serverId, addresses }) => {
+      const known = listed.find((one) => one.serverId === serverId)?.addresses ?? [];
+      return !known.some((a) => addresses.some((b) => sameAddress(a, b)));
+    });
   }
 }

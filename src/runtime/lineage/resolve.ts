@@ -54,9 +54,7 @@ export async function resolve(lineage: Lineage, side: OwnSide, keep: Keep): Prom
   if (lineage.plan.isClaimed) {
     if (isOwn)
       return 'this ensemble was not made from the other one; correct the server lines of that one, then restart this server';
-    lineage.startOverSoon(
-      lineage.setAsideRequest('abandoned', 'the operator chose the old ensemble'),
-    );
+    lineage.startOverSoon(lineage.abandon());
     return null;
   }
   // The next round tells the other members, and sets the data aside if it is given up.

@@ -2,7 +2,7 @@ import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { Survey } from '../../cluster/survey.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
-import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import { soleVoter } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { readAncestors } from '../../datadir/ancestors.ts';
 import { printServerLine } from '../../protocol/server-line.ts';
@@ -31,11 +31,7 @@ export async function openStandalonePort(
   const peerIo = createPeerIo(io);
   const listener = new PeerListener(peerIo, serverId);
   const survey = new Survey({ peerIo, serverId, identity: io.secrets.randomBytes(16) }, io.clock);
-  const voters = [{ id: serverId, weight: 1, group: 0 }];
-  const initialConfiguration = {
-    ...LONE_CONFIGURATION,
-    quorums: { ...LONE_CONFIGURATION.quorums, voters },
-  };
+  const initialConfiguration = soleVoter(serverId);
   const self = { serverId, line: printServerLine(own), servers: [own], config: null };
   const lineage = new Lineage({ ...self, initialConfiguration, listener, survey }, io, config);
   io.peerSecurity?.start(

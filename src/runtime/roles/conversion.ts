@@ -1,6 +1,6 @@
 import { planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
 import { answering, idsOf } from '../../cluster/survey.ts';
-import { LONE_CONFIGURATION, peerAddresses } from '../../cluster/voters.ts';
+import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { sleep } from '../../io/clock.ts';
@@ -38,12 +38,7 @@ export async function convertStandaloneData(
   await awaitEmptyQuorum(options);
   if (role.lineage.abandonment !== null) return role.lineage.abandonment;
   if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
-  const voters = [{ id: role.serverId, weight: 1, group: 0 }];
-  const configuration = {
-    ...LONE_CONFIGURATION,
-    quorums: { ...LONE_CONFIGURATION.quorums, voters },
-  };
-  const hardState = { ...recovered.hardState, configuration };
+  const hardState = { ...recovered.hardState, configuration: soleVoter(role.serverId) };
   await completed((done) => storage.saveState(encodeHardState(hardState), done));
   return { ...recovered, hardState };
 }

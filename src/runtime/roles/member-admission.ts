@@ -73,32 +73,25 @@ export class MemberAdmission {
 
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
-    const { role, io, membership, connections, refuse, candidacy, onTrust } = options;
-    const { memory, serverId } = role;
+    const { role, io, membership, onTrust } = options;
+    const { memory, serverId, survey } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
     // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
     const namesPeers = files.some(({ id }) => id !== serverId);
     const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
-    this.directory = new Directory({
-      serverId,
-      files,
-      membership: known,
-      memory,
-      checksums,
-      onTrust,
-    });
-    const { directory } = this;
+    const self = { serverId, files, memory, checksums };
+    const directory = new Directory({ ...self, membership: known, onTrust });
+    const conflictsAt = this.conflictsAt.bind(this);
+    this.directory = directory;
     this.gate = new Admission({
+      ...options,
       clock,
       logger,
-      connections,
-      survey: role.survey,
+      survey,
       directory,
       memory,
-      refuse,
-      candidacy,
-      conflictsAt: (id, address) => this.conflictsAt(id, address),
+      conflictsAt,
     });
   }
 
