@@ -110,6 +110,13 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     isFast: true,
   },
   {
+    name: 'relatives are recognized only by the spelling of their addresses',
+    layer,
+    breaks: 'of relatives in contact, at most one takes writes',
+    edits: [edit('cluster/lineage/relatives.ts', 'peer.details?.isAtHome === true', 'false')],
+    scenario: 'relatives',
+  },
+  {
     name: 'recover ranks conflicting histories by length',
     layer,
     breaks: 'the operator chooses between conflicting histories',
