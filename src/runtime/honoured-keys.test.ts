@@ -60,7 +60,7 @@ const HTTP_KEYS = [
   ...CONFIG_KEYS.filter(({ status }) => status === 'honoured')
     .map(({ name }) => name)
     .filter((name) => /^metricsProvider\.(ssl|https)/.test(name)),
-  ...['quoll.http.allowedHosts', 'quoll.http.api'],
+  ...['quoll.http.allowedHosts', 'quoll.http.api', 'quoll.metrics.revealNames'],
 ];
 const SNAPSHOT_WRITTEN = 'snapshot written';
 

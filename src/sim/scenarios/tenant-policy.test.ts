@@ -9,8 +9,7 @@ import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../protocol/policy.ts';
-import { impactOf } from '../../server/policy/impact.ts';
-import { Policy } from '../../state/policy/policy.ts';
+import { countImported } from '../../server/policy/impact.ts';
 import { Ensemble, Site } from '../archive/site.test-helper.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
@@ -70,7 +69,6 @@ describe('a tenant policy', { timeout: 300_000 }, () => {
     await migration.children('/');
     const context = migration.statuses.get(1)?.clients?.context;
     expect([...(context?.state.sessions.values() ?? [])]).toHaveLength(3);
-    const impact = context && impactOf(new Policy(0, encodePolicy(POLICY)), context);
-    expect(impact?.importedSessions).toBe(2);
+    expect(context && countImported(context)).toBe(2);
   });
 });
