@@ -32,6 +32,16 @@ describe('unhandled input', () => {
     expect(input.bytes).toBe(buffer);
   });
 
+  it('reuses a small buffer, but never one that is in use', () => {
+    const [first, second, third] = [new Input(), new Input(), new Input()];
+    first.append(new Uint8Array(500), 0, 500, 0);
+    const { bytes } = first;
+    first.consume(first.to);
+    for (const input of [second, third]) input.append(new Uint8Array(400), 0, 400, 0);
+    expect(second.bytes).toBe(bytes);
+    expect(third.bytes).not.toBe(bytes);
+  });
+
   it('holds no memory when it is empty', () => {
     const input = new Input();
     input.append(new Uint8Array(5000), 0, 5000, 0);

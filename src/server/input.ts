@@ -1,4 +1,4 @@
-import { writeBuffers } from '../base/buffer-pool.ts';
+import { POOLED_BYTES_MIN, writeBuffers } from '../base/buffer-pool.ts';
 import { Writer } from '../base/writer.ts';
 
 /** A connection's unhandled input: a partial frame, or frames that are paused. */
@@ -40,7 +40,7 @@ export class Input {
   }
 
   private makeRoom(needed: number): void {
-    const target = needed <= this.bytes.length ? this.buffer : writeBuffers.take(needed + 64);
+    const target = needed <= this.bytes.length ? this.buffer : take(needed + 64);
     target.bytes.set(this.bytes.subarray(this.from, this.to));
     this.to -= this.from;
     this.from = 0;
@@ -48,9 +48,25 @@ export class Input {
   }
 
   private replace(buffer: Writer): void {
-    writeBuffers.release(this.buffer);
+    release(this.buffer);
     this.buffer = buffer;
   }
 }
 
 const EMPTY = new Writer(0);
+/** Too small for the pool. A tenant's share of a turn holds many short inputs in every turn. */
+const spares: Writer[] = [];
+const SPARES_MAX = 256;
+
+function take(capacity: number): Writer {
+  const spare = capacity < POOLED_BYTES_MIN ? spares.pop() : undefined;
+  const size = spare?.bytes.length ?? 0;
+  // A much larger one would be wasted for as long as its connection is held.
+  const fits = size >= capacity && size <= 4 * capacity;
+  return spare !== undefined && fits ? spare : writeBuffers.take(capacity);
+}
+
+function release(buffer: Writer): void {
+  if (buffer.bytes.length >= POOLED_BYTES_MIN) writeBuffers.release(buffer);
+  else if (buffer !== EMPTY && spares.length < SPARES_MAX) spares.push(buffer);
+}

@@ -43,6 +43,7 @@ export interface SizeLimit {
  */
 export class Place {
   readonly path: string;
+  readonly encodedPath: Uint8Array;
   readonly name: Uint8Array;
   readonly children: Place[] = [];
   /** What applies to the descendants that the trie does not have. */
@@ -69,6 +70,7 @@ export class Place {
 
   constructor(path: string, tenantCount: number) {
     this.path = path;
+    this.encodedPath = utf8Encode(path);
     this.name = utf8Encode(path.slice(path.lastIndexOf('/') + 1));
     this.tenantCount = tenantCount;
   }

@@ -1,3 +1,4 @@
+import { equalBytes } from '../../base/bytes.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { CHANGES_PATH } from '../../protocol/changes.ts';
@@ -27,6 +28,8 @@ export class Places {
   private readonly byPath = new Map<string, Place>();
   private readonly tenantCount: number;
   private readonly scratch = new Writer(256);
+  /** The last leaf that a path has named. A client's requests mostly stay in one subtree. */
+  private recent: Place | null = null;
 
   constructor(entries: ReadonlyMap<string, PathEntry>, tenantCount: number) {
     this.tenantCount = tenantCount;
@@ -48,12 +51,20 @@ export class Places {
 
   /** The place of the path `bytes[from, to)`. As in the tree, the empty path is the root. */
   at(bytes: Uint8Array, from: number, to: number): Place {
+    const { recent } = this;
+    if (recent !== null && isAtOrBelow(recent.encodedPath, bytes, from, to)) return recent;
+    return this.walk(bytes, from, to);
+  }
+
+  private walk(bytes: Uint8Array, from: number, to: number): Place {
     let place = this.root;
     if (to - from <= 1) return place;
     for (let at = from; at < to && !place.isLeaf; ) {
       let end = at + 1;
       while (end < to && bytes[end] !== SLASH) end++;
+      const { below } = place;
       place = place.child(bytes, at + 1, end);
+      if (place !== below && place.isLeaf) this.recent = place;
       at = end;
     }
     return place;
@@ -125,6 +136,12 @@ export class Places {
       this.linkQuotas(child, child.quotaOf);
     }
   }
+}
+
+function isAtOrBelow(top: Uint8Array, bytes: Uint8Array, from: number, to: number): boolean {
+  const end = from + top.length;
+  if (end > to || (end < to && bytes[end] !== SLASH)) return false;
+  return equalBytes(top, 0, bytes, from, top.length);
 }
 
 function inherit(place: Place, parent: Place): void {

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { Places } from './places.ts';
+
+const ENTRIES = ['/a', '/ab', '/b/c', '/b/*', '/d/e'];
+const PATHS = [...ENTRIES, '', '/', '/a/', '/a/x', '/a2', '/ab/x', '/b', '/b/x', '/d/*', '/d/e/f'];
+const newPlaces = () => new Places(new Map(ENTRIES.map((path) => [path, { access: {} }])), 2);
+
+it('finds the same entry for a path whatever it looked up before', () => {
+  for (const path of PATHS) {
+    const expected = newPlaces().of(path).access?.entry;
+    for (const before of PATHS) {
+      const places = newPlaces();
+      places.of(before);
+      expect(places.of(path).access?.entry, `${path} after ${before}`).toBe(expected);
+    }
+  }
+});
