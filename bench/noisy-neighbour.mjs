@@ -42,7 +42,8 @@ async function sample({ connections, readsPerSecond }) {
       hasFloodEnded = true;
     });
     flooded?.catch(() => {});
-    const paced = ['-c', 1, '-d', 1, '-i', 1_000, server.address];
+    // With one request at a time, replies that take over 1 ms would make each later one later.
+    const paced = ['-c', 1, '-d', 256, '-i', 1_000, server.address];
     const timing = { seconds, warmupSeconds: WARMUP_SECONDS, pids: [] };
     const { p99Us, errors } = await generator.measure(paced, timing);
     if (errors > 0 || hasFloodEnded) throw new Error('a request failed, or the flood ended early');
