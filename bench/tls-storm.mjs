@@ -12,12 +12,14 @@ import { connect } from '../dist/client.js';
 import { quoll } from '../test/lib/commands.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { sleep } from './processes.mjs';
+import { quantile } from './stats.mjs';
 
 const SESSIONS = 20;
 const SESSION_TIMEOUT_MS = 4_000;
 /** ZooKeeper's Java client waits up to this long between attempts. */
 const BACK_OFF_MS = 1_000;
 const DIALS_PER_TURN = 32;
+const READ_EVERY_MS = 10;
 
 const { values: options } = parseArgs({
   options: {
@@ -25,6 +27,7 @@ const { values: options } = parseArgs({
     'connect-timeout-ms': { type: 'string', default: '4000' },
     seconds: { type: 'string', default: '120' },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
+    threads: { type: 'string', default: '0' },
     fleet: { type: 'string' },
   },
 });
@@ -86,7 +89,10 @@ async function measure(directory) {
     'ssl.keyStore.location': join(directory, 'server-1.pem'),
     'ssl.trustStore.location': join(directory, 'ca.pem'),
   });
-  const server = await startServer('quoll', config, plain, { binary: options.binary });
+  const server = await startServer('quoll', config, plain, {
+    binary: options.binary,
+    ioThreads: Number(options.threads),
+  });
   const settings = { tls: credentials(directory), sessionTimeoutMs: SESSION_TIMEOUT_MS };
   const open = () => connect(`127.0.0.1:${port}`, settings);
   const sessions = await Promise.all(Array.from({ length: SESSIONS }, open));
@@ -94,7 +100,14 @@ async function measure(directory) {
   for (const zk of sessions) zk.onState(({ state }) => state === 'connected' || lost.add(zk));
   const startedMs = performance.now();
   const args = [...process.argv.slice(2), '--fleet', JSON.stringify({ directory, port })];
-  const [{ connected, attempts }] = await once(fork(process.argv[1], args), 'message');
+  const storm = once(fork(process.argv[1], args), 'message');
+  const readsMs = [];
+  while (!(await Promise.race([storm, sleep(READ_EVERY_MS)]))) {
+    const sentMs = performance.now();
+    await Promise.allSettled([sessions[readsMs.length % SESSIONS].exists('/')]);
+    readsMs.push(performance.now() - sentMs);
+  }
+  const [{ connected, attempts }] = await storm;
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   const skipped = /handshakes_abandoned\t(\d+)/.exec(await fourLetterWord(plain, 'mntr'))?.[1];
   console.log(
@@ -102,6 +115,8 @@ async function measure(directory) {
   );
   console.log(`The server skipped ${skipped ?? 0} callers that had left.`);
   console.log(`${lost.size} of ${SESSIONS} existing sessions were disconnected.`);
+  const [usual, slow] = [0.5, 0.99].map((share) => quantile(readsMs, share).toFixed(1));
+  console.log(`Their reads took ${usual} ms at the median, and ${slow} ms at the 99th percentile.`);
   if (lost.size > 0 || connected < Number(options.clients)) process.exitCode = 1;
   await Promise.all(sessions.map((zk) => zk.close()));
   await server.stop(0);

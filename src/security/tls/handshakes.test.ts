@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Handshakes } from './handshakes.ts';
+import { Handshakes, IO_THREAD_PACE } from './handshakes.ts';
 
-function queueOf(count: number, limit = 100) {
+function queueOf(count: number, limit = 100, counts?: Int32Array) {
   const turns: (() => void)[] = [];
   const clock = new SimClock();
   clock.afterTurn = (task) => void turns.push(task);
-  const handshakes = new Handshakes(clock, limit);
+  const handshakes = new Handshakes(clock, limit, counts, counts && IO_THREAD_PACE);
   const started: number[] = [];
   const displaced: number[] = [];
   const releases: ((() => void) | null)[] = [];
@@ -51,4 +51,12 @@ it('at the limit, closes the oldest waiting caller, or else the new one', () => 
   expect([displaced, turn(), turn()]).toEqual([[0], [], [2, 1]]);
   admit();
   expect([releases[3], handshakes.outstanding, handshakes.exceeded]).toEqual([null, 2, 2]);
+});
+
+it('I/O threads share one limit, and each starts its newest handshake in every turn', () => {
+  const main = queueOf(0, 5).handshakes;
+  const [first, second] = [queueOf(3, 5, main.counts), queueOf(3, 5, main.counts)];
+  expect([first.displaced, second.displaced]).toEqual([[], [0]]);
+  expect([first.turn(), first.turn(), second.turn()]).toEqual([[2], [1], [2]]);
+  expect([main.outstanding, main.exceeded]).toEqual([5, 1]);
 });

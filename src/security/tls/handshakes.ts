@@ -1,9 +1,16 @@
 import type { Clock } from '../../io/clock.ts';
 
-/** Signing takes about a millisecond, during which no established connection is served. */
-const STARTS_PER_TURN = 4;
-/** Connections that arrive without a pause delay the handshakes by this much at most. */
-const ACCEPTING_MS_MAX = 20;
+export interface Pace {
+  /** Signing takes about a millisecond, during which no established connection is served. */
+  readonly startsPerTurn: number;
+  /** Connections that arrive without a pause delay the handshakes by this much at most. */
+  readonly acceptingMsMax: number;
+}
+
+const MAIN_THREAD_PACE: Pace = { startsPerTurn: 4, acceptingMsMax: 20 };
+/** Its turns are short, and the main thread empties the listen queue meanwhile. */
+export const IO_THREAD_PACE: Pace = { startsPerTurn: 1, acceptingMsMax: 0 };
+
 /** A caller that hangs up sooner has not given up on a busy server. */
 const ABANDONED_AFTER_MS = 100;
 export const HANDSHAKE_MS_MAX = 10_000;
@@ -28,6 +35,7 @@ export class Handshakes {
   /** In shared memory: the I/O threads have a queue each, and one limit together. */
   readonly counts: Int32Array;
   private readonly clock: Clock;
+  private readonly pace: Pace;
   /** With the time of arrival, oldest first. */
   private readonly waiting = new Map<Handshake, number>();
   /** The same order, to take the newest from. It may also hold handshakes that have ended. */
@@ -35,7 +43,13 @@ export class Handshakes {
   private isScheduled = false;
   private hasArrivals = false;
 
-  constructor(clock: Clock, limit: number, counts: Int32Array = newCounts()) {
+  constructor(
+    clock: Clock,
+    limit: number,
+    counts: Int32Array = newCounts(),
+    pace: Pace = MAIN_THREAD_PACE,
+  ) {
+    this.pace = pace;
     this.clock = clock;
     this.limit = limit;
     this.counts = counts;
@@ -107,7 +121,7 @@ export class Handshakes {
   private schedule(): void {
     if (this.isScheduled || this.waiting.size === 0) return;
     this.isScheduled = true;
-    this.startAfterArrivals(this.clock.monotonicMs() + ACCEPTING_MS_MAX);
+    this.startAfterArrivals(this.clock.monotonicMs() + this.pace.acceptingMsMax);
   }
 
   private startAfterArrivals(untilMs: number): void {
@@ -120,7 +134,7 @@ export class Handshakes {
   }
 
   private startNewest(): void {
-    for (let left = STARTS_PER_TURN; left > 0 && this.waiting.size > 0; ) {
+    for (let left = this.pace.startsPerTurn; left > 0 && this.waiting.size > 0; ) {
       const handshake = this.stack.pop() as Handshake;
       if (!this.waiting.delete(handshake)) continue;
       left--;

@@ -5,7 +5,7 @@ import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { ThreadTls } from '../../io/node/threads/io-thread.ts';
 import { AcceptedStream, type AcceptPolicy } from './accepted-stream.ts';
 import type { TlsConfig } from './config.ts';
-import { Handshakes } from './handshakes.ts';
+import { Handshakes, IO_THREAD_PACE } from './handshakes.ts';
 import { clientVerifier } from './host-check.ts';
 
 /** What the main thread sends to the I/O threads at startup, and after each reload. */
@@ -36,7 +36,7 @@ export class ThreadTlsAcceptor implements ThreadTls {
     if (this.policy !== null) this.policy.context.material = material;
     this.policy ??= {
       ...{ clock, onFailure, context: { material, config } },
-      handshakes: new Handshakes(clock, handshakesMax, handshakeCounts),
+      handshakes: new Handshakes(clock, handshakesMax, handshakeCounts, IO_THREAD_PACE),
       verifyCaller: clientVerifier(config),
     };
   }
@@ -47,7 +47,6 @@ export class ThreadTlsAcceptor implements ThreadTls {
     accept: (stream: Stream) => StreamHandler,
   ): void {
     if (this.policy === null) throw new Error('a TLS connection arrived before the certificates');
-    this.policy.handshakes.noteAccepted();
     // An error is always followed by 'close'.
     socket.on('error', () => {});
     const stream = new AcceptedStream(socket, { ...this.policy, acceptsPlaintext });
