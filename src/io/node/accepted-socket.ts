@@ -33,7 +33,11 @@ export function sharedReading(onData: (bytes: Uint8Array) => void): OnReadOpts |
 
 /** A connection that libuv has accepted, and that no `Socket` wraps yet. */
 export interface AcceptedHandle {
+  readonly fd: number;
   setNoDelay(isOn: boolean): void;
+  /** Leaves `peer` unchanged if the client is gone already. */
+  getpeername(peer: { address: string; port: number }): void;
+  close(): void;
 }
 
 interface ListeningHandle {

@@ -74,23 +74,23 @@ export function adoptPlaintext(
 }
 
 /**
- * `adopt` takes each accepted socket, paused, and returns the one to close with the listener.
+ * `adopt` takes each accepted socket, paused, and returns any to close with the listener.
  * `adoptHandle` is called instead where the runtime allows it. `onAccepted` is called before a
  * socket waits for its batch.
  */
 export async function listenTcp(
   options: ListenOptions & { readonly onAccepted?: () => void },
   keepsAlive: boolean,
-  adopt: (accepted: Socket) => Socket,
-  adoptHandle?: (accepted: AcceptedHandle) => Socket,
+  adopt: (accepted: Socket) => Socket | null,
+  adoptHandle?: (accepted: AcceptedHandle) => Socket | null,
 ): Promise<Listener> {
   const where = options.host ? { host: await addressOf('bind', options.host) } : {};
   const sockets = new Set<Socket>();
   // Test servers must accept connections under fake timers too.
   const clock = { afterTurn: realTime.setImmediate, monotonicMs: realTime.monotonicMs };
-  const batch = new AcceptBatch<() => Socket>(clock, (start) => {
-    const socket = start().on('error', ignoreError);
-    if (socket.destroyed) return;
+  const batch = new AcceptBatch<() => Socket | null>(clock, (start) => {
+    const socket = start()?.on('error', ignoreError);
+    if (socket === undefined || socket.destroyed) return;
     if (!keepsAlive) socket.unref();
     sockets.add(socket);
     socket.prependListener('close', () => sockets.delete(socket));

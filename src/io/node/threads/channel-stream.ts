@@ -40,7 +40,7 @@ export class ChannelStream implements Stream, ChannelUser {
   private readonly channel: Channel<ChannelStream>;
   private readonly id: number;
   private handler: StreamHandler | null = null;
-  private onRemoved: () => void = () => {};
+  private onRemoved: ((stream: ChannelStream) => void) | undefined;
   /** The caller's own buffers, which it keeps until `onDrain`. */
   private unsent: Uint8Array[] | null = null;
   private uncreditedBytes = 0;
@@ -66,7 +66,7 @@ export class ChannelStream implements Stream, ChannelUser {
   }
 
   /** Nothing is sent or received before this. */
-  attach(handler: StreamHandler, onRemoved: () => void = () => {}): void {
+  attach(handler: StreamHandler, onRemoved?: (stream: ChannelStream) => void): void {
     this.handler = handler;
     this.onRemoved = onRemoved;
     this.channel.users.set(this.id, this);
@@ -135,7 +135,7 @@ export class ChannelStream implements Stream, ChannelUser {
     this.closing = 'done';
     this.unsentHeader = null;
     this.discard();
-    this.onRemoved();
+    this.onRemoved?.(this);
     if (this.channel.side === 'main') this.handler?.onClose();
   }
 

@@ -1,8 +1,7 @@
-import type { Socket } from 'node:net';
 import { loadLibc } from '../libc.ts';
 
-/** Returns a second descriptor of a socket, which the caller owns; negative if none is free. */
-export type Duplicate = (socket: Socket) => number;
+/** Returns a second descriptor for the same socket, which the caller owns; negative if none is free. */
+export type Duplicate = (descriptor: number) => number;
 
 const F_DUPFD_CLOEXEC: Partial<Record<NodeJS.Platform, number>> = { linux: 1030, darwin: 67 };
 /** libuv never closes the standard streams' numbers. */
@@ -17,8 +16,5 @@ export async function loadDuplicate(): Promise<Duplicate> {
   const command = F_DUPFD_CLOEXEC[process.platform];
   if (command === undefined) throw new Error(`they are not supported on ${process.platform}`);
   const fcntl = (await loadLibc()).func('int fcntl(int, int, ...)');
-  return (socket) => {
-    const descriptor = (socket as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
-    return fcntl(descriptor, command, 'int', DESCRIPTOR_MIN);
-  };
+  return (descriptor) => fcntl(descriptor, command, 'int', DESCRIPTOR_MIN);
 }

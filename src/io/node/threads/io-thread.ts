@@ -7,7 +7,7 @@ import type { OwnThread } from '../thread.ts';
 import { Channel } from './channel.ts';
 import { ChannelStream, decodeHeader, Kind } from './channel-stream.ts';
 import type { Handover, ThreadData, ToIoThread } from './messages.ts';
-import { Relay } from './relay.ts';
+import { relay } from './relay.ts';
 
 type Accept = (stream: Stream) => StreamHandler;
 
@@ -46,7 +46,7 @@ export function runIoThread(thread: OwnThread, tls: ThreadTls): void {
     channel.releaseRead();
     const main = new ChannelStream(channel, id);
     try {
-      adopt(handover, (socket) => new Relay(socket, main, clock).socketHandler);
+      adopt(handover, (socket) => relay(socket, main));
     } catch (error) {
       if (!isUnusableSocket(error)) throw error;
       closeSync(handover.descriptor);

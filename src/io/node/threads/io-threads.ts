@@ -1,7 +1,7 @@
-import type { Socket } from 'node:net';
 import { errorOf } from '../../../base/error-of.ts';
 import type { Logger } from '../../logger.ts';
 import type { Listener, ListenOptions, Network, Stream, StreamHandler } from '../../network.ts';
+import type { AcceptedHandle } from '../accepted-socket.ts';
 import { listenTcp, NodeNetwork } from '../network.ts';
 import { realTime } from '../real-time.ts';
 import { plainAddress } from '../socket-stream.ts';
@@ -89,11 +89,13 @@ export class IoThreads {
       streams.delete(stream);
       if (streams.size === 0) for (const resolve of allClosed.splice(0)) resolve();
     };
-    const listener = await listenTcp(options, true, (socket) => {
-      const stream = this.handOver(socket, mode, accept, onClosed);
+    const adopt = (handle: AcceptedHandle): null => {
+      const stream = this.handOver(handle, mode, accept, onClosed);
       if (stream !== null) streams.add(stream);
-      return socket;
-    });
+      return null;
+    };
+    // A runtime without handles fails the startup check.
+    const listener = await listenTcp(options, true, (socket) => socket.destroy(), adopt);
     const close = async (): Promise<void> => {
       await listener.close();
       for (const stream of streams) stream.destroy();
@@ -102,17 +104,19 @@ export class IoThreads {
     return { ...listener, close };
   }
 
-  /** Gives the connection to the thread that has the fewest, and destroys `socket`. */
+  /** Gives the connection to the thread that has the fewest, and closes `handle`. */
   private handOver(
-    socket: Socket,
+    handle: AcceptedHandle,
     mode: PortMode,
     accept: Accept,
     onClosed: (stream: ChannelStream) => void,
   ): ChannelStream | null {
-    const remoteAddress = plainAddress(socket.remoteAddress ?? '');
-    const remotePort = socket.remotePort ?? 0;
-    const descriptor = this.duplicate(socket);
-    socket.destroy();
+    const peer = { address: '', port: 0 };
+    handle.getpeername(peer);
+    handle.setNoDelay(true);
+    const [remoteAddress, remotePort] = [plainAddress(peer.address), peer.port];
+    const descriptor = this.duplicate(handle.fd);
+    handle.close();
     if (descriptor < 0) return null;
     const thread = this.threads.reduce((a, b) =>
       b.channel.users.size < a.channel.users.size ? b : a,

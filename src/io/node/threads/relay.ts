@@ -1,51 +1,40 @@
-import { writeBuffers } from '../../../base/buffer-pool.ts';
+import { POOLED_BYTES_MIN, writeBuffers } from '../../../base/buffer-pool.ts';
 import { Writer } from '../../../base/writer.ts';
-import type { Clock } from '../../clock.ts';
 import type { Stream, StreamHandler } from '../../network.ts';
 import type { ChannelStream } from './channel-stream.ts';
 
 /** How long a socket that the server has closed may take to accept what was written before. */
 const LINGER_MS = 100;
 const SMALL_BYTES = 512;
-const SPARE_MAX = 256;
+const SPARE_MAX = 1_024;
 
 /** TLS keeps every write's buffer to the end of the turn, and most replies are small. */
 const spare: Writer[] = [];
 
-/** In an I/O thread, passes bytes and back-pressure between a socket and the main thread. */
-export class Relay {
-  /** The handler of the socket. */
-  readonly socketHandler: StreamHandler;
+/**
+ * In an I/O thread, passes bytes and back-pressure between a socket and the main thread. Returns
+ * the socket's handler.
+ */
+export function relay(socket: Stream, main: ChannelStream): StreamHandler {
+  const output = new ToSocket(socket, main);
+  main.attach(output);
+  return new ToMain(socket, main, output);
+}
+
+/** Handles the events of the socket. */
+class ToMain implements StreamHandler {
   private readonly socket: Stream;
   private readonly main: ChannelStream;
-  private readonly clock: Pick<Clock, 'after'>;
-  /** The copy that the socket is writing. */
-  private writing: Writer | null = null;
+  private readonly output: ToSocket;
   private hasInput = false;
-  private cancelLinger: (() => void) | null = null;
 
-  constructor(socket: Stream, main: ChannelStream, clock: Pick<Clock, 'after'>) {
+  constructor(socket: Stream, main: ChannelStream, output: ToSocket) {
     this.socket = socket;
     this.main = main;
-    this.clock = clock;
-    this.socketHandler = {
-      onData: (bytes) => this.toMain(bytes),
-      onDrain: () => this.socketDrained(),
-      onEnd: () => main.end(),
-      onClose: () => {
-        this.cancelLinger?.();
-        main.destroy();
-      },
-    };
-    main.attach({
-      onData: (bytes) => this.toSocket(bytes),
-      onDrain: () => socket.resume(),
-      onEnd: () => socket.end(),
-      onClose: () => this.close(),
-    });
+    this.output = output;
   }
 
-  private toMain(bytes: Uint8Array): void {
+  onData(bytes: Uint8Array): void {
     const { socket, main } = this;
     if (!this.hasInput && socket.credentials !== undefined) main.sendHeader(socket.credentials);
     this.hasInput = true;
@@ -54,10 +43,38 @@ export class Relay {
     socket.pause();
   }
 
-  private toSocket(bytes: Uint8Array): void {
+  onDrain(): void {
+    this.output.socketDrained();
+  }
+
+  onEnd(): void {
+    this.main.end();
+  }
+
+  onClose(): void {
+    this.main.destroy();
+  }
+}
+
+/** Handles the events of the main thread's stream. */
+class ToSocket implements StreamHandler {
+  private readonly socket: Stream;
+  private readonly main: ChannelStream;
+  /** The copy that the socket is writing. */
+  private writing: Writer | null = null;
+  private isClosing = false;
+
+  constructor(socket: Stream, main: ChannelStream) {
+    this.socket = socket;
+    this.main = main;
+  }
+
+  onData(bytes: Uint8Array): void {
     const { length } = bytes;
     const copy =
-      length > SMALL_BYTES ? writeBuffers.take(length) : (spare.pop() ?? new Writer(SMALL_BYTES));
+      length > SMALL_BYTES
+        ? writeBuffers.take(Math.max(length, POOLED_BYTES_MIN))
+        : (spare.pop() ?? new Writer(SMALL_BYTES));
     copy.raw(bytes);
     if (this.socket.write(copy.lend())) release(copy);
     else {
@@ -66,20 +83,28 @@ export class Relay {
     }
   }
 
-  private socketDrained(): void {
-    if (this.writing !== null) release(this.writing);
-    this.writing = null;
-    if (this.cancelLinger === null) this.main.resume();
-    else this.socket.destroy();
+  onDrain(): void {
+    this.socket.resume();
+  }
+
+  onEnd(): void {
+    this.socket.end();
   }
 
   /** The server was told that its writes are gone, so they must reach a client that reads. */
-  private close(): void {
+  onClose(): void {
     const { socket } = this;
     const rest = this.main.takeHeld();
-    const isSent = rest.length > 0 ? socket.write(rest) : this.writing === null;
-    if (isSent) socket.destroy();
-    else this.cancelLinger = this.clock.after(LINGER_MS, () => socket.destroy());
+    this.isClosing = true;
+    if (rest.length > 0 ? socket.write(rest) : this.writing === null) socket.destroy();
+    else setTimeout(() => socket.destroy(), LINGER_MS);
+  }
+
+  socketDrained(): void {
+    if (this.writing !== null) release(this.writing);
+    this.writing = null;
+    if (this.isClosing) this.socket.destroy();
+    else this.main.resume();
   }
 }
 

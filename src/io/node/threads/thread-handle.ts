@@ -70,7 +70,7 @@ export class ThreadHandle {
       return null;
     }
     stream.sendHeader({ descriptor, mode } satisfies Handover);
-    stream.attach(handler, () => onClosed(stream));
+    stream.attach(handler, onClosed);
     return stream;
   }
 
