@@ -5,6 +5,7 @@ import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import type { Clock } from '../io/clock.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
+import type { LoopLoad } from '../io/loop-load.ts';
 import type { Stream } from '../io/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Snapshotter } from '../replica/snapshotter.ts';
@@ -57,6 +58,8 @@ export interface ProcessProbe {
   measureDirectory(directory: string): MeasuredDirectory;
   /** Null if it is not measured. */
   measureLoopDelay(): (LoopDelay & { stop(): void }) | null;
+  /** Its result reports the load since the previous call. Absent: it is not measured. */
+  measureLoopLoad?(): () => LoopLoad;
   environment(): readonly (readonly [key: string, value: string])[];
   /** -1 where the platform does not tell. */
   openFileDescriptors(): number;

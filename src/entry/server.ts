@@ -14,6 +14,7 @@ import { NodeDisk } from '../io/node/disk.ts';
 import { probeWriters } from '../io/node/file-writers.ts';
 import { NodeGssapi } from '../io/node/gssapi.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
+import { measureLoopLoad } from '../io/node/loop-load.ts';
 import { readFileAsync } from '../io/node/machine.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
@@ -41,6 +42,7 @@ export type { RunningServer };
 const PROCESS: ProcessProbe = {
   measureDirectory: (directory) => new DirectorySize(directory),
   measureLoopDelay: () => new NodeLoopDelay(),
+  measureLoopLoad,
   environment: environmentEntries,
   openFileDescriptors,
   maxFileDescriptors,

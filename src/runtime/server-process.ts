@@ -1,3 +1,4 @@
+import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { unenforcedQuotas } from '../admin/unenforced-quotas.ts';
 import { errorOf } from '../base/error-of.ts';
@@ -62,6 +63,7 @@ export class ServerProcess implements RunningServer {
       this.status.report(() => [{ code: 'ignored-security-key' }]);
     }
     this.status.report(unenforcedQuotas(this.status, io.clock));
+    if (config.ioThreads === 0) this.suggestIoThreads();
     this.listener = new ClientListener(config, io, this.status);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());
     this.status.lineage = this.lineage;
@@ -158,6 +160,13 @@ export class ServerProcess implements RunningServer {
     const { failed } = this.io;
     if (failed?.aborted) void this.close();
     else failed?.addEventListener('abort', () => void this.close());
+  }
+
+  private suggestIoThreads(): void {
+    const { status, io } = this;
+    const measure = io.process?.measureLoopLoad?.();
+    const requests = (): number => status.clients?.context.traffic.packetsReceived ?? 0;
+    if (measure !== undefined) status.report(ioSaturation(io.clock, measure, requests));
   }
 
   private async loadCredentials(): Promise<void> {

@@ -106,6 +106,7 @@ export type ReasonCode =
   | 'archive-missing'
   | 'archive-restore-blocked'
   | 'quota-not-enforced'
+  | 'io-saturated'
   | LimitReasonCode;
 
 /** Every reason why a server does not fully serve or needs an operator, with its effects. */
@@ -350,6 +351,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
 
   // Limits that clients share.
   ...limitReasons(),
+  'io-saturated': {
+    ...NOTE,
+    isLogged: true,
+    message: 'client sockets saturate the event loop while CPU cores are free',
+    advice: 'Set quoll.ioThreads=2, or 1 if only one core is free, and restart the server.',
+  },
   'quota-not-enforced': {
     ...NOTE,
     isLogged: true,
