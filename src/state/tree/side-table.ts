@@ -1,6 +1,8 @@
+import { assert } from '../../base/assert.ts';
 import { ROW_IN_CHUNK, ROWS_PER_CHUNK, ROWS_PER_CHUNK_LOG2, type Row } from './layout.ts';
 
 const NO_WORDS = new Int32Array(0);
+const ZEROS = new Int32Array(8);
 const TWO_32 = 4_294_967_296;
 
 /**
@@ -13,6 +15,7 @@ export class SideTable {
   private pageCount = 0;
 
   constructor(words: number) {
+    assert(words >= 4 && words <= ZEROS.length, 'unsupported width of a side table');
     this.words = words;
   }
 
@@ -76,10 +79,12 @@ export class SideTable {
   /** Copies a row's words to `target`. */
   read(row: Row, target: Int32Array, at: number): void {
     const page = this.pages[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
-    const from = (row & ROW_IN_CHUNK) * this.words;
     const { words } = this;
-    if (page.length === 0) for (let i = 0; i < words; i++) target[at + i] = 0;
-    else for (let i = 0; i < words; i++) target[at + i] = page[from + i] as number;
+    const source = page.length === 0 ? ZEROS : page;
+    const from = page.length === 0 ? 0 : (row & ROW_IN_CHUNK) * words;
+    // Every table has four to eight words, and V8 does not unroll loops.
+    copyFour(source, from, target, at);
+    if (words > 4) copyFour(source, from + words - 4, target, at + words - 4);
   }
 
   /** Puts back what `read` gave. */
@@ -94,4 +99,11 @@ export class SideTable {
     const to = (row & ROW_IN_CHUNK) * this.words;
     for (let i = 0; i < this.words; i++) page[to + i] = source[at + i] as number;
   }
+}
+
+function copyFour(source: Int32Array, from: number, target: Int32Array, at: number): void {
+  target[at] = source[from] as number;
+  target[at + 1] = source[from + 1] as number;
+  target[at + 2] = source[from + 2] as number;
+  target[at + 3] = source[from + 3] as number;
 }

@@ -366,16 +366,18 @@ export class Tree extends Znodes implements Parts {
   /** Moves the row's name to a new blob, with space for `size` bytes of data after it. */
   private moveName(row: Row, nameLength: number, size: number): void {
     const { rows, arena } = this;
-    const old = arena.chunks[rows.int(row, BLOB_CHUNK)] as Uint8Array;
-    const word = rows.int(row, BLOB);
+    const ints = rows.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
+    const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
+    const old = arena.chunks[ints[at + BLOB_CHUNK] as number] as Uint8Array;
+    const word = ints[at + BLOB] as number;
     const from = word & OFFSET_MASK;
     arena.allocate(nameLength + size);
     const { chunk, offset } = arena;
     copyBytes(old, from, from + nameLength, arena.chunks[chunk] as Uint8Array, offset);
     this.undo.release(row);
     const fresh = rows.undoing ? FLAG_FRESH : 0;
-    rows.setInt(row, BLOB_CHUNK, chunk);
-    rows.setInt(row, BLOB, (word & ~OFFSET_MASK) | offset | fresh);
+    ints[at + BLOB_CHUNK] = chunk;
+    ints[at + BLOB] = (word & ~OFFSET_MASK) | offset | fresh;
   }
 
   setModified(row: Row, version: number, zxid: number, timeMs: number): void {
