@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { viewOf } from './bytes.ts';
 import {
   IDLE_OPERATIONS,
   NAMESPACES_MAX,
@@ -9,7 +10,7 @@ import { utf8Encode } from './utf8.ts';
 
 function counts(paths: readonly string[]): Record<string, number> {
   const traffic = new NamespaceTraffic();
-  for (const path of paths) traffic.record(utf8Encode(`..${path}/`), 2, 2 + path.length, 1);
+  for (const path of paths) traffic.record(viewOf(utf8Encode(`..${path}/`)), 2, 2 + path.length, 1);
   return Object.fromEntries(traffic.entries().map(([name, { count }]) => [name, count]));
 }
 

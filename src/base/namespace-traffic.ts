@@ -1,4 +1,4 @@
-import { equalBytes } from './bytes.ts';
+import { equalWords, viewOf } from './bytes.ts';
 import { Summary } from './summary.ts';
 import { utf8Decode } from './utf8.ts';
 
@@ -13,11 +13,13 @@ const SLASH = 0x2f;
 
 class Namespace {
   readonly name: Uint8Array;
+  readonly view: DataView;
   readonly bytes = new Summary();
   lastUsed = 0;
 
   constructor(name: Uint8Array) {
     this.name = name;
+    this.view = viewOf(name);
   }
 }
 
@@ -31,7 +33,7 @@ export class NamespaceTraffic {
   private nextEviction = 0;
 
   /** The path is `path[from, to)`. As in ZooKeeper, the root is in no namespace. */
-  record(path: Uint8Array, from: number, to: number, bytes: number): void {
+  record(path: DataView, from: number, to: number, bytes: number): void {
     if (to - from < 2) return;
     const { last } = this;
     const namespace =
@@ -63,18 +65,19 @@ export class NamespaceTraffic {
     this.last = null;
   }
 
-  private find(path: Uint8Array, from: number, to: number): Namespace | null {
+  private find(path: DataView, from: number, to: number): Namespace | null {
     let hash = 0;
     let end = from + 1;
-    for (; end < to && path[end] !== SLASH; end++) {
+    for (; end < to && path.getUint8(end) !== SLASH; end++) {
       if (end - from > NAME_BYTES_MAX) return null;
       // 30 bits, which V8 stores without an allocation.
-      hash = Math.imul(hash ^ (path[end] as number), 0x0100_0193) & 0x3fff_ffff;
+      hash = Math.imul(hash ^ path.getUint8(end), 0x0100_0193) & 0x3fff_ffff;
     }
     let found = this.byHash.get(hash);
     if (found === undefined) {
       if (this.byHash.size >= NAMESPACES_MAX && !this.evictIdle()) return null;
-      found = new Namespace(Uint8Array.from(path.subarray(from + 1, end)));
+      const name = new Uint8Array(path.buffer, path.byteOffset + from + 1, end - from - 1);
+      found = new Namespace(name.slice());
       this.byHash.set(hash, found);
     } else if (!isIn(found, path, from, to)) return null;
     this.last = found;
@@ -92,8 +95,8 @@ export class NamespaceTraffic {
   }
 }
 
-function isIn({ name }: Namespace, path: Uint8Array, from: number, to: number): boolean {
+function isIn({ name, view }: Namespace, path: DataView, from: number, to: number): boolean {
   const end = from + 1 + name.length;
-  const isWhole = end === to || (end < to && path[end] === SLASH);
-  return isWhole && equalBytes(name, 0, path, from + 1, name.length);
+  const isWhole = end === to || (end < to && path.getUint8(end) === SLASH);
+  return isWhole && equalWords(view, 0, path, from + 1, name.length);
 }

@@ -58,6 +58,11 @@ const RUN_MAX = 4096;
  * character would stay a rope in V8, at 32 bytes of heap for each character.
  */
 export function utf8Decode(bytes: Uint8Array, from: number, to: number): string {
+  if (to - from <= LONG_TEXT_BYTES && asciiEnd(bytes, from, to) === to) {
+    const units = new Array<number>(to - from);
+    for (let i = 0; i < units.length; i++) units[i] = bytes[from + i] as number;
+    return Reflect.apply(String.fromCharCode, null, units);
+  }
   let text = '';
   let at = from;
   while (at < to) {

@@ -73,7 +73,7 @@ export class ReplicaStats {
       const bytes = to - from + changes.dataLength(i);
       // Building each of a closed session's long paths could take minutes.
       if (changes.isDeferred(i)) this.writeTraffic.recordOther(bytes);
-      else this.writeTraffic.record(changes.pathBuffer(i), from, to, bytes);
+      else this.writeTraffic.record(changes.pathView(i), from, to, bytes);
       if (!changes.isTtl(i)) continue;
       if (changes.kind(i) === ChangeKind.created) this.ttlZnodesCreated++;
       else this.ttlZnodesDeleted++;

@@ -15,6 +15,12 @@ const DATA_LENGTH_AT = 52;
 export function announceExact(caller: Caller, path: Uint8Array, from: number, to: number): boolean {
   const { length } = ANNOUNCEMENT;
   if (to - from !== length || !equalBytes(path, from, ANNOUNCEMENT, 0, length)) return false;
+  writeAnnouncement(caller);
+  return true;
+}
+
+/** Apart from the test of the path, or every getData would allocate the scope of its closures. */
+function writeAnnouncement(caller: Caller): void {
   const { state } = caller.context;
   const { tree, acls } = state;
   // A name is shown only to a client that may read that znode, or the one above it.
@@ -33,7 +39,6 @@ export function announceExact(caller: Caller, path: Uint8Array, from: number, to
   writer.buffer(data);
   writer.raw(STAT);
   writer.patchI32(writer.at - STAT.length + DATA_LENGTH_AT, data.length);
-  return true;
 }
 
 export function readExact(caller: Caller, reader: Reader): number {

@@ -95,9 +95,10 @@ export function permits(acl: Acl, perm: number, identities: Identities, flags: n
   if (acl.entries.length >= LONG_ACL_ENTRIES) {
     return (cachedPerms(acl, identities, flags) & perm) !== 0;
   }
-  return acl.entries.some(
-    (entry) => (entry.perms & perm) !== 0 && matchesAny(entry, identities, flags),
-  );
+  for (const entry of acl.entries) {
+    if ((entry.perms & perm) !== 0 && matchesAny(entry, identities, flags)) return true;
+  }
+  return false;
 }
 
 /** One multiRead can check a long ACL 50,000 times, so each remembers its last caller. */

@@ -1,3 +1,4 @@
+import { sharedViewOf } from '../base/bytes.ts';
 import { KEEPER_READ_BYTES_MAX } from '../base/limits.ts';
 import type { Writer } from '../base/writer.ts';
 import { Err, Perm } from '../protocol/constants.ts';
@@ -153,7 +154,7 @@ export class Listings {
   }
 
   private countRead(path: Uint8Array, bytes: number): void {
-    this.asker.readTraffic?.record(path, 0, path.length, path.length + bytes);
+    this.asker.readTraffic?.record(sharedViewOf(path), 0, path.length, path.length + bytes);
   }
 
   private filterOf(row: Row): number {

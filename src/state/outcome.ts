@@ -1,3 +1,4 @@
+import { sharedViewOf } from '../base/bytes.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { Acl } from './acl.ts';
@@ -14,21 +15,25 @@ const REFUSALS_MAX = 16;
 /** What a write did to one znode; watches are matched against it. */
 export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 
+class Change {
+  kind = 0;
+  /** The buffer that holds the path, or `NO_BYTES` if the path is deferred. */
+  buffer: Uint8Array = NO_BYTES;
+  from = 0;
+  to = 0;
+  acl: Acl = NO_ACL;
+  parentAcl: Acl = NO_ACL;
+  dataLength = 0;
+  isTtl = false;
+}
+
 /**
- * The changes of one command, in order. The parallel arrays are reused, so that an unwatched write
+ * The changes of one command, in order. Their objects are reused, so that an unwatched write
  * allocates nothing.
  */
 export class Changes {
   private length = 0;
-  private readonly kinds: number[] = [];
-  /** The buffer that holds each path, or `NO_BYTES` if the path is deferred. */
-  private readonly buffers: Uint8Array[] = [];
-  private readonly starts: number[] = [];
-  private readonly ends: number[] = [];
-  private readonly acls: Acl[] = [];
-  private readonly parentAcls: Acl[] = [];
-  private readonly dataLengths: number[] = [];
-  private readonly ttls: boolean[] = [];
+  private readonly all: Change[] = [];
   private paths: Writer = new Writer(1024);
   private readonly deferred = new Map<number, () => Uint8Array>();
   /** By index in the multi, for operations that changed no znode or several. */
@@ -40,7 +45,7 @@ export class Changes {
 
   /** A `ChangeKind`. */
   kind(i: number): number {
-    return this.kinds[i] as number;
+    return this.at(i).kind;
   }
 
   path(i: number): string {
@@ -52,46 +57,53 @@ export class Changes {
    * command. A deferred path is built on every call.
    */
   pathBuffer(i: number): Uint8Array {
-    const bytes = this.buffers[i] as Uint8Array;
+    const bytes = this.at(i).buffer;
     return bytes === NO_BYTES ? (this.deferred.get(i)?.() ?? bytes) : bytes;
   }
 
+  /** A view of `pathBuffer`. */
+  pathView(i: number): DataView {
+    const bytes = this.pathBuffer(i);
+    return bytes === this.paths.bytes ? this.paths.view : sharedViewOf(bytes);
+  }
+
   pathFrom(i: number): number {
-    return this.starts[i] as number;
+    return this.at(i).from;
   }
 
   pathTo(i: number): number {
-    return this.ends[i] as number;
+    return this.at(i).to;
   }
 
   /** The znode's ACL. For a deleted znode, the one that it had. */
   acl(i: number): Acl {
-    return this.acls[i] as Acl;
+    return this.at(i).acl;
   }
 
   /** Only for a create or a delete: no other change notifies the parent's watchers. */
   parentAcl(i: number): Acl {
-    return this.parentAcls[i] as Acl;
+    return this.at(i).parentAcl;
   }
 
   /** The length of the data that the change wrote. */
   dataLength(i: number): number {
-    return this.dataLengths[i] as number;
+    return this.at(i).dataLength;
   }
 
   /** True if the change created or deleted a TTL znode. */
   isTtl(i: number): boolean {
-    return this.ttls[i] as boolean;
+    return this.at(i).isTtl;
   }
 
   isDeferred(i: number): boolean {
-    return this.buffers[i] === NO_BYTES;
+    return this.at(i).buffer === NO_BYTES;
   }
 
   /** Adds what only metrics need to the last change. */
   describeLast(dataLength: number, isTtl: boolean): void {
-    this.dataLengths[this.length - 1] = Math.max(dataLength, 0);
-    this.ttls[this.length - 1] = isTtl;
+    const change = this.at(this.length - 1);
+    change.dataLength = Math.max(dataLength, 0);
+    change.isTtl = isTtl;
   }
 
   /**
@@ -110,34 +122,34 @@ export class Changes {
   clear(): void {
     if (this.counts.size > 0) this.counts.clear();
     if (this.deferred.size > 0) this.deferred.clear();
+    if (this.length > CHANGES_KEPT) this.all.length = this.length = 0;
     // Drop the references, which would otherwise keep log entries and ACLs alive.
     for (let i = 0; i < this.length; i++) {
-      this.buffers[i] = NO_BYTES;
-      this.acls[i] = NO_ACL;
-      this.parentAcls[i] = NO_ACL;
+      const change = this.at(i);
+      change.buffer = NO_BYTES;
+      change.acl = change.parentAcl = NO_ACL;
     }
-    if (this.length > CHANGES_KEPT) this.shrink();
     this.length = 0;
     if (this.paths.bytes.length > PATHS_KEPT_BYTES) this.paths = new Writer(1024);
     else this.paths.clear();
   }
 
-  private shrink(): void {
-    const { kinds, buffers, starts, ends, acls, parentAcls } = this;
-    for (const column of [kinds, buffers, starts, ends, acls, parentAcls]) column.length = 0;
-    this.dataLengths.length = this.ttls.length = 0;
+  private at(i: number): Change {
+    return this.all[i] as Change;
   }
 
   /** For a path inside the command, which stays valid until the next command. */
   add(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
-    const i = this.length++;
-    this.kinds[i] = kind;
-    this.buffers[i] = path;
-    this.starts[i] = from;
-    this.ends[i] = to;
-    this.acls[i] = acl;
-    this.parentAcls[i] = parent;
-    this.describeLast(0, false);
+    if (this.length === this.all.length) this.all.push(new Change());
+    const change = this.at(this.length++);
+    change.kind = kind;
+    change.buffer = path;
+    change.from = from;
+    change.to = to;
+    change.acl = acl;
+    change.parentAcl = parent;
+    change.dataLength = 0;
+    change.isTtl = false;
   }
 
   /** For a path in a scratch buffer. */
@@ -151,10 +163,11 @@ export class Changes {
   /** Drops the copy that `addCopy` has just made; `build` returns the same path on demand. */
   deferLast(build: () => Uint8Array): void {
     const i = this.length - 1;
-    const from = this.starts[i] as number;
-    this.buffers[i] = NO_BYTES;
-    this.starts[i] = 0;
-    this.ends[i] = this.paths.at - from;
+    const change = this.at(i);
+    const { from } = change;
+    change.buffer = NO_BYTES;
+    change.from = 0;
+    change.to = this.paths.at - from;
     this.paths.at = from;
     this.deferred.set(i, build);
   }

@@ -1,3 +1,4 @@
+import { sharedViewOf } from '../base/bytes.ts';
 import {
   EPHEMERALS_REPLY_BYTES_MAX,
   MULTI_READ_BYTES_MAX,
@@ -75,9 +76,10 @@ export class Query {
     const { tree } = this.context;
     const row = this.access(bytes, from, to, Perm.read, asker);
     if (row < 0) return row;
-    out.i32(tree.dataLength(row));
+    const length = tree.dataLength(row);
+    countRead(asker, bytes, from, to, Math.max(length, 0));
+    out.i32(length);
     bodies.writeData(row, out);
-    countRead(asker, bytes, from, to, Math.max(tree.dataLength(row), 0));
     tree.writeStat(row, out);
     return Err.ok;
   }
@@ -330,7 +332,7 @@ export class Query {
 
 /** ZooKeeper counts the path and a Stat with every read. */
 function countRead(asker: Asker, path: Uint8Array, from: number, to: number, bytes: number): void {
-  asker.readTraffic?.record(path, from, to, to - from + bytes + STAT_BYTES);
+  asker.readTraffic?.record(sharedViewOf(path), from, to, to - from + bytes + STAT_BYTES);
 }
 
 function exceeds(value: number, limit: number): boolean {
