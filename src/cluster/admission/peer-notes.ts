@@ -7,7 +7,7 @@ import type { Anchor } from '../../paxos/entry.ts';
 import type { Standing } from '../../paxos/standing.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
-import { takeBytes } from '../transport/fields.ts';
+import { putAnchor, putList, takeAnchor, takeList } from '../transport/fields.ts';
 import { takeId } from '../transport/hello.ts';
 import { parseAddressLines, quorumAddresses, socketName } from './addresses.ts';
 import { putStanding, takeStanding } from './report.ts';
@@ -26,7 +26,6 @@ import {
 const NAME = 'peers';
 const VERSION = 1;
 const FILE_BYTES_MAX = 262_144;
-const HASH_BYTES = 32;
 
 export interface VoterNote {
   readonly identity: Uint8Array;
@@ -124,30 +123,19 @@ function encodeNotes(writer: Writer, notes: PeerNotes): void {
   writer.raw(notes.clusterId);
   writer.ustring(notes.lines);
   writer.bool(notes.trustsLog);
-  writer.i32(notes.knownVoters.length);
-  for (const id of notes.knownVoters) writer.i32(id);
-  writer.i32(notes.voters.size);
-  for (const [id, { identity, standing }] of notes.voters) {
+  putList(writer, notes.knownVoters, (id) => writer.i32(id));
+  putList(writer, [...notes.voters], ([id, { identity, standing }]) => {
     writer.i32(id);
     writer.raw(identity);
     putStanding(writer, standing);
-  }
-  writer.i32(notes.openings.length);
-  for (const { slot, hash } of notes.openings) {
-    writer.f64(slot);
-    writer.raw(hash);
-  }
+  });
+  putList(writer, notes.openings, (opening) => putAnchor(writer, opening));
   putUsed(writer, notes.used);
   putAddresses(writer, notes.ownSockets);
 }
 
 function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes | null {
   if (reader.i32() !== VERSION) return null;
-  const list = <T>(take: () => T): T[] => {
-    const items: T[] = [];
-    for (let left = reader.i32(); left > 0; left--) items.push(take());
-    return items;
-  };
   const takeVoter = (): [number, VoterNote] => {
     const [id, identity, standing] = [reader.i32(), takeId(reader), takeStanding(reader)];
     if (standing === null) throw new DecodeError(`no standing for server ${id}`);
@@ -157,9 +145,9 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
     clusterId: takeId(reader),
     lines: reader.ustring() ?? '',
     trustsLog: reader.bool(),
-    knownVoters: list(() => reader.i32()),
-    voters: new Map(list(takeVoter)),
-    openings: list(() => ({ slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES) })),
+    knownVoters: takeList(reader, () => reader.i32()),
+    voters: new Map(takeList(reader, takeVoter)),
+    openings: takeList(reader, () => takeAnchor(reader)),
   };
   if (reader.remaining > 0)
     return { ...notes, used: takeUsed(reader), ownSockets: takeAddresses(reader) ?? [] };

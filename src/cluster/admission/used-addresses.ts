@@ -1,7 +1,8 @@
-import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Peer } from '../../io/network.ts';
 import { isWildcardHost, type ServerLine } from '../../protocol/server-line.ts';
+import { putList, takeList } from '../transport/fields.ts';
 import { quorumAddresses } from './addresses.ts';
 
 /** Keeps keepalives small. One shared address is enough. */
@@ -68,16 +69,12 @@ export function boundTo(used: UsedAddresses, addresses: readonly string[]): Used
 
 /** `count:i32 ustring*` */
 export function putAddresses(writer: Writer, addresses: readonly string[]): void {
-  writer.i32(addresses.length);
-  for (const address of addresses) writer.ustring(address);
+  putList(writer, addresses, (address) => writer.ustring(address));
 }
 
 /** Null at the end of the input, where released versions stop. */
 export function takeAddresses(reader: Reader): string[] | null {
-  if (reader.remaining === 0) return null;
-  const count = reader.i32();
-  if (count < 0 || count * 4 > reader.remaining) throw new DecodeError(`${count} addresses`);
-  return Array.from({ length: count }, () => reader.ustring() ?? '');
+  return reader.remaining === 0 ? null : takeList(reader, () => reader.ustring() ?? '');
 }
 
 export function putUsed(writer: Writer, { current, former }: UsedAddresses): void {

@@ -1,12 +1,13 @@
-import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import {
   type Configuration,
   decodeConfiguration,
   encodeConfiguration,
 } from '../../paxos/configuration.ts';
+import { putList, takeList } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
-import { type Hello, ID_BYTES, Purpose, takeId } from '../transport/hello.ts';
+import { type Hello, Purpose, takeId } from '../transport/hello.ts';
 import { NOT_READY, type PeerListener } from '../transport/listener.ts';
 import { type ArchiveView, decodeArchiveView, encodeArchiveView } from './archive-view.ts';
 import { Commitment } from './commitment.ts';
@@ -95,12 +96,11 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
   writer.raw(clusterId);
   writer.i32(founder);
-  writer.i32(members.length);
-  for (const { serverId, identity, isVoter } of members) {
+  putList(writer, members, ({ serverId, identity, isVoter }) => {
     writer.i32(serverId);
     writer.raw(identity);
     writer.bool(isVoter);
-  }
+  });
   writer.buffer(genesis);
   encodeConfiguration(writer, configuration);
   if (handoff != null) writer.buffer(handoff);
@@ -130,14 +130,11 @@ export function decodeNote(reader: Reader): BootstrapNote {
     return { identity, text, ensemble: null, ...decodeArchive(reader), ...decodeOffer(reader) };
   const clusterId = takeId(reader);
   const founder = reader.i32();
-  const count = reader.i32();
-  if (count < 0 || count * (ID_BYTES + 5) > reader.remaining) {
-    throw new DecodeError(`${count} members`);
-  }
-  const members: KnownMember[] = [];
-  for (let i = 0; i < count; i++) {
-    members.push({ serverId: reader.i32(), identity: takeId(reader), isVoter: reader.bool() });
-  }
+  const members = takeList(reader, () => ({
+    serverId: reader.i32(),
+    identity: takeId(reader),
+    isVoter: reader.bool(),
+  }));
   const genesis = reader.buffer();
   const configuration = decodeConfiguration(reader);
   const handoff = reader.remaining > 0 ? reader.buffer() : null;

@@ -4,13 +4,12 @@ import type { Writer } from '../../base/writer.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { addressesOfAll, putAddresses, takeAddresses } from '../admission/used-addresses.ts';
-import { takeBytes } from '../transport/fields.ts';
+import { putAnchor, takeAnchor } from '../transport/fields.ts';
 import { sameId, takeId } from '../transport/hello.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
 
 /** Older ones are forgotten. */
 const ANCESTORS_MAX = 32;
-const HASH_BYTES = 32;
 /** With these limits, the file stays within the 8 KiB that version 0.2.0 reads. */
 const OPENINGS_MAX = 48;
 const ADDRESS_BYTES_MAX = 400;
@@ -135,8 +134,7 @@ export function putAncestors(writer: Writer, ancestors: readonly Ancestor[]): vo
   writer.u8(ancestors.length);
   for (const { clusterId, end, decidedSlot, position, succession, choice } of ancestors) {
     writer.raw(clusterId);
-    writer.f64(end.slot);
-    writer.raw(end.hash);
+    putAnchor(writer, end);
     writer.f64(decidedSlot);
     putPosition(writer, position);
     writer.u8(choice === undefined ? succession : succession | HAS_CHOICE);
@@ -160,10 +158,7 @@ export function takeAncestors(reader: Reader): Ancestor[] {
 export function putAncestorDetails(writer: Writer, ancestors: readonly Ancestor[]): void {
   for (const { openings = [], addresses = [] } of ancestors.slice(0, DETAILED_ANCESTORS)) {
     writer.u8(Math.min(openings.length, OPENINGS_MAX));
-    for (const { slot, hash } of openings.slice(-OPENINGS_MAX)) {
-      writer.f64(slot);
-      writer.raw(hash);
-    }
+    for (const opening of openings.slice(-OPENINGS_MAX)) putAnchor(writer, opening);
     putAddresses(writer, addresses);
   }
 }
@@ -174,10 +169,6 @@ export function withDetails(reader: Reader, ancestors: readonly Ancestor[]): Anc
     const openings = Array.from({ length: reader.u8() }, () => takeAnchor(reader));
     return { ...one, openings, addresses: takeAddresses(reader) ?? [] };
   });
-}
-
-export function takeAnchor(reader: Reader): Anchor {
-  return { slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES).slice() };
 }
 
 function takeSuccession(reader: Reader): Pick<Ancestor, 'succession' | 'choice'> {

@@ -1,6 +1,7 @@
-import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
+import { putList, takeList } from '../transport/fields.ts';
 import { sameId, takeId } from '../transport/hello.ts';
 import {
   type Ancestor,
@@ -76,8 +77,7 @@ export function putNote(writer: Writer, note: LineageNote): void {
   writer.u8(FLAGS.reduce((bits, flag, i) => (note[flag] ? bits | (1 << i) : bits), 0));
   writer.bool(note.clusterId !== null);
   if (note.clusterId !== null) writer.raw(note.clusterId);
-  writer.i32(note.listed.length);
-  for (const id of note.listed) writer.i32(id);
+  putList(writer, note.listed, (id) => writer.i32(id));
   putAncestors(writer, note.ancestors);
   putPosition(writer, note.position);
   if (note.details === null) return;
@@ -92,9 +92,7 @@ export function takeNote(reader: Reader): LineageNote {
   const bits = reader.u8();
   const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
   const clusterId = reader.bool() ? takeId(reader) : null;
-  const count = reader.i32();
-  if (count < 0 || count * 4 > reader.remaining) throw new DecodeError(`${count} server ids`);
-  const listed = Array.from({ length: count }, () => reader.i32());
+  const listed = takeList(reader, () => reader.i32());
   const [ancestors, position] = [takeAncestors(reader), takePosition(reader)];
   const details = reader.remaining > 0 ? takeDetails(reader) : null;
   return {

@@ -1,6 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
+import type { Anchor } from '../../paxos/entry.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
 
@@ -8,6 +9,21 @@ import type { Touch } from '../../replica/peer-port.ts';
 export const TOUCHES_MAX = 100_000;
 /** In place of a generation, which starts at 1. */
 const NO_GRANT = 0;
+const HASH_BYTES = 32;
+
+/** `count:i32 item*` */
+export function putList<T>(writer: Writer, items: readonly T[], put: (item: T) => void): void {
+  writer.i32(items.length);
+  for (const item of items) put(item);
+}
+
+export function takeList<T>(reader: Reader, take: () => T): T[] {
+  const count = reader.i32();
+  if (count < 0 || count > reader.remaining) throw new DecodeError(`a list of ${count} items`);
+  const items: T[] = [];
+  while (items.length < count) items.push(take());
+  return items;
+}
 
 export function putBallot(writer: Writer, ballot: Ballot): void {
   writer.f64(ballot.round);
@@ -16,6 +32,15 @@ export function putBallot(writer: Writer, ballot: Ballot): void {
 
 export function takeBallot(reader: Reader): Ballot {
   return { round: reader.f64(), replica: reader.i32() };
+}
+
+export function putAnchor(writer: Writer, { slot, hash }: Anchor): void {
+  writer.f64(slot);
+  writer.raw(hash);
+}
+
+export function takeAnchor(reader: Reader): Anchor {
+  return { slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES).slice() };
 }
 
 export function putDigest(writer: Writer, { slot, high, low }: StateDigest): void {
