@@ -20,6 +20,7 @@ import {
   type WelcomeNote,
 } from './report.ts';
 import { Rollbacks } from './rollbacks.ts';
+import type { AdmissionStatus } from './status.ts';
 import { areDisjoint } from './used-addresses.ts';
 
 export const CONFLICTING_HISTORY =
@@ -117,22 +118,13 @@ export class Admission implements Gate {
     return configuration !== undefined && isVoter(configuration, id) && !this.counts(id);
   }
 
-  /** Voters that are connected, but have not been found at their listed addresses. */
-  get unlisted(): number[] {
-    return this.select(({ unverifiedPolls }) => unverifiedPolls >= POLLS_BEFORE_UNLISTED);
-  }
-
-  /** Peers that have not found this server at an address that they list. */
-  get unlistedBy(): number[] {
-    return this.select((one) => !one.isConflicting && one.report?.countsReceiver === false);
-  }
-
-  get duplicates(): number[] {
-    return this.processes.duplicates;
-  }
-
-  get conflicts(): number[] {
-    return this.select(({ isConflicting }) => isConflicting);
+  get status(): Pick<AdmissionStatus, 'unlisted' | 'unlistedBy' | 'duplicates' | 'conflicts'> {
+    return {
+      unlisted: this.select(({ unverifiedPolls }) => unverifiedPolls >= POLLS_BEFORE_UNLISTED),
+      unlistedBy: this.select((one) => !one.isConflicting && one.report?.countsReceiver === false),
+      duplicates: this.processes.duplicates,
+      conflicts: this.select(({ isConflicting }) => isConflicting),
+    };
   }
 
   /**

@@ -99,11 +99,10 @@ export class MemberAdmission {
     const { gate, running, election } = this;
     const paxos = running?.replica.paxos;
     const votes = (id: number): boolean => paxos !== undefined && isVoter(paxos.configuration, id);
+    const found = gate.status;
     return {
-      unlisted: gate.unlisted,
-      unlistedBy: votes(this.options.role.serverId) ? gate.unlistedBy.filter(votes) : [],
-      duplicates: gate.duplicates,
-      conflicts: gate.conflicts,
+      ...found,
+      unlistedBy: votes(this.options.role.serverId) ? found.unlistedBy.filter(votes) : [],
       isRolledBack: paxos?.isRolledBack === true,
       awaited: election?.awaited ?? [],
       serverAhead: election?.serverAhead ?? null,
