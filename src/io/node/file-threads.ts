@@ -32,7 +32,7 @@ parentPort.on('message', ([name, args]) => {
 });
 function plain(stats) {
   const copy = {};
-  for (const key in stats) if (typeof stats[key] === 'number') copy[key] = stats[key];
+  for (const key of Object.keys(stats)) if (typeof stats[key] === 'number') copy[key] = stats[key];
   return copy;
 }
 parentPort.postMessage([null]);`;
