@@ -52,8 +52,8 @@ export function processHost(terminal: Terminal): ServeHost {
       // growing saved 25 MB of resident memory under load with a million znodes. Set it after
       // everything has loaded, because the code cache of Node's modules matches only the initial
       // flags.
-      setFlagsFromString('--semi-space-growth-factor=1');
-      return startServer(config, { logger, stopped, opensHttpByDefault: true });
+      const tuneHeap = (): void => setFlagsFromString('--semi-space-growth-factor=1');
+      return startServer(config, { logger, stopped, tuneHeap, opensHttpByDefault: true });
     },
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);

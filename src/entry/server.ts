@@ -54,6 +54,8 @@ export interface ServerDeps {
   readonly network?: Network;
   /** The program of an I/O thread. Absent: the file beside this bundle. */
   readonly ioThreadModule?: URL | undefined;
+  /** Called once the I/O threads run, because V8 resets heap flags when a thread starts. */
+  readonly tuneHeap?: () => void;
   /** Opens the HTTP port even if the configuration does not mention it. */
   readonly opensHttpByDefault?: boolean;
   /** Ends a start that still waits for other servers: `startServer` throws its reason. */
@@ -63,6 +65,7 @@ export interface ServerDeps {
 /** Serves the data directory of the configuration by this process. */
 export async function startServer(config: ServerConfig, deps: ServerDeps): Promise<RunningServer> {
   const threads = await startIoThreads(config, deps);
+  deps.tuneHeap?.();
   if (threads === null) return startWith(config, deps, null);
   const stopped = AbortSignal.any([threads.failed, ...(deps.stopped ? [deps.stopped] : [])]);
   const starting = startWith(config, { ...deps, stopped }, threads);
