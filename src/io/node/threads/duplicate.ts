@@ -1,6 +1,6 @@
 import { loadLibc } from '../libc.ts';
 
-/** Returns a second descriptor for the same socket, which the caller owns; negative if none is free. */
+/** Returns a second descriptor of a socket, which the caller owns; negative if none is free. */
 export type Duplicate = (descriptor: number) => number;
 
 const F_DUPFD_CLOEXEC: Partial<Record<NodeJS.Platform, number>> = { linux: 1030, darwin: 67 };
