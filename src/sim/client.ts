@@ -37,6 +37,8 @@ export interface ClientOptions {
 const NO_PASSWORD = new Uint8Array(16);
 const NO_BYTES = new Uint8Array(0);
 const REPLY_HEADER_BYTES = 16;
+/** Keep-alives are a sixth of the timeout apart, on a clock that may be 5 % fast. */
+const KEEP_ALIVE_SHARE_MIN = 0.95 / 6;
 
 interface Waiting {
   readonly call: Call;
@@ -76,6 +78,8 @@ export class SimClient implements StreamHandler {
   private heardMs = 0;
   /** When the newest answered request was sent. The server saw the session alive after that. */
   private provenMs = Number.NEGATIVE_INFINITY;
+  /** The last keep-alive on this connection was sent no earlier than this. */
+  private keptAliveUs = Number.NEGATIVE_INFINITY;
   private readonly ghosts = new Map<Stream, Ghost>();
   private wakers: (() => void)[] = [];
   private readonly eventWakers = new Map<string, () => void>();
@@ -276,6 +280,7 @@ export class SimClient implements StreamHandler {
     const { xid, zxid, err } = decodeRecord(new Reader(frame), 'ReplyHeader');
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === Xid.notification) this.receiveEvent(frame, zxid);
+    else if (xid === Xid.ping && zxid === KEEP_ALIVE_ZXID) this.receiveKeepAlive();
     else if (xid === Xid.ping) this.receivePong(zxid);
     else if (xid === Xid.setWatches) this.watches.resetDone(zxid, this.connection);
     else if (xid === Xid.auth) this.receiveAuth(err);
@@ -298,8 +303,18 @@ export class SimClient implements StreamHandler {
     if (err !== Err.ok) this.history.breaches.push(`${this.name} could not sign in: error ${err}`);
   }
 
+  /** A server that holds requests renews the session, and then sends this. It counts as a ping. */
+  private receiveKeepAlive(): void {
+    const { session, timeoutMs, waiting, pingsSentUs } = this;
+    const heldUs = Math.min(waiting[0]?.call.invokedUs ?? Infinity, pingsSentUs[0] ?? Infinity);
+    const earliestUs = this.keptAliveUs + timeoutMs * 1_000 * KEEP_ALIVE_SHARE_MIN;
+    // Its earliest possible time: the network may have delayed it for any length of time.
+    this.keptAliveUs = heldUs === Infinity ? earliestUs : Math.max(earliestUs, heldUs);
+    const answeredUs = this.options.nowUs();
+    this.history.pings.push({ session, sentUs: this.keptAliveUs, answeredUs });
+  }
+
   private receivePong(zxid: number): void {
-    if (zxid === KEEP_ALIVE_ZXID) return;
     this.provenMs = Math.max(this.provenMs, this.pingsSentMs.shift() ?? 0);
     const sentUs = this.pingsSentUs.shift() ?? 0;
     this.history.pings.push({ session: this.session, sentUs, answeredUs: this.options.nowUs() });
@@ -367,6 +382,7 @@ export class SimClient implements StreamHandler {
     this.input = new FrameBuffer();
     this.pingsSentMs = [];
     this.pingsSentUs = [];
+    this.keptAliveUs = Number.NEGATIVE_INFINITY;
     for (const { call, done } of this.waiting.splice(0)) {
       call.outcome = 'unknown';
       done(call);

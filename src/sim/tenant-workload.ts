@@ -1,6 +1,11 @@
 import type { Prng } from '../base/prng.ts';
 import { CreateMode, Op } from '../protocol/constants.ts';
-import { encodePolicy, type PathEntry, type PolicyDocument } from '../protocol/policy.ts';
+import {
+  encodePolicy,
+  type PathEntry,
+  type PolicyDocument,
+  type TenantEntry,
+} from '../protocol/policy.ts';
 import { type Actor, createRequest } from './actor.ts';
 
 /** Policies name only this subtree, so that the other steps and their checkers are unaffected. */
@@ -8,6 +13,9 @@ export const TENANTS_TOP = '/p';
 const ENTRIES = [TENANTS_TOP, '/p/a', '/p/a/x', '/p/b'];
 const PATHS = [...ENTRIES, '/p/a/y', '/p/b/z'];
 const CHANGE_EVERY_MS = 250;
+const NAMES = ['one', 'two', 'default'];
+const RATES_SHARE = 0.3;
+const RATES = [1, 1, 5, 50];
 
 /** One request of a tenant, which the policy of the moment may refuse. */
 export function tenantStep(actor: Actor): Promise<unknown> {
@@ -47,26 +55,39 @@ export async function changePolicies(
   isOver: () => boolean,
 ): Promise<void> {
   const { prng, client } = operator;
+  // Rates slow down all other steps, so most runs have none.
+  const hasRates = prng.chance(RATES_SHARE);
+  let tenants = drawTenants(prng, addresses, hasRates);
   while (!isOver()) {
     await operator.create(TENANTS_TOP);
-    const policy = prng.chance(0.1) ? null : encodePolicy(drawPolicy(prng, addresses));
+    // Some holds must outlast a session timeout.
+    if (!hasRates || prng.chance(0.2)) tenants = drawTenants(prng, addresses, hasRates);
+    const policy = prng.chance(0.1) ? null : encodePolicy(drawPolicy(prng, tenants));
     await client.call(Op.setPolicy, { policy, version: prng.pick([-1, -1, -1, 0]) });
     await client.pause(prng.exponential(CHANGE_EVERY_MS));
   }
+  // Every call must be answered before the run ends.
+  const off = { policy: null, version: -1 };
+  while (hasRates && (await client.call(Op.setPolicy, off)).outcome !== 'answered');
 }
 
-function drawPolicy(prng: Prng, addresses: readonly string[]): PolicyDocument {
-  const names = ['one', 'two', 'default'];
-  const drawn = addresses.map((address) => ({ member: `ip:${address}`, name: prng.pick(names) }));
-  const tenants = names.slice(0, -1).map((name) => ({
+/** `default` has no rate, because it includes the client that checks for progress. */
+function drawTenants(prng: Prng, addresses: readonly string[], hasRates: boolean): TenantEntry[] {
+  const drawn = addresses.map((address) => ({ member: `ip:${address}`, name: prng.pick(NAMES) }));
+  return NAMES.slice(0, -1).map((name) => ({
     name,
     members: drawn.filter((one) => one.name === name).map(({ member }) => member),
+    ...(hasRates && prng.chance(0.7) && { readsPerSecond: prng.pick(RATES) }),
+    ...(hasRates && prng.chance(0.7) && { writesPerSecond: prng.pick(RATES) }),
   }));
+}
+
+function drawPolicy(prng: Prng, tenants: readonly TenantEntry[]): PolicyDocument {
   const letters = (): string => prng.pick(['cdrwa', 'cdrwa', 'crw', 'r', '']);
   const entry = (path: string): PathEntry => ({
     // A hidden top would change the listings of the root.
     ...(path !== TENANTS_TOP &&
-      prng.chance(0.6) && { access: Object.fromEntries(names.map((name) => [name, letters()])) }),
+      prng.chance(0.6) && { access: Object.fromEntries(NAMES.map((name) => [name, letters()])) }),
     ...(prng.chance(0.3) && { znodes: prng.below(8) }),
     ...(prng.chance(0.3) && { bytes: prng.below(60) }),
     protect: prng.chance(0.15),

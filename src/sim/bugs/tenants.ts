@@ -1,6 +1,13 @@
 import { edit, LEADERS_CHANGE, type PlantedBug, SMALL_SNAPSHOTS } from './bug.ts';
 
 const focus = { ...LEADERS_CHANGE, steps: ['tenants'] };
+/** The lowest rate holds a request for longer than these timeouts. */
+const held = {
+  ...LEADERS_CHANGE,
+  faultEveryMs: 2_000,
+  timeoutsMs: [600, 600, 600, 600],
+  steps: ['tenants', 'pipeline', 'stream'],
+};
 
 /** Bugs in replicating and enforcing the tenant policy. */
 export const TENANT_BUGS: readonly PlantedBug[] = [
@@ -44,5 +51,28 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     breaks: 'no read reveals a forbidden path',
     edits: [edit('state/query.ts', 'place?.hidesChildren(tenant) === true', 'false')],
     focus,
+  },
+  {
+    name: 'a held connection gets ping replies, but its session is not renewed',
+    layer: 'server',
+    breaks: 'no session expires because a rate limit holds its requests',
+    edits: [
+      edit('server/policy/backlog.ts', 'attachment.lease.heardMs = attachment.usedMs = nowMs;', ''),
+    ],
+    // In an ensemble, waiting for the leader's confirmation renews the session too.
+    focus: { ...held, servers: 1, faults: ['kill'] },
+  },
+  {
+    name: 'new requests of a held connection overtake its backlog',
+    layer: 'server',
+    breaks: "a session's requests run in order",
+    edits: [
+      edit(
+        'server/frames.ts',
+        'this.gate?.arrived();\n    if (input.length > 0) {',
+        'this.gate?.arrived();\n    if (input.length > 0 && !this.isHeld) {',
+      ),
+    ],
+    focus: held,
   },
 ];
