@@ -63,9 +63,10 @@ export class FrameReader implements HeldInput {
     const { reader } = this;
     // A stream may pass the same object repeatedly.
     if (reader.bytes !== bytes) reader.reset(bytes, sharedViewOf(bytes), 0, 0);
-    const at = this.parse(bytes, reader.view, 0, bytes.length);
+    const { view } = reader;
+    const at = this.parse(bytes, view, 0, bytes.length);
     if (at >= bytes.length || this.isClosing()) return;
-    const expected = bytes.length - at >= 4 ? this.expectedBytes(bytes, at) : 0;
+    const expected = bytes.length - at >= 4 ? this.expectedBytes(view, at) : 0;
     input.append(bytes, at, bytes.length, expected);
     if (this.isHeld) this.limitBacklog();
   }
@@ -305,12 +306,12 @@ export class FrameReader implements HeldInput {
   }
 
   private firstFrameBytes(): number {
-    return this.input.length >= 4 ? this.expectedBytes(this.input.bytes, this.input.from) : 0;
+    return this.input.length >= 4 ? this.expectedBytes(this.input.view, this.input.from) : 0;
   }
 
   /** The buffer size for the frame at `at`, capped at the frame limit. */
-  private expectedBytes(bytes: Uint8Array, at: number): number {
-    const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
+  private expectedBytes(view: DataView, at: number): number {
+    const length = view.getInt32(at);
     return Math.max(0, Math.min(length, this.caller.context.limits.frameBytesMax)) + 4;
   }
 }
