@@ -15,6 +15,8 @@ function stall() {
 process.on('SIGUSR2', () => {
   if (fault === 'stall') stall();
   else if (fault === 'exit') void threads[0].terminate();
+  // A thread that gets no wake-up leaves its ring unread, like one that hangs.
+  else if (fault === 'hang') threads[0].postMessage = () => {};
   // The thread cannot use these TLS settings.
   else threads[0].postMessage({ tls: null });
 });

@@ -49,12 +49,14 @@ async function start(t, { fault = '', directory, ...options } = {}) {
   return { server, port, home, stallFile, open, logs };
 }
 
-for (const fault of ['exit', 'throw']) {
+for (const fault of ['exit', 'throw', 'hang']) {
   test(`a thread that fails (${fault}) stops the server with an error, and no write is lost`, async (t) => {
     const { server, home, open, logs } = await start(t, { fault });
     await logs(STARTED);
     const clients = await Promise.all(times(4, () => open()));
     await create(clients[0], '/kept');
+    const pinging = setInterval(() => clients.map((zk) => zk.ping()), 100);
+    t.after(() => clearInterval(pinging));
     server.kill('SIGUSR2');
     assert.equal(await server.exited, 'code 1');
     await Promise.all(clients.map((zk) => zk.closed));

@@ -73,10 +73,16 @@ export class ChannelStream implements Stream, ChannelUser {
     this.channel.defer(this);
   }
 
-  /** Sends `header` ahead of all data: the descriptor one way, and the credentials the other. */
-  sendHeader(header: object): void {
-    this.unsentHeader = Buffer.from(JSON.stringify(header));
+  /**
+   * Sends `header` ahead of all data: the descriptor one way, and the credentials the other. False
+   * if it is too long for a record.
+   */
+  sendHeader(header: object): boolean {
+    const bytes = Buffer.from(JSON.stringify(header));
+    if (bytes.length > PAYLOAD_BYTES_MAX) return false;
+    this.unsentHeader = bytes;
     this.channel.defer(this);
+    return true;
   }
 
   write(bytes: Uint8Array): boolean {

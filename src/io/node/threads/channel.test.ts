@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { StreamHandler } from '../../network.ts';
+import type { Stream, StreamHandler } from '../../network.ts';
 import { allocateChannel, Channel, type Side } from './channel.ts';
 import {
   ChannelStream,
@@ -8,6 +8,8 @@ import {
   SMALL_WINDOW_BYTES,
   WINDOW_BYTES,
 } from './channel-stream.ts';
+import { relay } from './relay.ts';
+import { PAYLOAD_BYTES_MAX } from './ring.ts';
 
 const RING_BYTES = 131_072;
 const PERIOD = 251;
@@ -202,4 +204,17 @@ it('a close waits for room in the ring, and the main thread reports it once', ()
   pair.settle();
   expect([closing.io.closes, closing.main.closes]).toEqual([1, 1]);
   expect([pair.channels.main.users.size, pair.channels.io.users.size]).toEqual([1, 1]);
+});
+
+it('closes a socket whose credentials fit no record, and passes on none of its input', () => {
+  const pair = new Pair();
+  const main = new End(new ChannelStream(pair.channels.main, 1), 1);
+  const socket = {
+    credentials: { uris: ['x'.repeat(PAYLOAD_BYTES_MAX)] },
+    destroy: () => handler.onClose(),
+  };
+  const handler = relay(socket as unknown as Stream, new ChannelStream(pair.channels.io, 1));
+  handler.onData(NOISE.subarray(0, 10));
+  pair.settle();
+  expect([main.received, main.closes]).toEqual([0, 1]);
 });

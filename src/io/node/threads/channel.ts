@@ -88,6 +88,11 @@ export class Channel<User extends ChannelUser = ChannelUser> {
     return Atomics.load(this.state, this.peer + HELD_BYTES);
   }
 
+  /** Stays the same number while the other end leaves records unread. */
+  get unreadAt(): number | null {
+    return this.writer.unreadAt;
+  }
+
   addHeld(bytes: number): void {
     Atomics.add(this.state, this.own + HELD_BYTES, bytes);
   }

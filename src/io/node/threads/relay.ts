@@ -36,7 +36,15 @@ class ToMain implements StreamHandler {
 
   onData(bytes: Uint8Array): void {
     const { socket, main } = this;
-    if (!this.hasInput && socket.credentials !== undefined) main.sendHeader(socket.credentials);
+    if (
+      !this.hasInput &&
+      socket.credentials !== undefined &&
+      !main.sendHeader(socket.credentials)
+    ) {
+      // Its certificate has more names than a record holds.
+      socket.destroy();
+      return;
+    }
     this.hasInput = true;
     if (main.write(bytes)) return;
     main.copyUnsent();

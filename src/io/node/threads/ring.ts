@@ -48,6 +48,12 @@ export class RingWriter {
     this.tail = Atomics.load(this.words, TAIL);
   }
 
+  /** The position of the first published record that has not been read; null without one. */
+  get unreadAt(): number | null {
+    const tail = Atomics.load(this.words, TAIL);
+    return tail === this.publishedHead ? null : tail;
+  }
+
   hasRoom(payloadBytes: number): boolean {
     const usedMax = this.capacity - sizeOf(payloadBytes);
     if (((this.head - this.tail) | 0) <= usedMax) return true;

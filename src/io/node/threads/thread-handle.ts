@@ -11,6 +11,9 @@ import { RingReader } from './ring.ts';
 const YOUNG_GENERATION_MB = 3;
 /** Ids stay small integers. One is reused only after a billion other connections. */
 const ID_MASK = 0x3fff_ffff;
+/** Checks are counted instead of time, so that a pause of the whole process is no hang. */
+const HANG_CHECK_MS = 2_000;
+const HANG_CHECKS = 10;
 const RESOLVED = Promise.resolve();
 
 export interface ThreadHandleEvents {
@@ -30,6 +33,7 @@ export class ThreadHandle {
   private readonly thread: Thread;
   private lastId = 0;
   private hasExited = false;
+  private hang: Error | null = null;
 
   constructor(module: URL, events: ThreadHandleEvents) {
     this.channel = new Channel(this.memory, 'main', {
@@ -42,9 +46,11 @@ export class ThreadHandle {
       if (message === null) this.channel.wake();
       else events.onTlsFailure(message as NonNullable<FromIoThread>);
     };
+    const watchdog = this.startWatchdog();
     const onEnd = (error: Error | null): void => {
+      realTime.clearInterval(watchdog);
       this.closeStreams();
-      events.onExit(error);
+      events.onExit(this.hang ?? error);
     };
     const data: ThreadData = { memory: this.memory };
     const limits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
@@ -76,6 +82,20 @@ export class ThreadHandle {
 
   terminate(): Promise<void> {
     return this.thread.terminate();
+  }
+
+  /** Ends a thread that has stopped reading its ring. The server would otherwise look healthy. */
+  private startWatchdog(): NodeJS.Timeout {
+    let lastAt: number | null = null;
+    let checks = 0;
+    return realTime.setInterval(() => {
+      const { unreadAt } = this.channel;
+      checks = unreadAt !== null && unreadAt === lastAt ? checks + 1 : 0;
+      lastAt = unreadAt;
+      if (checks !== HANG_CHECKS) return;
+      this.hang = new Error(`it has hung for ${(HANG_CHECKS * HANG_CHECK_MS) / 1_000} s`);
+      void this.terminate();
+    }, HANG_CHECK_MS);
   }
 
   /** Node.js has closed the sockets of the thread, but not those that were on their way to it. */
