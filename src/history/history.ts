@@ -32,6 +32,11 @@ const LAP_END_BYTES = 4;
  * garbage collection, which would delay every start.
  */
 const FIRST_BYTES = 4 * 1024 * 1024;
+/**
+ * The ring is larger than the CPU's caches. Clearing this much ahead of the records loads it in one
+ * sweep, so that their many small stores do not each wait for memory.
+ */
+const PREFETCH_BYTES = 16_384;
 
 /** The address of the first record after a position. */
 interface Mark extends Position {
@@ -61,6 +66,8 @@ export class History implements Effects, Position {
   private lapAt = 0;
   /** The current lap may be written up to this offset without evicting anything. */
   private freeTo = 0;
+  /** The address up to which the free space has been cleared. */
+  private prefetchedTo = 0;
   private entryCheck = NO_CHECK;
   /** The current command has more effects than the ring holds. */
   private hasOverflowed = false;
@@ -279,7 +286,11 @@ export class History implements Effects, Position {
       ring.at = 0;
       this.lapAt += capacity;
     }
-    this.freeTo = Math.min(this.start + capacity - this.lapAt, ring.bytes.length);
+    const end = ring.at + needed;
+    const free = Math.min(this.start + capacity - this.lapAt, ring.bytes.length);
+    this.freeTo = Math.min(free, end + PREFETCH_BYTES);
+    ring.bytes.fill(0, Math.max(end, this.prefetchedTo - this.lapAt), this.freeTo);
+    this.prefetchedTo = this.lapAt + this.freeTo;
     return true;
   }
 
