@@ -25,8 +25,8 @@ export function copyBytes(
 const WORD_COPY_MAX = 160;
 
 /**
- * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies eight bytes
- * at a time at any alignment, as floats, because Node.js 20 allocates for each BigInt.
+ * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies eight
+ * bytes at a time at any alignment, as floats, because Node.js 20 allocates for each BigInt.
  */
 export function copyWords(
   source: DataView,

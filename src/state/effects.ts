@@ -12,8 +12,8 @@ export interface Effects {
   created(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;
   dataChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;
   /**
-   * In place of `dataChanged` for a setData, whose parts are encoded already: `request[from, to)` is
-   * `path:buffer data:buffer`, and `reply` ends with the new stat.
+   * In place of `dataChanged` for a setData, whose parts are encoded already: `request[from, to)`
+   * is `path:buffer data:buffer`, and `reply` ends with the new stat.
    */
   dataSet(request: DataView, from: number, to: number, reply: Writer, acl: Acl): void;
   aclChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl, before: Acl): void;
