@@ -213,12 +213,12 @@ export class Core {
   }
 
   /**
-   * Marks this acceptor as rolled back if it has less than a peer remembers; true if so. It may
+   * Marks this acceptor as rolled back if `had` is less than a peer remembers; true if so. It may
    * have gone further than the peer knows, so reaching `remembered` again does not clear the mark:
    * only a leader's log does, or a configuration after `latestConfigurationId`.
    */
-  recall(remembered: Standing, latestConfigurationId: number): boolean {
-    if (!this.lacks(remembered)) return false;
+  recall(remembered: Standing, latestConfigurationId: number, had: Standing): boolean {
+    if (!hasGoneBack(had, remembered)) return false;
     const { configurationId, promised } = this;
     this.rolledBackIn = Math.max(this.rolledBackIn, configurationId, latestConfigurationId);
     if (compareBallots(remembered.promised, promised) > 0) this.promise(remembered.promised);
@@ -226,11 +226,11 @@ export class Core {
     return true;
   }
 
-  lacks(remembered: Standing): boolean {
+  get extent(): Standing {
     const { configurationId, accepted, promised } = this;
     // Storage has reported this loss, and withdraws it if an unmounted log returns.
-    const slot = this.isLossOnDisk ? remembered.slot : this.slots.lastSlot;
-    return hasGoneBack({ configurationId, accepted, slot, promised }, remembered);
+    const slot = this.isLossOnDisk ? Number.POSITIVE_INFINITY : this.slots.lastSlot;
+    return { configurationId, accepted, slot, promised };
   }
 
   /** The stop-sign that is not known to be chosen: nothing may follow it yet. */

@@ -222,17 +222,21 @@ export class Paxos {
 
   /**
    * A peer that has reached `latestConfigurationId` remembers this of the replica. True if the
-   * replica has less: it was rolled back, and needs a leader's log before its vote counts again.
+   * replica `had` less: it was rolled back, and needs a leader's log before its vote counts again.
    */
-  recall(remembered: Standing, latestConfigurationId: number): boolean {
-    if (!this.core.recall(remembered, latestConfigurationId)) return false;
+  recall(
+    remembered: Standing,
+    latestConfigurationId: number,
+    had: Standing = this.extent,
+  ): boolean {
+    if (!this.core.recall(remembered, latestConfigurationId, had)) return false;
     if (this.role !== 'follower') this.stepDown();
     return true;
   }
 
-  /** True if `recall` would mark this replica. */
-  lacks(remembered: Standing): boolean {
-    return this.core.lacks(remembered);
+  /** The most that a peer can remember of this replica, unless it was rolled back. */
+  get extent(): Standing {
+    return this.core.extent;
   }
 
   /** The peer that reported the rollback was in a later configuration, so no election covers it. */

@@ -4,6 +4,7 @@ import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Accepted } from '../../paxos/messages.ts';
+import type { Standing } from '../../paxos/standing.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { Gate, Welcome } from '../transport/gate.ts';
@@ -20,6 +21,7 @@ import {
   type WelcomeNote,
 } from './report.ts';
 import { Rollbacks } from './rollbacks.ts';
+import type { StartState } from './start-state.ts';
 import type { AdmissionStatus } from './status.ts';
 import { areDisjoint } from './used-addresses.ts';
 
@@ -35,6 +37,7 @@ const POLLS_AFTER_MOVE = 20;
 export interface AdmissionOptions
   extends Pick<ProcessesOptions, 'clock' | 'connections' | 'directory' | 'survey'> {
   readonly memory: PeerMemory;
+  readonly startState: StartState;
   readonly logger: Logger;
   /** Checks the cluster id and the replica id. */
   readonly refuse: (hello: Hello) => string | null;
@@ -83,7 +86,8 @@ export class Admission implements Gate {
   }
 
   start(replica: Replica, forceSync: boolean): void {
-    const { memory, logger } = this.options;
+    const { memory, logger, startState } = this.options;
+    startState.begin(replica.paxos.extent);
     const rollbacks = new Rollbacks({ paxos: replica.paxos, memory, logger, forceSync });
     this.running = { replica, rollbacks };
   }
@@ -186,8 +190,11 @@ export class Admission implements Gate {
     // Before anything is sent to this peer or accepted from it.
     const welcome = connections.welcomeOf(id);
     const isNew = welcome !== null && !this.welcomes.has(welcome);
-    if (isNew && this.processes.isVerified(id, welcome))
-      this.checkClaim(id, welcome, this.running.rollbacks);
+    if (isNew) {
+      const had = this.options.startState.before(id, welcome) ?? replica.paxos.extent;
+      if (this.processes.isVerified(id, welcome))
+        this.checkClaim(id, welcome, this.running.rollbacks, had);
+    }
     const caller = connections.callerOf(id);
     if (caller === null) this.options.memory.saveSoon();
     const hasChanged = caller !== null && this.judge(caller, replica);
@@ -237,13 +244,13 @@ export class Admission implements Gate {
     this.running?.rollbacks.onAccepted(id, message);
   }
 
-  private checkClaim(id: number, welcome: Welcome, rollbacks: Rollbacks): void {
+  private checkClaim(id: number, welcome: Welcome, rollbacks: Rollbacks, had: Standing): void {
     const { directory, conflictsAt, logger } = this.options;
     const note: CheckedWelcome = { ...decodeWelcomeNote(new Reader(welcome.extra)), claim: 'none' };
     this.welcomes.set(welcome, note);
     const { remembered, used } = note;
     directory.learnFrom(used);
-    if (remembered === null || directory.isForeign(id, used) || !rollbacks.isClaim(remembered))
+    if (remembered === null || directory.isForeign(id, used) || !rollbacks.isClaim(remembered, had))
       return;
     note.claim = 'comparing';
     this.comparisons++;
@@ -252,7 +259,7 @@ export class Admission implements Gate {
       if (this.running === null) return;
       note.claim = conflicts ? 'conflicting' : 'none';
       if (conflicts) logger.error({ peer: id }, CONFLICTING_HISTORY);
-      else rollbacks.believe(id, remembered);
+      else rollbacks.believe(id, remembered, had);
       this.changed(id);
     });
   }

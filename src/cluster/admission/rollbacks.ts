@@ -2,7 +2,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
-import { compareAccepted, type Standing } from '../../paxos/standing.ts';
+import { compareAccepted, hasGoneBack, type Standing } from '../../paxos/standing.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import type { PeerReport, Remembered } from './report.ts';
 
@@ -70,18 +70,19 @@ export class Rollbacks {
     return standing === null ? null : { standing, configurationId: paxos.configuration.id };
   }
 
-  /** True if the peer remembers more of this server than it has. */
-  isClaim({ standing }: Remembered): boolean {
-    return this.options.paxos.lacks(this.comparable(standing));
+  /** True if the peer remembers more of this server than it `had`. */
+  isClaim({ standing }: Remembered, had: Standing): boolean {
+    return hasGoneBack(had, this.comparable(standing));
   }
 
   /** Stores the claim of a peer whose history does not conflict with this one. */
-  believe(peer: number, { standing, configurationId }: Remembered): void {
+  believe(peer: number, { standing, configurationId }: Remembered, had: Standing): void {
     const { paxos, logger } = this.options;
-    const fields = { peer, remembered: standing, here: paxos.standing };
+    const fields = { peer, remembered: standing, here: had };
     const wasKnown = paxos.isRolledBack;
     const remembered = this.comparable(standing);
-    if (paxos.recall(remembered, configurationId) && !wasKnown) logger.error(fields, ROLLED_BACK);
+    if (paxos.recall(remembered, configurationId, had) && !wasKnown)
+      logger.error(fields, ROLLED_BACK);
     this.believedConfigurationId = Math.max(this.believedConfigurationId, configurationId);
   }
 

@@ -15,6 +15,7 @@ import {
 } from '../../cluster/admission/history.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
+import type { StartState } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
@@ -42,6 +43,7 @@ const REJOINING =
 export interface MemberAdmissionOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
     readonly memory: PeerMemory;
+    readonly startState: StartState;
     readonly lineage: Lineage;
     readonly firstMembership: Membership | null;
   };
@@ -74,7 +76,7 @@ export class MemberAdmission {
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
     const { role, io, membership, onTrust } = options;
-    const { memory, serverId, survey } = role;
+    const { memory, serverId, survey, startState } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
     // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
@@ -91,6 +93,7 @@ export class MemberAdmission {
       survey,
       directory,
       memory,
+      startState,
       conflictsAt,
     });
   }
@@ -159,7 +162,9 @@ export class MemberAdmission {
     if (this.hasNotedUse || !replica?.hasLeader) return;
     const { ballot, accepted } = replica.paxos;
     this.hasNotedUse = sameBallot(ballot, accepted) && last?.round === ballot.round;
-    if (this.hasNotedUse) this.directory.noteUse();
+    if (!this.hasNotedUse) return;
+    this.directory.noteUse();
+    this.options.role.startState.end();
   }
 
   anchorUpTo(slot: number): Anchor | null {

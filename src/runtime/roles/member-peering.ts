@@ -3,6 +3,7 @@ import { hexOf } from '../../base/bytes.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { distinct } from '../../cluster/admission/directory.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { StartState } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
@@ -57,6 +58,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
     readonly serverLines: ServerLines | null;
     readonly nonMembers: NonMembers;
     readonly memory: PeerMemory;
+    readonly startState: StartState;
   };
 }
 

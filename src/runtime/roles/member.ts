@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import { StartState } from '../../cluster/admission/start-state.ts';
 import { boundTo } from '../../cluster/admission/used-addresses.ts';
 import {
   EnsembleBootstrap,
@@ -82,6 +83,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
+  readonly startState: StartState = new StartState();
   private peerMemory: PeerMemory | null = null;
   /** The addresses of the ensemble that this server has found while it was empty. */
   private joined: readonly string[] = [];

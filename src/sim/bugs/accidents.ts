@@ -42,7 +42,11 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'a voter that was rolled back does not vote',
     edits: [
-      edit('cluster/admission/rollbacks.ts', 'paxos.recall(remembered, configurationId)', 'false'),
+      edit(
+        'cluster/admission/rollbacks.ts',
+        'paxos.recall(remembered, configurationId, had)',
+        'false',
+      ),
     ],
     focus: accidents('rollBackWithoutLeader'),
     isFast: true,

@@ -10,10 +10,10 @@ const files = (ids: number[]) => [
 ];
 const logged = (scene: Scene, text: string) => scene.said.some((line) => line.includes(text));
 
-async function ensemble(ids: number[], seed = 1): Promise<Scene> {
+async function ensemble(ids: number[], seed = 1, more: string[] = []): Promise<Scene> {
   const scene = new Scene(seed);
   scene.level = LEVEL_SUPPORTED;
-  for (const id of ids) scene.start(id, files(ids));
+  for (const id of ids) scene.start(id, [...files(ids), ...more]);
   await scene.until(() => ids.every((id) => scene.isServing(id)));
   await scene.world.run(2_000_000);
   return scene;
@@ -51,6 +51,35 @@ it.each([
     expect(THREE.map((id) => scene.isServing(id))).toEqual([true, true, true]);
   },
 );
+
+it.each([
+  ['entries', 1_200_000, []],
+  ['entries', 1_600_000, []],
+  ['a snapshot', 1_200_000, ['snapSizeLimitInKb=1']],
+])('fetching %s hides no rollback (partition of %i µs)', async (_, partitionUs, more) => {
+  const scene = await ensemble(THREE, 1, more);
+  const leader = scene.leaders.at(-1) ?? 0;
+  const [back = 0, lagging = 0] = THREE.filter((id) => id !== leader);
+  const machine = scene.machine(back);
+  const old = machine.disk.copy();
+  for (let i = 0; i < 12; i++) await write(scene, leader);
+  await scene.world.run(1_500_000);
+  const { links } = scene.network;
+  links.split([`s${lagging}`], [`s${leader}`, `s${back}`]);
+  await write(scene, leader);
+  machine.powerOff();
+  machine.mount(old);
+  scene.kill(leader);
+  machine.start();
+  // A fetch that is under way reaches the lagging voter before the next call does.
+  await scene.world.run(partitionUs);
+  links.heal();
+  expect(await scene.electedMeanwhile()).toEqual([]);
+  expect(scene.ensemble(back)?.admission?.()?.isRolledBack).toBe(true);
+  scene.start(leader, [...files(THREE), ...more]);
+  await scene.until(() => THREE.every((id) => scene.isServing(id)));
+  expect(logged(scene, 'conflicting history')).toBe(false);
+});
 
 it('voters keep their data when a former sole voter is rolled back with its file', async () => {
   const scene = await ensemble([1]);
