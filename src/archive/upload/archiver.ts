@@ -388,6 +388,9 @@ export class Archiver implements ArchiveStatus {
       await this.writer.putIndex({ kind: 'gap', from: tip, to: start });
       const slots = { fromSlot: tip.slot + 1, toSlot: start.slot };
       logger.warn(slots, 'the log was trimmed before it was archived; continuing from a snapshot');
+    } else {
+      // If another server continues from a later snapshot, a look must find this start and link it.
+      await this.writer.putIndex({ kind: 'mark', from: start, to: start });
     }
     this.trail.advance(start);
     this.upkeep.restartAt(start.slot, pendingSinceMs ?? this.nowMs);

@@ -258,6 +258,26 @@ describe('a failing store', () => {
     await drain(site, ensemble);
     expect((await site.read()).histories).toHaveLength(1);
   });
+
+  test.each([0, 1, 2])('from the start reports no loss if server %i continues first', async (i) => {
+    const site = new Site();
+    const ensemble = await new Ensemble(site, 's', 3, [SMALL_LOG]).start();
+    site.bucket.fault = 'down';
+    ensemble.write();
+    await site.wait(10);
+    site.bucket.fault = 'full';
+    await site.wait(15);
+    site.bucket.fault = null;
+    for (const { name } of ensemble.servers.toSpliced(i, 1)) site.bucket.blocked.add(name);
+    await site.wait(4);
+    // The others see its objects before they can finish their own snapshots.
+    site.bucket.blocked.clear();
+    site.bucket.fault = 'full';
+    await site.wait(5);
+    site.bucket.fault = null;
+    await drain(site, ensemble);
+    expect((await site.read()).histories.map(({ losses }) => losses)).toEqual([[]]);
+  });
 });
 
 describe('retention', () => {
