@@ -122,15 +122,23 @@ const waits = new Map([
   ['epoll_wait', 'polls'],
 ]);
 
+/** libuv first polls with a timeout of 0. Whether it must then block depends on scheduling. */
+const EMPTY_POLL = /epoll_p?wait\(.*, 1024, 0\b.* = 0$/;
+const BLOCKING_POLL = /epoll_p?wait\(.*, 1024, (-1|[1-9]\d*)\b/;
+
 /** The calls of one phase, counted by kind from the lines of the trace. */
 function count(lines) {
   const counts = new Map();
   const add = (name) => counts.set(name, (counts.get(name) ?? 0) + 1);
+  const previous = new Map();
   for (const line of lines) {
     // The end of a call that was cut in two was counted with its beginning.
-    const match = /^\d+ +(\w+)\((.*)$/.exec(line);
+    const match = /^(\d+) +(\w+)\((.*)$/.exec(line);
     if (match === null) continue;
-    const [, name, rest] = match;
+    const [, thread, name, rest] = match;
+    const isRepeat = EMPTY_POLL.test(previous.get(thread)) && BLOCKING_POLL.test(line);
+    previous.set(thread, line);
+    if (isRepeat) continue;
     add(waits.get(name) ?? 'total');
     add(`call ${name}`);
     // A segment that is made ahead has another name until it is whole.

@@ -28,7 +28,9 @@ async function transfer(scenario, role) {
 }
 
 export async function run(context) {
-  await withCrowd(context, 'transfer', {}, async (scenario) => {
+  // If the successor's fsync outlasts the election timeout, any voter may win.
+  const settings = { 'quoll.electionTimeoutMs': 2_500 };
+  await withCrowd(context, 'transfer', { settings }, async (scenario) => {
     const { ensemble, report } = scenario;
     for (const role of ['leader', 'follower']) await transfer(scenario, role);
     scenario.reportGaps('leadership transfer');
