@@ -37,11 +37,11 @@ function describeSpread(samples = []) {
   return width > SPREAD_MAX ? ` ±${percent(width)}` : '';
 }
 
-function cellsOf(row, names, hasPeer, remark) {
+function cellsOf(row, names, hasPeer) {
   const { medians, floors, ratio, reached } = judge(row);
   return [
     row.error ? `${row.title} (failed: ${row.error})` : row.title,
-    ...names.map((name) => formatValue(medians[name], row.unit) + remark(row.samples[name])),
+    ...names.map((name) => formatValue(medians[name], row.unit)),
     ...(hasPeer ? [ratio === null ? '–' : `${formatNumber(ratio)}×`] : []),
     describeFloors(floors, row.unit),
     row.goals.map((goal) => describeGoal(goal, row.unit)).join(' or ') || '–',
@@ -50,7 +50,7 @@ function cellsOf(row, names, hasPeer, remark) {
   ];
 }
 
-function tableOf({ rows, servers }, remark = () => '') {
+function tableOf({ rows, servers }) {
   const hasPeer = servers.includes('zookeeper');
   const ratio = hasPeer ? ['ratio'] : [];
   const head = [
@@ -62,7 +62,7 @@ function tableOf({ rows, servers }, remark = () => '') {
     'reached',
     'kernel',
   ];
-  return [head, ...rows.map((row) => cellsOf(row, servers, hasPeer, remark))];
+  return [head, ...rows.map((row) => cellsOf(row, servers, hasPeer))];
 }
 
 export function hasErrors({ error, details }) {
@@ -71,7 +71,7 @@ export function hasErrors({ error, details }) {
 }
 
 /** Failed requests, and a generator that may have limited the result. */
-export function problemsOf(row) {
+function problemsOf(row) {
   const warnings = [];
   for (const name of Object.keys({ ...row.samples, ...row.floors })) {
     const details = Array.isArray(row.details[name]) ? row.details[name] : [];
@@ -117,20 +117,10 @@ function markdownLines(table) {
   return lines.toSpliced(1, 0, `|${' --- |'.repeat(table[0].length)}`);
 }
 
-export function describeVersions(versions) {
+function describeVersions(versions) {
   return Object.entries(versions)
     .map(([name, version]) => `${NAMES[name]} ${version}`)
     .join(', ');
-}
-
-/** One table for rows of several runs, each with its `servers` and one of the `setups`. */
-export function manualTable(rows, setups) {
-  const servers = Object.keys(NAMES).filter((name) => rows.some((row) => name in row.samples));
-  const counts = ['servers', ...rows.map((row) => row.servers)];
-  const table = tableOf({ rows, servers }, describeSpread);
-  const numbers = ['setup', ...rows.map((row) => setups.indexOf(row.setup) + 1)];
-  const lineOf = (cells, i) => [counts[i], ...cells, ...(setups.length > 1 ? [numbers[i]] : [])];
-  return markdownLines(table.map(lineOf)).join('\n');
 }
 
 export function markdownReport(result) {

@@ -1,4 +1,4 @@
-// npm run bench [-- options]. docs/benchmarks.md says what is measured, and how.
+// npm run bench [-- options]. README.md says what is measured, and how.
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ import { judge } from './goals.mjs';
 import { LIVES } from './lives.mjs';
 import { measureLoads, sharesServers } from './loads.mjs';
 import { busyness, describeMachine, machineFacts } from './machine.mjs';
-import { writeMarkdown } from './manual.mjs';
+import { writeMarkdown } from './markdown.mjs';
 import { mergeRuns } from './merge.mjs';
 import { hasErrors, jsonReport, terminalReport } from './report.mjs';
 import { OtherServer, OwnServer, ZOOKEEPER_VERSION } from './servers.mjs';
@@ -56,7 +56,7 @@ const USAGE = `npm run bench -- [options]
   --short              full sizes with few samples: 3 rounds of 0.8 s, one long round
   --quick              one round, one second, 100,000 znodes: does it work at all?
   --json FILE          everything that was measured, saved after each case
-  --markdown FILE      the table as markdown; docs/benchmarks.md keeps its text and other cases
+  --markdown FILE      the table as markdown
   --busy               measure although others are using the machine
   --merge FILE         measure nothing: all samples of runs that --json has kept; may be repeated
 `;

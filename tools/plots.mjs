@@ -1,4 +1,4 @@
-// Draws the figures of docs/plots/*.json as SVG files beside them, for docs/benchmarks/scaling.md.
+// Draws the figures of docs/plots/*.json as SVG files beside them, for docs/internals/gossip.md.
 //   node tools/sim-gossip.mjs --json docs/plots/gossip.json
 //   npm run --silent sim -- --reads 0,1,2,4,8,16 > docs/plots/reads.jsonl
 //   node bench/observers.mjs > docs/plots/reads-measured.jsonl

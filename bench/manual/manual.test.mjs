@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { machineFacts } from '../machine.mjs';
 import { parseFigures } from './measure.mjs';
@@ -15,6 +16,14 @@ test('every row comes from a part, and every part fills a row', () => {
   const parts = new Set(sources.map((source) => source.split('/')[0]));
   expect([...parts].sort()).toEqual(Object.keys(PARTS).sort());
   expect(figuresOf('failover')).toEqual(['leader-killed', 'leader-hangs']);
+});
+
+test('the pages have every row (npm run bench:manual)', () => {
+  const text = ['README.md', 'docs/benchmarks.md']
+    .map((page) => readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8'))
+    .join('');
+  const titles = Object.values(TABLES).flatMap(({ rows }) => Object.keys(rows));
+  expect(titles.filter((title) => !text.includes(`\n| ${title} | `))).toEqual([]);
 });
 
 test('a table has the medians, wide spreads and ratios of the measured rows', () => {

@@ -34,6 +34,15 @@ export const PARTS = {
     '--warm-up 20 --rounds 3 --handshakes 2000',
     '--warm-up 0.1 --rounds 1 --seconds 0.1 --handshakes 10',
   ),
+  threads: {
+    minutes: 2.5,
+    command: [
+      'io-threads.mjs',
+      ...cases('tls-reads-64x1 tls-writes-64x16 reads-64x1 writes-64x1 reads-1x1 fanout'),
+    ],
+    args: words('--threads 1 --rounds 3 --watchers 5000'),
+    smoke: words('--rounds 1 --seconds 0.1 --warm-up 0.5 --watchers 100'),
+  },
   changes: script(
     0.5,
     'changes.mjs fan-out',

@@ -58,6 +58,21 @@ export const TABLES = {
     'A million znodes: p99.9 latency under load': 'million/million.delay',
     'A million znodes: restart after SIGKILL': 'million/restart-kill.SIGKILL',
   }),
+  threads: {
+    columns: { quoll: 'No I/O thread', threads: 'One I/O thread', zookeeper: PEERS.zookeeper },
+    rows: {
+      'TLS reads, 64 × 1: main thread': 'threads/tls-reads-64x1.mainCpu',
+      'TLS reads, 64 × 1: all threads': 'threads/tls-reads-64x1.totalCpu',
+      'TLS reads, 64 × 1: rate': 'threads/tls-reads-64x1.rate',
+      'Reads, 64 × 1: main thread': 'threads/reads-64x1.mainCpu',
+      'Reads, 64 × 1: all threads': 'threads/reads-64x1.totalCpu',
+      'Reads, 64 × 1: rate': 'threads/reads-64x1.rate',
+      'Writes, 64 × 1: main thread': 'threads/writes-64x1.mainCpu',
+      'TLS writes, 64 × 16: main thread': 'threads/tls-writes-64x16.mainCpu',
+      'An event for one of 5,000 watchers: main thread': 'threads/fanout.mainCpu',
+      'Read latency, 1 × 1': 'threads/reads-1x1.latency',
+    },
+  },
   overhead: {
     columns: { without: 'Without', with: 'With' },
     ratio: ['with', 'without'],
@@ -109,7 +124,7 @@ const LARGER_UNIT = { µs: 'ms', ms: 's' };
 function valueText(value, unit) {
   if (value >= 1_000 && unit in LARGER_UNIT) return valueText(value / 1_000, LARGER_UNIT[unit]);
   const number = formatNumber(Number(value.toPrecision(3)));
-  return unit === '/s' ? `${number}/s` : `${number} ${unit}`.trimEnd();
+  return unit.endsWith('/s') ? `${number}/s` : `${number} ${unit}`.trimEnd();
 }
 
 function cell(samples, side, unit, isBrief) {

@@ -82,7 +82,7 @@ describe('a cluster', () => {
   });
 });
 
-/** The figures of docs/benchmarks/scaling.md at a size that a test can afford. */
+/** The figures of docs/internals/gossip.md at a size that a test can afford. */
 describe('measured', () => {
   it('a cluster uses little traffic, detects failures, and delivers the log', () => {
     const figures = measure({ members: 30, voters: 3, loss: 0.05, seed: 3 }, 4);

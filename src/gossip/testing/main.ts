@@ -4,7 +4,7 @@ import { type Figures, measure, type Setting } from './measure.ts';
 export const USAGE = `node tools/sim-gossip.mjs [--members 10,100,1000] [--loss 0,0.05] [--voters 3] [--samples 30]
                       [--seed 1] [--false-alarms MEMBERS] [--json FILE]
 
-Prints the tables of docs/benchmarks/scaling.md. 1,000 members take some minutes. With --json the
+Prints the figures of docs/internals/gossip.md. 1,000 members take some minutes. With --json the
 figures go into a file too, from which node tools/plots.mjs draws.`;
 
 type Say = (line: string) => void;
