@@ -270,8 +270,8 @@ export interface ServerKeys {
   /** Omits the realm from the SASL id of a Kerberos principal. Default: false. */
   readonly 'kerberos.removeRealmFromPrincipal'?: boolean;
   /**
-   * Memory limit of the tree. Above it, create and setData are rejected; delete still works.
-   * Default: half of the memory of the machine or its cgroup, at most 32g.
+   * Memory limit of the tree. Above it, writes that enlarge the tree are rejected. Default: half of
+   * the memory of the machine or its cgroup, at most 32g.
    */
   readonly 'quoll.maxTreeBytes'?: number | string;
   /**

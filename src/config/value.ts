@@ -41,7 +41,7 @@ export function allowed(type: ValueType): string {
     case 'integer':
       return integerRange(type);
     case 'size':
-      return `a number of bytes from ${sizeText(type.min)} to ${sizeText(type.max)}, such as 8g`;
+      return `a number of bytes from ${sizeText(type.min)} to ${sizeText(type.max)}, such as 512m`;
     case 'fraction':
       return `a number from ${type.min} to ${type.max}`;
     case 'text':

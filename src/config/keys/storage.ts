@@ -203,7 +203,7 @@ export const own: KeySection = {
       'quoll.maxTreeBytes',
       { kind: 'size', min: 1_048_576, max: 34_359_738_368 },
       null,
-      'Memory limit of the tree. Above it, create and setData are rejected; delete still works.',
+      'Memory limit of the tree. Above it, writes that enlarge the tree are rejected.',
       {
         property: 'quoll.maxTreeBytes',
         defaultNote: 'half of the memory of the machine or its cgroup, at most 32g',
