@@ -41,7 +41,7 @@ export async function recoverQuorum(
   output: Terminal,
   stdin: Stdio['stdin'],
 ): Promise<void> {
-  // Whoever confirms must still see the comparison.
+  // With --json, the operator still sees the comparison before confirming.
   const terminal = json ? { ...output, out: output.err } : output;
   const report = await client.send({ command: 'plan-recovery', keep });
   terminal.out(comparisonOf(report));

@@ -181,6 +181,14 @@ export class Admission implements Gate {
     return this.processes.checkWelcome(id, welcome);
   }
 
+  beforeSending(id: number, welcome: Welcome): Promise<void> | null {
+    const { startState } = this.options;
+    const had = startState.stateFor(id);
+    const { remembered } = decodeWelcomeNote(new Reader(welcome.extra));
+    const isClaim = had && remembered && this.running?.rollbacks.isClaim(remembered, had);
+    return isClaim ? null : startState.confirm(id);
+  }
+
   changed(id: number): void {
     if (this.running === null) return;
     const { replica } = this.running;
@@ -190,10 +198,9 @@ export class Admission implements Gate {
     // Before anything is sent to this peer or accepted from it.
     const welcome = connections.welcomeOf(id);
     const isNew = welcome !== null && !this.welcomes.has(welcome);
-    if (isNew) {
-      const had = this.options.startState.before(id, welcome) ?? replica.paxos.extent;
-      if (this.processes.isVerified(id, welcome))
-        this.checkClaim(id, welcome, this.running.rollbacks, had);
+    if (isNew && this.processes.isVerified(id, welcome)) {
+      const had = this.options.startState.stateFor(id) ?? replica.paxos.extent;
+      this.checkClaim(id, welcome, this.running.rollbacks, had);
     }
     const caller = connections.callerOf(id);
     if (caller === null) this.options.memory.saveSoon();

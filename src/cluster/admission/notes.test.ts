@@ -45,6 +45,7 @@ describe('the notes at a start', () => {
     voters: new Map([[2, { identity: new Uint8Array(16).fill(2), standing }]]),
     openings: [{ slot: 9, hash: new Uint8Array(32).fill(9) }],
     used: { current: ['x:2888'], former: ['a:2888'] },
+    unconfirmed: new Map([[3, { ...standing, slot: 7 }]]),
   };
 
   async function file(notes: PeerNotes = saved): Promise<Uint8Array> {
@@ -73,11 +74,11 @@ describe('the notes at a start', () => {
     expect(initialNotes(await file(), checksums, other)).toMatchObject(empty);
   });
 
-  /** Version 0.2.0 wrote the same file without its three last lists. */
+  /** Version 0.2.0 wrote the same file without its four last lists. */
   async function releasedFile(lines: string, trustsLog: boolean): Promise<Uint8Array> {
-    const notes = { ...saved, trustsLog, used: NEVER_USED, ownSockets: [] };
+    const notes = { ...saved, trustsLog, used: NEVER_USED, ownSockets: [], unconfirmed: new Map() };
     const files = serverLinesIn(lines.replace(/(\S+)(\d) ?/g, 'server.$2=$1:2888:3888\n'));
-    const bytes = (await file({ ...notes, lines: addressLines(files) })).slice(0, -12);
+    const bytes = (await file({ ...notes, lines: addressLines(files) })).slice(0, -16);
     viewOf(bytes).setUint32(0, checksums.crc32(bytes, 4, bytes.length, 0));
     return bytes;
   }

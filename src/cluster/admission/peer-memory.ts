@@ -60,6 +60,14 @@ export class PeerMemory {
     void this.flush();
   }
 
+  get unconfirmed(): PeerNotes['unconfirmed'] {
+    return this.notes.unconfirmed;
+  }
+
+  set unconfirmed(unconfirmed: PeerNotes['unconfirmed']) {
+    this.update({ unconfirmed });
+  }
+
   /** Whether a server whose file has the line `configured` may bind its line in the log. */
   ownsLoggedLine(configured: NamedServer): boolean {
     return socketNames(configured).every((name) => this.notes.ownSockets.includes(name));

@@ -53,6 +53,8 @@ export interface PeerNotes {
    * is its own. A copy's file has others, until reconfig changes its logged line.
    */
   readonly ownSockets: readonly string[];
+  /** What this server had before it fetched, by the peers that had not answered (`StartState`). */
+  readonly unconfirmed: ReadonlyMap<number, Standing>;
 }
 
 export interface NotesPlace {
@@ -115,7 +117,8 @@ export function writePeerNotes(place: NotesPlace, notes: PeerNotes): Promise<voi
  * ```
  * file := crc32:u32 version:i32 clusterId:16 lines:ustring trustsLog:bool count:i32 (id:i32)*
  *         count:i32 (id:i32 identity:16 standing)* count:i32 (slot:f64 hash:32)*
- *         [current:addresses former:addresses count:i32 (ownSocket:ustring)*]
+ *         [current:addresses former:addresses count:i32 (ownSocket:ustring)*
+ *          count:i32 (id:i32 standing)*]
  * ```
  */
 function encodeNotes(writer: Writer, notes: PeerNotes): void {
@@ -132,15 +135,23 @@ function encodeNotes(writer: Writer, notes: PeerNotes): void {
   putList(writer, notes.openings, (opening) => putAnchor(writer, opening));
   putUsed(writer, notes.used);
   putAddresses(writer, notes.ownSockets);
+  putList(writer, [...notes.unconfirmed], ([id, standing]) => {
+    writer.i32(id);
+    putStanding(writer, standing);
+  });
 }
 
 function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes | null {
   if (reader.i32() !== VERSION) return null;
-  const takeVoter = (): [number, VoterNote] => {
-    const [id, identity, standing] = [reader.i32(), takeId(reader), takeStanding(reader)];
-    if (standing === null) throw new DecodeError(`no standing for server ${id}`);
-    return [id, { identity, standing }];
+  const takeState = (): Standing => {
+    const standing = takeStanding(reader);
+    if (standing === null) throw new DecodeError('a server has no state');
+    return standing;
   };
+  const takeVoter = (): [number, VoterNote] => [
+    reader.i32(),
+    { identity: takeId(reader), standing: takeState() },
+  ];
   const notes = {
     clusterId: takeId(reader),
     lines: reader.ustring() ?? '',
@@ -149,8 +160,11 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
     voters: new Map(takeList(reader, takeVoter)),
     openings: takeList(reader, () => takeAnchor(reader)),
   };
-  if (reader.remaining > 0)
-    return { ...notes, used: takeUsed(reader), ownSockets: takeAddresses(reader) ?? [] };
+  if (reader.remaining > 0) {
+    const [used, ownSockets] = [takeUsed(reader), takeAddresses(reader) ?? []];
+    const unconfirmed = takeList(reader, () => [reader.i32(), takeState()] as const);
+    return { ...notes, used, ownSockets, unconfirmed: new Map(unconfirmed) };
+  }
   // Version 0.2.0 kept only the lines of its last start, which reconfig may have outdated.
   const rows = parseAddressLines(notes.lines);
   const dialled = notes.trustsLog ? logged.flatMap(quorumAddresses) : [];
@@ -162,5 +176,6 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
     ...notes,
     used: (isOneSided ? boundTo : usedWith)(NEVER_USED, addresses),
     ownSockets: notes.trustsLog ? sockets : [],
+    unconfirmed: new Map(),
   };
 }

@@ -21,6 +21,8 @@ export interface Gate {
   checkCaller(hello: Greeting): string | null;
   /** The reason for closing this server's own connection; null keeps it. */
   checkWelcome(id: number, welcome: Welcome): string | null;
+  /** This server's own connection opens when the result resolves, or at once if that is null. */
+  beforeSending(id: number, welcome: Welcome): Promise<void> | null;
   /** A connection to or from the server has opened or closed. */
   changed(id: number): void;
   welcome(writer: Writer, hello: Greeting): void;

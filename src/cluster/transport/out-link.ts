@@ -30,6 +30,8 @@ export interface OutLinkOptions {
   readonly identity: Uint8Array | null;
   /** Returns the reason if the process that answers is the wrong one. */
   readonly check?: (welcome: Welcome) => string | null;
+  /** The link opens when the result resolves, or at once if that is null. */
+  readonly beforeOpen?: (welcome: Welcome) => Promise<void> | null;
   /** Writes the payload of a keepalive. */
   readonly keepalive?: (writer: Writer) => void;
   readonly onOpen: () => void;
@@ -140,14 +142,11 @@ export class OutLink implements FrameHandler {
       ? (this.options.check?.(welcome) ?? null)
       : 'peer identity does not match the ensemble configuration';
     if (reason !== null) this.refuse(reason);
-    if (reason !== null || this.dialled === null) return;
-    this.welcome = welcome;
-    this.refusal = null;
-    this.loggedReasons.clear();
-    this.retryMs = RETRY_MS_MIN;
-    this.dialled.trust();
-    this.frames = this.dialled;
-    this.options.onOpen();
+    const { dialled } = this;
+    if (reason !== null || dialled === null) return;
+    const wait = this.options.beforeOpen?.(welcome) ?? null;
+    if (wait === null) this.open(dialled, welcome);
+    else void wait.then(() => this.open(dialled, welcome));
   }
 
   onClose(): void {
@@ -158,6 +157,17 @@ export class OutLink implements FrameHandler {
     if (this.isClosed) return;
     if (wasOpen) this.options.onClosed();
     this.retry();
+  }
+
+  private open(frames: FrameStream, welcome: Welcome): void {
+    if (this.isClosed || this.dialled !== frames || this.frames !== null) return;
+    this.welcome = welcome;
+    this.refusal = null;
+    this.loggedReasons.clear();
+    this.retryMs = RETRY_MS_MIN;
+    frames.trust();
+    this.frames = frames;
+    this.options.onOpen();
   }
 
   private refuse(reason: string): void {

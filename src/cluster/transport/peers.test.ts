@@ -17,6 +17,7 @@ const LAST_REPORT = 77;
 const OPEN_GATE: Gate = {
   checkCaller: () => null,
   checkWelcome: () => null,
+  beforeSending: () => null,
   isExcluded: () => false,
   changed: () => {},
   welcome: () => {},

@@ -293,6 +293,7 @@ export class Peers implements PeerPort, Connections {
       identity: member.identity,
       seenAt: () => this.options.seenAt?.(member) ?? [],
       check: (welcome) => gate.checkWelcome(id, welcome),
+      beforeOpen: (welcome) => gate.beforeSending(id, welcome),
       keepalive: (writer) => {
         writer.bool(this.options.hasRoom());
         writer.i32(this.ownLevel);

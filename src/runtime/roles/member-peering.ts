@@ -104,7 +104,7 @@ export class MemberPeering implements Peering {
       io: peerIo,
       clock: io.clock,
       hello: { clusterId, serverId, identity, line },
-      peers: () => this.fetchSources(),
+      peers: () => this.allowedSources(),
       addresses: () => this.admission.directory.known,
       conflicts: (from, address, decided) => this.admission.conflicts(from, address, decided),
       target: this.target,
@@ -395,14 +395,20 @@ export class MemberPeering implements Peering {
       .map((member) => ({ ...member, addresses: directory.configured(member.serverId) }));
   }
 
+  /** None while fetched entries would hide a rollback. */
+  private allowedSources(): PeerAddress[] {
+    if (this.admission.gate.isCheckingClaim) return [];
+    const sources = this.fetchSources();
+    const ids = sources.map(({ serverId }) => serverId);
+    return this.options.role.startState.saveFor(ids) ? sources : [];
+  }
+
   /**
    * An unlisted address may be a copy's, with another history. It is used only if the listed voters
    * cannot elect a leader, as when all of them moved or were replaced while this server was away.
    */
   private fetchSources(): PeerAddress[] {
     const { replica } = this;
-    // Fetched entries would hide a rollback.
-    if (this.admission.gate.isCheckingClaim) return [];
     const ahead = this.admission.status.serverAhead;
     const files = peerAddresses(this.options.role.servers, null);
     const named = files.filter(({ serverId }) => serverId === ahead);

@@ -83,7 +83,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
-  readonly startState: StartState = new StartState();
+  readonly startState: StartState = new StartState(() => this.memory);
   private peerMemory: PeerMemory | null = null;
   /** The addresses of the ensemble that this server has found while it was empty. */
   private joined: readonly string[] = [];

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { Scene } from './scene.test-helper.ts';
 
@@ -71,7 +71,7 @@ it.each([
   machine.mount(old);
   scene.kill(leader);
   machine.start();
-  // A fetch that is under way reaches the lagging voter before the next call does.
+  // After the partition, the fetch connects to the lagging voter before the peer link does.
   await scene.world.run(partitionUs);
   links.heal();
   expect(await scene.electedMeanwhile()).toEqual([]);
@@ -79,6 +79,67 @@ it.each([
   scene.start(leader, [...files(THREE), ...more]);
   await scene.until(() => THREE.every((id) => scene.isServing(id)));
   expect(logged(scene, 'conflicting history')).toBe(false);
+});
+
+describe('a voter that fetches from an observer while no other voter is reachable', () => {
+  async function fetched(isRolledBack: boolean, more: string[] = []) {
+    const lines = [...files(THREE), 'server.4=s4:2888:3888:observer;2181', ...more];
+    const scene = new Scene();
+    scene.level = LEVEL_SUPPORTED;
+    for (const id of [...THREE, 4]) scene.start(id, lines);
+    await scene.until(() => [...THREE, 4].every((id) => scene.isServing(id)));
+    await scene.world.run(2_000_000);
+    const leader = scene.leaders.at(-1) ?? 0;
+    const [voter = 0, lagging = 0] = THREE.filter((id) => id !== leader);
+    const { links } = scene.network;
+    const machine = scene.machine(voter);
+    const old = machine.disk.copy();
+    if (!isRolledBack) machine.kill();
+    links.split(['s4'], [`s${voter}`]);
+    for (let i = 0; i < 12; i++) await write(scene, leader);
+    await scene.world.run(1_500_000);
+    links.split([`s${lagging}`, 's4'], [`s${leader}`, `s${voter}`]);
+    if (isRolledBack) await write(scene, leader);
+    scene.kill(leader);
+    machine.mount(old);
+    links.heal();
+    links.split([`s${lagging}`], [`s${voter}`, 's4']);
+    machine.start();
+    await scene.world.run(6_000_000);
+    await scene.follow(voter, 4);
+    return { scene, voter, lagging, leader, lines };
+  }
+
+  it.each([
+    ['entries', []],
+    ['a snapshot', ['snapSizeLimitInKb=1']],
+  ])('notices its rollback after %s and two restarts', async (_, more) => {
+    const { scene, voter, leader, lines } = await fetched(true, more);
+    for (let i = 0; i < 2; i++) {
+      scene.start(voter, lines);
+      await scene.world.run(4_000_000);
+    }
+    scene.network.links.heal();
+    expect(await scene.electedMeanwhile()).toEqual([]);
+    expect(scene.ensemble(voter)?.admission?.()?.isRolledBack).toBe(true);
+    scene.start(leader, lines);
+    await scene.until(() => THREE.every((id) => scene.isServing(id)));
+  });
+
+  it.each([0, 500, 2_000, 8_000, 2_000_000])(
+    'is not taken for rolled back after a power failure %i µs after it reaches a voter',
+    async (gapUs) => {
+      const { scene, voter, lagging, lines } = await fetched(false);
+      scene.network.links.heal();
+      await scene.until(() => scene.ensemble(voter)?.isConnected?.(lagging) === true);
+      await scene.world.run(gapUs);
+      scene.machine(voter).powerOff();
+      scene.start(voter, lines);
+      await scene.world.run(8_000_000);
+      expect(logged(scene, 'was rolled back')).toBe(false);
+      expect([voter, lagging].map((id) => scene.isServing(id))).toEqual([true, true]);
+    },
+  );
 });
 
 it('voters keep their data when a former sole voter is rolled back with its file', async () => {
