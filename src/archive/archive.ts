@@ -10,10 +10,7 @@ import { type History, hasId, historiesOf, replaces } from './history.ts';
 import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
 import type { Objects } from './objects.ts';
 import type { Range } from './ranges.ts';
-import { TUNING } from './tuning.ts';
-
-/** A running ensemble uploads at least this often, even if its uploader fails while it is idle. */
-export const SILENCE_MS: number = 3 * TUNING.markMs;
+import { SILENCE_MS } from './tuning.ts';
 
 /** What an archive held when it was listed. */
 export class Archive {
@@ -29,7 +26,7 @@ export class Archive {
   }
 
   /** Rejects with an `ObjectStoreError` if the store is unreachable. */
-  static async read(objects: Objects): Promise<Archive> {
+  static async read(objects: Objects, nowMs: number): Promise<Archive> {
     const { store } = objects;
     if ((await listNames(store, NEXT_ROOT)).some(isClusterId)) {
       const what = 'the archive was written by a later version of Quoll';
@@ -41,7 +38,7 @@ export class Archive {
       // Without any key, one history might be reported as several, with objects missing.
       if (catalog.keyError !== null && !objects.hasKeys) throw catalog.keyError;
       catalog.joinAcrossLosses();
-      histories.push(...historiesOf(catalog, await listOrigins(store, cluster)));
+      histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs));
     }
     return new Archive(
       objects,

@@ -1,7 +1,8 @@
 import type { Catalog, Chain } from './catalog.ts';
 import type { Host } from './hosts.ts';
 import { type IndexObject, missingPart, type Origin } from './names.ts';
-import { breakText, type Range, rangesOf } from './ranges.ts';
+import { breakText, type Range, rangesOf, withExpiry } from './ranges.ts';
+import { SILENCE_MS } from './tuning.ts';
 
 const ID_DIGITS = 8;
 
@@ -26,7 +27,11 @@ export interface History extends Chain {
   readonly hosts: readonly Host[];
 }
 
-export function historiesOf(catalog: Catalog, origins: readonly Origin[]): History[] {
+export function historiesOf(
+  catalog: Catalog,
+  origins: readonly Origin[],
+  nowMs: number,
+): History[] {
   const { cluster, parts } = catalog;
   const chains = catalog.chains();
   const owners = new Map<IndexObject, number>();
@@ -35,7 +40,7 @@ export function historiesOf(catalog: Catalog, origins: readonly Origin[]): Histo
   }
   return chains.map((chain) => {
     const own = chain.objects.filter((object) => owners.get(object) === 1);
-    const ranges = rangesOf(catalog, chain);
+    const ranges = withExpiry(rangesOf(catalog, chain), expiredUpToMs(chain, nowMs));
     // A snapshot's name lasts longer than those of the log, which are merged.
     const { hash } = own.findLast(({ kind }) => kind === 'snapshot')?.to ?? chain.head;
     const suffix = chains.length === 1 ? '' : `-${hash.slice(0, ID_DIGITS)}`;
@@ -59,6 +64,14 @@ export function historiesOf(catalog: Catalog, origins: readonly Origin[]): Histo
       hosts: catalog.hosts.filter(({ writer }) => writers.has(writer)),
     };
   });
+}
+
+/** Nothing expires once the ensemble has stopped, so a loss stays a loss however old it is. */
+function expiredUpToMs({ objects }: Chain, nowMs: number): number {
+  const lastMs = objects.reduce((last, { writtenMs }) => Math.max(last, writtenMs), 0);
+  const retentionMs = objects.reduce((most, one) => Math.max(most, one.retentionMs), 0);
+  // The servers' clocks may be ahead of the reader's.
+  return Math.min(Math.max(nowMs, lastMs), lastMs + SILENCE_MS) - retentionMs;
 }
 
 /** Also matches an id that was printed earlier, while the object that gave it exists. */

@@ -17,8 +17,11 @@ export interface Base extends RestorePoint {
 
 /** Why a range does not reach the end of its history. */
 export interface Break {
-  /** gap: the entries were never uploaded. missing: an object has been lost. */
-  readonly kind: 'gap' | 'missing';
+  /**
+   * gap: the entries were never uploaded. expired: they are older than the retention, and what
+   * precedes them has not been removed. missing: an object has been lost.
+   */
+  readonly kind: 'gap' | 'expired' | 'missing';
   /** Of the gap's object, or the start of the missing object's key. */
   readonly key: string;
   readonly fromSlot: number;
@@ -91,9 +94,29 @@ function breakAfter({ cluster }: Catalog, { head, objects }: Chain, slot: number
   return { kind: 'missing', key, fromSlot: slot + 1, toSlot: next.slot };
 }
 
+/**
+ * Retention removes the log before an old snapshot, and may leave something earlier behind: a
+ * snapshot whose upload ended later, or what a clone that expired at the same time still shared.
+ */
+export function withExpiry(ranges: readonly Range[], expiredUpToMs: number): Range[] {
+  const expiredSlot = ranges
+    .flatMap(({ bases }) => bases)
+    .findLast(({ snapshot }) => snapshot !== null && snapshot.writtenMs <= expiredUpToMs)?.slot;
+  return ranges.map((range) =>
+    range.break?.kind === 'missing' && range.break.toSlot <= (expiredSlot ?? 0)
+      ? { ...range, break: { ...range.break, kind: 'expired' } }
+      : range,
+  );
+}
+
+/** The range's break, unless it is a lost object. */
+export function gapOf(range: Range): Break | null {
+  return range.break?.kind === 'missing' ? null : range.break;
+}
+
 export function breakText({ kind, fromSlot, toSlot }: Break): string {
   const slots = `slots ${fromSlot} to ${toSlot}`;
-  return kind === 'gap'
-    ? `${slots} were never archived, because the servers had trimmed their logs`
-    : `the log of ${slots} is missing`;
+  if (kind === 'gap')
+    return `${slots} were never archived, because the servers had trimmed their logs`;
+  return `the log of ${slots} ${kind === 'expired' ? 'has expired' : 'is missing'}`;
 }

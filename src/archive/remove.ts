@@ -1,9 +1,10 @@
 import type { OnProgress } from '../datadir/progress.ts';
 import { unusable } from '../datadir/unusable.ts';
-import { type Archive, SILENCE_MS } from './archive.ts';
+import type { Archive } from './archive.ts';
 import { claimKey } from './claim.ts';
 import type { History } from './history.ts';
 import { originKey, partKeys } from './names.ts';
+import { SILENCE_MS } from './tuning.ts';
 
 /**
  * Deletes the objects that no other history needs, and returns their number. The oldest go first:

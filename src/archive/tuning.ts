@@ -19,3 +19,6 @@ export const TUNING: Tuning = {
   logBytesPerSnapshot: 268_435_456,
   snapshotMs: 86_400_000,
 };
+
+/** A running ensemble uploads at least this often, even if its uploader fails while it is idle. */
+export const SILENCE_MS: number = 3 * TUNING.markMs;

@@ -8,7 +8,7 @@ import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
 import type { History } from './history.ts';
 import type { Digest } from './log-object.ts';
-import type { Range } from './ranges.ts';
+import { gapOf, type Range } from './ranges.ts';
 
 /** A stretch of a history that was replayed without a fault. */
 export interface Replayed {
@@ -35,7 +35,7 @@ export async function verifyHistory(
   const result: Verification = { replayed: [], comparisons: 0, problems: new Set() };
   for (const range of archive.requireRanges(history)) {
     // A gap is no fault of the stored objects.
-    const checked: Range = range.break?.kind === 'gap' ? { ...range, break: null } : range;
+    const checked: Range = gapOf(range) === null ? range : { ...range, break: null };
     const log = new ArchivedLog(archive.objects, history, [checked], onProgress);
     const bases = [...log.bases];
     while (bases.length > 0) await verifyFrom(log, bases, result);

@@ -4,7 +4,7 @@ import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
 import type { History } from './history.ts';
 import { indexAt, lineageOf } from './lineage.ts';
-import { breakText, type Range, type RestorePoint } from './ranges.ts';
+import { breakText, gapOf, type Range, type RestorePoint } from './ranges.ts';
 
 /** Visits a history, and before it those that a restore has replaced with it. */
 export async function visitLineage(
@@ -45,7 +45,7 @@ export async function visitArchive(
     const bases = range.bases.slice(Math.max(0, range.bases.findLastIndex(isBefore)));
     const last = range.logs.findIndex(({ to, zxid, timeMs }) => isAfter({ ...to, zxid, timeMs }));
     const logs = last < 0 ? range.logs : range.logs.slice(0, last + 1);
-    const gap = last < 0 && range.break?.kind === 'gap' ? range.break : null;
+    const gap = last < 0 ? gapOf(range) : null;
     const part: Range = { ...range, bases, logs, break: last < 0 && !gap ? range.break : null };
     const log = new ArchivedLog(archive.objects, history, [part], () => {});
     // A later snapshot was chosen on purpose, so its start needs no warning.

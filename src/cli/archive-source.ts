@@ -75,7 +75,7 @@ export async function withArchive<T>(
     location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path);
   try {
     onProgress({ step: `listing ${store.name}`, done: 0, total: 0 });
-    return await use(await Archive.read(new Objects(store, keys, io)));
+    return await use(await Archive.read(new Objects(store, keys, io), Date.now()));
   } catch (error) {
     throw error instanceof ObjectStoreError ? new CommandError(error.message) : error;
   } finally {

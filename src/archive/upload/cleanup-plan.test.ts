@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Catalog } from '../catalog.ts';
 import { historiesOf } from '../history.ts';
 import { GENESIS, type IndexObject, indexObject, partKeys } from '../names.ts';
@@ -36,11 +36,10 @@ const OBJECTS = [
   object('log', 40, 50),
 ];
 
-function catalogWithout(removed: readonly string[]): Promise<Catalog> {
-  const keys = OBJECTS.flatMap((one) => [
-    one.key,
-    ...(one.kind === 'snapshot' ? partKeys(CLUSTER, one) : []),
-  ]).filter((key) => !removed.includes(key));
+function catalogWithout(removed: readonly string[], objects = OBJECTS): Promise<Catalog> {
+  const keys = objects
+    .flatMap((one) => [one.key, ...(one.kind === 'snapshot' ? partKeys(CLUSTER, one) : [])])
+    .filter((key) => !removed.includes(key));
   async function* list(directory: string) {
     const below = keys.filter((key) => key.startsWith(`${directory}/`));
     yield below.map((key) => key.slice(directory.length + 1)).sort();
@@ -62,10 +61,40 @@ it('leaves one history without a loss, wherever the removal is interrupted', asy
   for (let done = 0; done <= remove.length; done++) {
     const catalog = await catalogWithout(remove.slice(0, done));
     catalog.joinAcrossLosses();
-    expect(historiesOf(catalog, []).map(({ losses }) => losses)).toEqual([[]]);
+    expect(historiesOf(catalog, [], 0).map(({ losses }) => losses)).toEqual([[]]);
   }
 });
 
 it("expires nothing after another writer's recent mark", async () => {
   expect(await removalsAt(2 * RETENTION_MS)).toEqual([]);
+});
+
+describe.each([
+  ['a snapshot whose upload ended after its log had expired', [object('snapshot', 15, 40)]],
+  ['a log that a clone shared while it expired too', [object('log', 0, 10)]],
+])('after %s', (_, earlier) => {
+  async function read(lastSecond: number, nowMs: number) {
+    const later = [object('snapshot', 40, 40), object('log', 40, lastSecond)];
+    const catalog = await catalogWithout([], [...earlier, ...later]);
+    catalog.joinAcrossLosses();
+    const histories = historiesOf(catalog, [], nowMs);
+    return histories.map(({ ranges, losses }) => [ranges[0]?.break?.kind, losses.length]);
+  }
+
+  it('the log before a snapshot that is older than the retention is no loss', async () => {
+    expect(await read(90, 100_000)).toEqual([['expired', 0]]);
+    expect(await read(100, 0)).toEqual([['expired', 0]]);
+  });
+
+  it('the log within the retention is', async () => {
+    expect(await read(90, 99_999)).toEqual([['missing', 1]]);
+  });
+});
+
+it('keeps reporting a loss long after the ensemble has stopped', async () => {
+  const objects = [object('log', 0, 10), object('snapshot', 40, 40)];
+  const daily = objects.map((one) => indexObject(CLUSTER, { ...one, retentionMs: 86_400_000 }));
+  const catalog = await catalogWithout([], daily);
+  catalog.joinAcrossLosses();
+  expect(historiesOf(catalog, [], 30 * 86_400_000)[0]?.losses).toHaveLength(1);
 });

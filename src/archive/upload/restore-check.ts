@@ -21,11 +21,11 @@ export class RestoreCheck {
 
   /** Call it only while this ensemble's own history can be restored. */
   async run({ cluster, heads }: Catalog): Promise<void> {
-    const { objects, logger, restoresAtBootstrap } = this.options;
+    const { objects, clock, logger, restoresAtBootstrap } = this.options;
     if (!restoresAtBootstrap) return;
     const histories = [heads.length, ...(await listNames(objects.store, ROOT))].join();
     if (histories === this.checked && ++this.runs < RUNS_PER_LISTING) return;
-    const obstacle = await Archive.read(objects).then(
+    const obstacle = await Archive.read(objects, clock.wallMs()).then(
       (archive) => obstacleIn(archive, cluster),
       (error: unknown) => {
         if (error instanceof StorageError) return error.what;

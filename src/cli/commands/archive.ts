@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Archive } from '../../archive/archive.ts';
 import type { History } from '../../archive/history.ts';
-import { breakText, type RestorePoint } from '../../archive/ranges.ts';
+import { breakText, gapOf, type RestorePoint } from '../../archive/ranges.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { verifyHistory } from '../../archive/verify.ts';
 import { printable } from '../../base/printable.ts';
@@ -156,9 +156,7 @@ async function runVerify(url: string, options: ReportArguments, terminal: Termin
       znodes,
     })),
     digests: comparisons,
-    gaps: history.ranges.flatMap((one) =>
-      one.break?.kind === 'gap' ? [breakText(one.break)] : [],
-    ),
+    gaps: history.ranges.flatMap((range) => gapOf(range) ?? []).map(breakText),
     problems: [...problems],
   };
   const rows = [

@@ -10,7 +10,7 @@ export interface MachineClock {
 }
 
 /** 2023-11-14, an arbitrary date. */
-const EPOCH_MS = 1_700_000_000_000;
+export const EPOCH_MS = 1_700_000_000_000;
 
 /** What one process sees of its machine's clock. */
 export class ProcessClock implements Clock {

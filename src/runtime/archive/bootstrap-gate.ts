@@ -179,7 +179,7 @@ export class BootstrapGate implements CreationGate {
     this.listings++;
     try {
       this.objects ??= openArchive(config.archive, config, io);
-      const archive = await Archive.read(this.objects);
+      const archive = await Archive.read(this.objects, io.clock.wallMs());
       view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
       return archive;
     } finally {

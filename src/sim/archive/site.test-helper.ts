@@ -9,7 +9,7 @@ import type { Tuning } from '../../archive/tuning.ts';
 import { assert } from '../../base/assert.ts';
 import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { EPOCH_MS, ProcessClock } from '../../io/memory/process-clock.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -68,7 +68,8 @@ export class Site {
 
   read(): Promise<Archive> {
     const io = { checksums: PLATFORM.checksums, secrets: PLATFORM.hashes, ciphers };
-    return Archive.read(new Objects(this.bucket.direct(), this.keys, io));
+    const objects = new Objects(this.bucket.direct(), this.keys, io);
+    return Archive.read(objects, EPOCH_MS + this.world.nowUs / 1_000);
   }
 }
 

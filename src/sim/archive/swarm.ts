@@ -3,6 +3,7 @@ import type { History } from '../../archive/history.ts';
 import { type Point, pointOf, samePoint } from '../../archive/names.ts';
 import { type ArchiveIo, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
 import { verifyHistory } from '../../archive/verify.ts';
+import { EPOCH_MS } from '../../io/memory/process-clock.ts';
 import type { World } from '../../io/memory/world.ts';
 import type { DecidedLog } from '../decided.ts';
 import { Bucket, type StoreFault } from './bucket.ts';
@@ -76,7 +77,8 @@ export class SwarmArchive {
   }
 
   private read(): Promise<Archive> {
-    return Archive.read(new Objects(this.bucket.direct(), NO_ENCRYPTION, this.io));
+    const objects = new Objects(this.bucket.direct(), NO_ENCRYPTION, this.io);
+    return Archive.read(objects, EPOCH_MS + this.world.nowUs / 1_000);
   }
 }
 
