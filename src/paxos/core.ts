@@ -15,8 +15,8 @@ import type { Message } from './messages.ts';
 import { emptyOutput, type Output } from './output.ts';
 import type { Quorums } from './quorum.ts';
 import { Slots } from './slots.ts';
-import { hasGoneBack, type Standing } from './standing.ts';
 import { unwrittenShare } from './unwritten.ts';
+import { hasGoneBack, type Watermark } from './watermark.ts';
 
 export interface PaxosOptions {
   /** This replica's server id. */
@@ -206,7 +206,7 @@ export class Core {
   }
 
   /** Null while a change of the hard state is not durable. */
-  get standing(): Standing | null {
+  get watermark(): Watermark | null {
     if (this.writesDurable < this.stateWrite) return null;
     const { configurationId, accepted, promised } = this;
     return { configurationId, accepted, slot: this.stored, promised };
@@ -217,7 +217,7 @@ export class Core {
    * have gone further than the peer knows, so reaching `remembered` again does not clear the mark:
    * only a leader's log does, or a configuration after `latestConfigurationId`.
    */
-  recall(remembered: Standing, latestConfigurationId: number, had: Standing): boolean {
+  recall(remembered: Watermark, latestConfigurationId: number, had: Watermark): boolean {
     if (!hasGoneBack(had, remembered)) return false;
     const { configurationId, promised } = this;
     this.rolledBackIn = Math.max(this.rolledBackIn, configurationId, latestConfigurationId);
@@ -226,7 +226,7 @@ export class Core {
     return true;
   }
 
-  get extent(): Standing {
+  get extent(): Watermark {
     const { configurationId, accepted, promised } = this;
     // Storage has reported this loss, and withdraws it if an unmounted log returns.
     const slot = this.isLossOnDisk ? Number.POSITIVE_INFINITY : this.slots.lastSlot;

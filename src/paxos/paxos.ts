@@ -9,8 +9,8 @@ import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NOTHING, type Output } from './output.ts';
 import type { Progress } from './progress.ts';
-import type { Standing } from './standing.ts';
 import { type Successor, successorsAmong } from './succession.ts';
+import type { Watermark } from './watermark.ts';
 
 export type { PaxosOptions } from './core.ts';
 
@@ -102,7 +102,7 @@ export class Paxos {
 
   /**
    * Sets whether chosen entries are delivered before they are durable here. They are durable on a
-   * write quorum, so a crash loses none of them. Votes, promises and the standing still wait for
+   * write quorum, so a crash loses none of them. Votes, promises and the watermark still wait for
    * the disk, and the caller must keep snapshots at or below `storedSlot`.
    */
   runAhead(isAllowed: boolean): void {
@@ -133,8 +133,8 @@ export class Paxos {
   }
 
   /** What peers should remember of this replica; null while it is being written. */
-  get standing(): Standing | null {
-    return this.core.standing;
+  get watermark(): Watermark | null {
+    return this.core.watermark;
   }
 
   /** True while there is no other member. */
@@ -225,9 +225,9 @@ export class Paxos {
    * replica `had` less: it was rolled back, and needs a leader's log before its vote counts again.
    */
   recall(
-    remembered: Standing,
+    remembered: Watermark,
     latestConfigurationId: number,
-    had: Standing = this.extent,
+    had: Watermark = this.extent,
   ): boolean {
     if (!this.core.recall(remembered, latestConfigurationId, had)) return false;
     if (this.role !== 'follower') this.stepDown();
@@ -235,7 +235,7 @@ export class Paxos {
   }
 
   /** The most that a peer can remember of this replica, unless it was rolled back. */
-  get extent(): Standing {
+  get extent(): Watermark {
     return this.core.extent;
   }
 

@@ -2,31 +2,31 @@ import { describe, expect, it } from 'vitest';
 import { NO_BALLOT } from './ballot.ts';
 import { EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
-import { hasGoneBack } from './standing.ts';
 import { testChain } from './testing/chain.ts';
 import { loneOptions } from './testing/lone.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
+import { hasGoneBack } from './watermark.ts';
 
 const ballot = (round: number) => ({ round, replica: 1 });
-const standing = (configurationId: number, round: number, slot: number, promised = round) => ({
+const watermark = (configurationId: number, round: number, slot: number, promised = round) => ({
   ...{ configurationId, slot },
   ...{ accepted: ballot(round), promised: ballot(promised) },
 });
 
 it.each([
-  ['the same state', standing(2, 5, 10), false],
-  ['fewer slots', standing(2, 5, 9), true],
-  ['a shorter log under a higher ballot', standing(2, 6, 3), false],
-  ['a longer log under a lower ballot', standing(2, 4, 20, 5), true],
+  ['the same state', watermark(2, 5, 10), false],
+  ['fewer slots', watermark(2, 5, 9), true],
+  ['a shorter log under a higher ballot', watermark(2, 6, 3), false],
+  ['a longer log under a lower ballot', watermark(2, 4, 20, 5), true],
   [
     'a later configuration, in which the ballot restarts',
-    { ...standing(3, 5, 10), accepted: NO_BALLOT },
+    { ...watermark(3, 5, 10), accepted: NO_BALLOT },
     false,
   ],
-  ['an earlier configuration', standing(1, 9, 20), true],
-  ['a lower promise', standing(3, 4, 20), true],
+  ['an earlier configuration', watermark(1, 9, 20), true],
+  ['a lower promise', watermark(3, 4, 20), true],
 ])('going back in time: %s', (_, now, expected) => {
-  expect(hasGoneBack(now, standing(2, 5, 10))).toBe(expected);
+  expect(hasGoneBack(now, watermark(2, 5, 10))).toBe(expected);
 });
 
 describe('a rolled-back voter', () => {
@@ -61,7 +61,7 @@ describe('a rolled-back voter', () => {
 
   it('does not lead alone while it lacks a configuration that a peer has', () => {
     const core = new Paxos({ ...loneOptions(testChain), isHeld: true });
-    core.recall(standing(2, 3, 9), 2);
+    core.recall(watermark(2, 3, 9), 2);
     core.hold(false);
     for (let i = 0; i < 200; i++) core.tick();
     expect(core.drain().writes.map(({ kind }) => kind)).toEqual(['state']);

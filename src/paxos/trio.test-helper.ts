@@ -5,9 +5,9 @@ import { decodeMessage, encodeMessage } from './codec.ts';
 import { EntryKind } from './entry.ts';
 import { decodeHardState, encodeHardState, type HardState } from './hard-state.ts';
 import { Paxos } from './paxos.ts';
-import type { Standing } from './standing.ts';
 import { testChain } from './testing/chain.ts';
 import { loneOptions } from './testing/lone.ts';
+import type { Watermark } from './watermark.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];
 
@@ -76,7 +76,7 @@ export class Trio {
   }
 
   rollBack(id: number): void {
-    const remembered = this.core(id).standing as Standing;
+    const remembered = this.core(id).watermark as Watermark;
     expect(this.start(id).recall(remembered, 1)).toBe(true);
   }
 }

@@ -106,14 +106,14 @@ describe.each(['leader', 'follower'])('a %s with a stalled disk', (role) => {
     expect([replica.heldUpMs, replica.runAhead.stalledMs]).toEqual([0, 102]);
   });
 
-  it('neither votes nor reports a standing beyond its disk', () => {
+  it('neither votes nor reports a watermark beyond its disk', () => {
     const { group, id, replica, storedSlot, write } = stall();
     const votes = [storedSlot];
     group.onSend = (from, message) => {
       if (from === id && message.type === 'accepted') votes.push(message.slot);
     };
     expect(write('/a', 1_000)).toBe(true);
-    expect([Math.max(...votes), replica.paxos.standing?.slot]).toEqual([storedSlot, storedSlot]);
+    expect([Math.max(...votes), replica.paxos.watermark?.slot]).toEqual([storedSlot, storedSlot]);
   });
 
   it('answers nothing that only one other server has', () => {

@@ -4,7 +4,7 @@ import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Accepted } from '../../paxos/messages.ts';
-import type { Standing } from '../../paxos/standing.ts';
+import type { Watermark } from '../../paxos/watermark.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { Gate, Welcome } from '../transport/gate.ts';
@@ -138,7 +138,9 @@ export class Admission implements Gate {
   get conflictingLeader(): number | null {
     const own = this.running?.replica.paxos.configuration.id ?? Number.POSITIVE_INFINITY;
     const leads = ({ isConflicting, report }: Caller): boolean =>
-      isConflicting && report?.isLeading === true && (report.standing?.configurationId ?? 0) >= own;
+      isConflicting &&
+      report?.isLeading === true &&
+      (report.watermark?.configurationId ?? 0) >= own;
     return this.select(leads)[0] ?? null;
   }
 
@@ -228,7 +230,7 @@ export class Admission implements Gate {
       // Otherwise the peer would take this server for repaired, and forget its claim.
       isRolledBack: paxos.isRolledBack || this.isCheckingClaim,
       trustedMembership: this.options.directory.trustedMembership,
-      standing: paxos.standing,
+      watermark: paxos.watermark,
       candidacy: this.options.candidacy(),
       used: this.options.memory.used,
       lastDecided: this.lastDecided,
@@ -251,7 +253,7 @@ export class Admission implements Gate {
     this.running?.rollbacks.onAccepted(id, message);
   }
 
-  private checkClaim(id: number, welcome: Welcome, rollbacks: Rollbacks, had: Standing): void {
+  private checkClaim(id: number, welcome: Welcome, rollbacks: Rollbacks, had: Watermark): void {
     const { directory, conflictsAt, logger } = this.options;
     const note: CheckedWelcome = { ...decodeWelcomeNote(new Reader(welcome.extra)), claim: 'none' };
     this.welcomes.set(welcome, note);
@@ -282,7 +284,7 @@ export class Admission implements Gate {
     const { connections, conflictsAt, directory } = this.options;
     const agrees = async (id: number): Promise<boolean> => {
       const address = connections().welcomeOf(id)?.address;
-      const isSame = this.callers.get(id)?.report?.standing?.configurationId === own;
+      const isSame = this.callers.get(id)?.report?.watermark?.configurationId === own;
       return (
         isSame && this.counts(id) && address !== undefined && !(await conflictsAt(id, address))
       );

@@ -38,14 +38,14 @@ describe('the notes at a start', () => {
     wasReconfigured: false,
   };
   const ballot = { round: 4, replica: 2 };
-  const standing = { configurationId: 2, accepted: ballot, slot: 2 ** 33, promised: ballot };
+  const watermark = { configurationId: 2, accepted: ballot, slot: 2 ** 33, promised: ballot };
   const saved = {
     ...initialNotes(null, checksums, facts),
     ...{ trustsLog: true, knownVoters: [1, 2, 3] },
-    voters: new Map([[2, { identity: new Uint8Array(16).fill(2), standing }]]),
+    voters: new Map([[2, { identity: new Uint8Array(16).fill(2), watermark }]]),
     openings: [{ slot: 9, hash: new Uint8Array(32).fill(9) }],
     used: { current: ['x:2888'], former: ['a:2888'] },
-    unconfirmed: new Map([[3, { ...standing, slot: 7 }]]),
+    unconfirmed: new Map([[3, { ...watermark, slot: 7 }]]),
   };
 
   async function file(notes: PeerNotes = saved): Promise<Uint8Array> {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Anchor } from '../../paxos/entry.ts';
-import { hasGoneBack, highestStanding, type Standing } from '../../paxos/standing.ts';
+import { hasGoneBack, highestWatermark, type Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { sameId } from '../transport/hello.ts';
 import { socketNames } from './addresses.ts';
@@ -94,19 +94,19 @@ export class PeerMemory {
     if (added.length > 0) this.update({ knownVoters: [...this.knownVoters, ...added] });
   }
 
-  standingOf(id: number, identity: Uint8Array): Standing | null {
+  watermarkOf(id: number, identity: Uint8Array): Watermark | null {
     const note = this.notes.voters.get(id);
-    return note !== undefined && sameId(note.identity, identity) ? note.standing : null;
+    return note !== undefined && sameId(note.identity, identity) ? note.watermark : null;
   }
 
   /** Adds to what is remembered of a voter. */
-  raiseStanding(id: number, { identity, standing }: VoterNote): void {
-    const known = this.standingOf(id, identity);
-    if (known !== null && !hasGoneBack(known, standing)) return;
-    this.setStanding(id, { identity, standing: highestStanding(known ?? standing, standing) });
+  raiseWatermark(id: number, { identity, watermark }: VoterNote): void {
+    const known = this.watermarkOf(id, identity);
+    if (known !== null && !hasGoneBack(known, watermark)) return;
+    this.setWatermark(id, { identity, watermark: highestWatermark(known ?? watermark, watermark) });
   }
 
-  setStanding(id: number, note: VoterNote): void {
+  setWatermark(id: number, note: VoterNote): void {
     this.notes = { ...this.notes, voters: new Map(this.notes.voters).set(id, note) };
   }
 

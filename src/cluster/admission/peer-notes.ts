@@ -4,13 +4,13 @@ import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import type { Anchor } from '../../paxos/entry.ts';
-import type { Standing } from '../../paxos/standing.ts';
+import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
 import { putAnchor, putList, takeAnchor, takeList } from '../transport/fields.ts';
 import { takeId } from '../transport/hello.ts';
 import { parseAddressLines, quorumAddresses, socketName } from './addresses.ts';
-import { putStanding, takeStanding } from './report.ts';
+import { putWatermark, takeWatermark } from './report.ts';
 import {
   addressTexts,
   boundTo,
@@ -29,7 +29,7 @@ const FILE_BYTES_MAX = 262_144;
 
 export interface VoterNote {
   readonly identity: Uint8Array;
-  readonly standing: Standing;
+  readonly watermark: Watermark;
 }
 
 /**
@@ -54,7 +54,7 @@ export interface PeerNotes {
    */
   readonly ownSockets: readonly string[];
   /** What this server had before it fetched, by the peers that had not answered (`StartState`). */
-  readonly unconfirmed: ReadonlyMap<number, Standing>;
+  readonly unconfirmed: ReadonlyMap<number, Watermark>;
 }
 
 export interface NotesPlace {
@@ -116,9 +116,9 @@ export function writePeerNotes(place: NotesPlace, notes: PeerNotes): Promise<voi
 /**
  * ```
  * file := crc32:u32 version:i32 clusterId:16 lines:ustring trustsLog:bool count:i32 (id:i32)*
- *         count:i32 (id:i32 identity:16 standing)* count:i32 (slot:f64 hash:32)*
+ *         count:i32 (id:i32 identity:16 watermark)* count:i32 (slot:f64 hash:32)*
  *         [current:addresses former:addresses count:i32 (ownSocket:ustring)*
- *          count:i32 (id:i32 standing)*]
+ *          count:i32 (id:i32 watermark)*]
  * ```
  */
 function encodeNotes(writer: Writer, notes: PeerNotes): void {
@@ -127,30 +127,30 @@ function encodeNotes(writer: Writer, notes: PeerNotes): void {
   writer.ustring(notes.lines);
   writer.bool(notes.trustsLog);
   putList(writer, notes.knownVoters, (id) => writer.i32(id));
-  putList(writer, [...notes.voters], ([id, { identity, standing }]) => {
+  putList(writer, [...notes.voters], ([id, { identity, watermark }]) => {
     writer.i32(id);
     writer.raw(identity);
-    putStanding(writer, standing);
+    putWatermark(writer, watermark);
   });
   putList(writer, notes.openings, (opening) => putAnchor(writer, opening));
   putUsed(writer, notes.used);
   putAddresses(writer, notes.ownSockets);
-  putList(writer, [...notes.unconfirmed], ([id, standing]) => {
+  putList(writer, [...notes.unconfirmed], ([id, watermark]) => {
     writer.i32(id);
-    putStanding(writer, standing);
+    putWatermark(writer, watermark);
   });
 }
 
 function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes | null {
   if (reader.i32() !== VERSION) return null;
-  const takeState = (): Standing => {
-    const standing = takeStanding(reader);
-    if (standing === null) throw new DecodeError('a server has no state');
-    return standing;
+  const takeState = (): Watermark => {
+    const watermark = takeWatermark(reader);
+    if (watermark === null) throw new DecodeError('a server has no state');
+    return watermark;
   };
   const takeVoter = (): [number, VoterNote] => [
     reader.i32(),
-    { identity: takeId(reader), standing: takeState() },
+    { identity: takeId(reader), watermark: takeState() },
   ];
   const notes = {
     clusterId: takeId(reader),

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import type { Standing } from '../../paxos/standing.ts';
+import type { Watermark } from '../../paxos/watermark.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import { putBallot, takeBallot } from '../transport/fields.ts';
 import { putUsed, takeUsed, type UsedAddresses } from './used-addresses.ts';
@@ -17,7 +17,7 @@ export interface PeerReport {
   readonly isRolledBack: boolean;
   /** The checksum of the sender's membership if it dials those addresses; otherwise 0. */
   readonly trustedMembership: number;
-  readonly standing: Standing | null;
+  readonly watermark: Watermark | null;
   readonly candidacy: Candidacy;
   readonly used: UsedAddresses;
   /** Null until the sender's process has decided an entry, and from version 0.2.0. */
@@ -35,7 +35,7 @@ export interface WelcomeNote {
 }
 
 export interface Remembered {
-  readonly standing: Standing;
+  readonly watermark: Watermark;
   /** The configuration of the member that remembers. */
   readonly configurationId: number;
 }
@@ -46,7 +46,7 @@ export function encodeReport(writer: Writer, report: PeerReport): void {
   writer.bool(report.isLeading);
   writer.bool(report.isRolledBack);
   writer.i32(report.trustedMembership);
-  putStanding(writer, report.standing);
+  putWatermark(writer, report.watermark);
   writer.i32(report.candidacy.priority);
   writer.bool(report.candidacy.isHealthy);
   putUsed(writer, report.used);
@@ -62,7 +62,7 @@ export function decodeReport(reader: Reader): PeerReport {
     isLeading: reader.bool(),
     isRolledBack: reader.bool(),
     trustedMembership: reader.i32(),
-    standing: takeStanding(reader),
+    watermark: takeWatermark(reader),
     candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
     used: takeUsed(reader),
     lastDecided: reader.remaining > 0 ? { slot: count(reader.f64()), ...takeBallot(reader) } : null,
@@ -70,28 +70,28 @@ export function decodeReport(reader: Reader): PeerReport {
 }
 
 export function encodeWelcomeNote(writer: Writer, { remembered, used }: WelcomeNote): void {
-  putStanding(writer, remembered?.standing ?? null);
+  putWatermark(writer, remembered?.watermark ?? null);
   if (remembered !== null) writer.f64(remembered.configurationId);
   putUsed(writer, used);
 }
 
 export function decodeWelcomeNote(reader: Reader): WelcomeNote {
-  const standing = reader.remaining > 0 ? takeStanding(reader) : null;
-  const remembered = standing && { standing, configurationId: count(reader.f64()) };
+  const watermark = reader.remaining > 0 ? takeWatermark(reader) : null;
+  const remembered = watermark && { watermark, configurationId: count(reader.f64()) };
   return { remembered, used: takeUsed(reader) };
 }
 
 /** `isThere:bool [configurationId:f64 accepted:ballot slot:f64 promised:ballot]` */
-export function putStanding(writer: Writer, standing: Standing | null): void {
-  writer.bool(standing !== null);
-  if (standing === null) return;
-  writer.f64(standing.configurationId);
-  putBallot(writer, standing.accepted);
-  writer.f64(standing.slot);
-  putBallot(writer, standing.promised);
+export function putWatermark(writer: Writer, watermark: Watermark | null): void {
+  writer.bool(watermark !== null);
+  if (watermark === null) return;
+  writer.f64(watermark.configurationId);
+  putBallot(writer, watermark.accepted);
+  writer.f64(watermark.slot);
+  putBallot(writer, watermark.promised);
 }
 
-export function takeStanding(reader: Reader): Standing | null {
+export function takeWatermark(reader: Reader): Watermark | null {
   if (!reader.bool()) return null;
   const configurationId = count(reader.f64());
   const [accepted, slot, promised] = [takeBallot(reader), count(reader.f64()), takeBallot(reader)];

@@ -2,7 +2,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
-import { compareAccepted, hasGoneBack, type Standing } from '../../paxos/standing.ts';
+import { compareAccepted, hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import type { PeerReport, Remembered } from './report.ts';
 
@@ -47,46 +47,46 @@ export class Rollbacks {
     const hash = paxos.hashAt(message.slot);
     const isShared = hash !== null && equalBytes(hash, 0, message.hash, 0, hash.length);
     const slot = isShared ? Math.min(message.slot, paxos.decidedSlot) : 0;
-    const standing = { configurationId, accepted: ballot, slot, promised: ballot };
-    memory.raiseStanding(id, { identity, standing });
+    const watermark = { configurationId, accepted: ballot, slot, promised: ballot };
+    memory.raiseWatermark(id, { identity, watermark });
   }
 
   onReport(id: number, identity: Uint8Array, report: PeerReport): void {
     const { memory } = this.options;
-    const { standing } = report;
-    if (standing === null) return;
-    const known = memory.standingOf(id, identity);
+    const { watermark } = report;
+    if (watermark === null) return;
+    const known = memory.watermarkOf(id, identity);
     // It has seen what is remembered here and has been repaired, in an ensemble that went back as
     // a whole. The old note would mark it again at each reconnection.
     const isRepaired = report.countsReceiver && !report.isRolledBack;
-    if (isRepaired && known !== null && compareAccepted(standing, known) < 0)
-      memory.setStanding(id, { identity, standing });
-    else memory.raiseStanding(id, { identity, standing });
+    if (isRepaired && known !== null && compareAccepted(watermark, known) < 0)
+      memory.setWatermark(id, { identity, watermark });
+    else memory.raiseWatermark(id, { identity, watermark });
   }
 
   rememberedOf(id: number, identity: Uint8Array): Remembered | null {
     const { memory, paxos } = this.options;
-    const standing = memory.standingOf(id, identity);
-    return standing === null ? null : { standing, configurationId: paxos.configuration.id };
+    const watermark = memory.watermarkOf(id, identity);
+    return watermark === null ? null : { watermark, configurationId: paxos.configuration.id };
   }
 
   /** True if the peer remembers more of this server than it `had`. */
-  isClaim({ standing }: Remembered, had: Standing): boolean {
-    return hasGoneBack(had, this.comparable(standing));
+  isClaim({ watermark }: Remembered, had: Watermark): boolean {
+    return hasGoneBack(had, this.comparable(watermark));
   }
 
   /** Stores the claim of a peer whose history does not conflict with this one. */
-  believe(peer: number, { standing, configurationId }: Remembered, had: Standing): void {
+  believe(peer: number, { watermark, configurationId }: Remembered, had: Watermark): void {
     const { paxos, logger } = this.options;
-    const fields = { peer, remembered: standing, here: had };
+    const fields = { peer, remembered: watermark, here: had };
     const wasKnown = paxos.isRolledBack;
-    const remembered = this.comparable(standing);
+    const remembered = this.comparable(watermark);
     if (paxos.recall(remembered, configurationId, had) && !wasKnown)
       logger.error(fields, ROLLED_BACK);
     this.believedConfigurationId = Math.max(this.believedConfigurationId, configurationId);
   }
 
-  private comparable(standing: Standing): Standing {
-    return this.options.forceSync ? standing : { ...standing, slot: 0 };
+  private comparable(watermark: Watermark): Watermark {
+    return this.options.forceSync ? watermark : { ...watermark, slot: 0 };
   }
 }

@@ -1,4 +1,4 @@
-import { hasGoneBack, type Standing } from '../../paxos/standing.ts';
+import { hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
 import type { PeerMemory } from './peer-memory.ts';
 
 type Memory = Pick<PeerMemory, 'unconfirmed' | 'flush'>;
@@ -13,7 +13,7 @@ type Memory = Pick<PeerMemory, 'unconfirmed' | 'flush'>;
  */
 export class StartState {
   private readonly getMemory: () => Memory;
-  private atStart: Standing | null = null;
+  private atStart: Watermark | null = null;
   private readonly confirmedBy = new Set<number>();
   private isEnded = false;
   /** Null while the disk agrees with `memory.unconfirmed`. */
@@ -27,7 +27,7 @@ export class StartState {
     return this.getMemory();
   }
 
-  begin(extent: Standing): void {
+  begin(extent: Watermark): void {
     // The file cannot hold the unlimited slot of a log with a known loss.
     this.atStart ??= { ...extent, slot: Math.min(extent.slot, Number.MAX_SAFE_INTEGER) };
   }
@@ -39,7 +39,7 @@ export class StartState {
   }
 
   /** What to compare this peer's memory with; null for the present state. */
-  stateFor(id: number): Standing | null {
+  stateFor(id: number): Watermark | null {
     const { atStart } = this;
     if (atStart === null || this.isEnded || this.confirmedBy.has(id)) return null;
     const saved = this.memory.unconfirmed.get(id);
@@ -69,7 +69,7 @@ export class StartState {
     return this.saving === null;
   }
 
-  private save(unconfirmed: ReadonlyMap<number, Standing>): void {
+  private save(unconfirmed: ReadonlyMap<number, Watermark>): void {
     this.memory.unconfirmed = unconfirmed;
     const saving = this.memory.flush().then(() => {
       if (this.saving === saving) this.saving = null;

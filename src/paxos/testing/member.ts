@@ -207,9 +207,9 @@ export class Member {
     if (this.hasRunAhead) this.checkStored(paxos);
   }
 
-  /** Snapshots, fetches and the standing all rely on the disk having the chosen log this far. */
+  /** Snapshots, fetches and the watermark all rely on the disk having the chosen log this far. */
   private checkStored(paxos: Paxos): void {
-    const slot = Math.max(paxos.storedSlot, paxos.standing?.slot ?? 0);
+    const slot = Math.max(paxos.storedSlot, paxos.watermark?.slot ?? 0);
     if (slot <= this.storage.base.slot) return;
     const own = this.storage.at(slot);
     const isThere = own !== null && this.world.ghost.isChosen(own);

@@ -17,7 +17,7 @@ const STALLS: Partial<Options> = {
 /** Bugs in running ahead of a stalled disk. */
 export const STALLED_DISK_BUGS: readonly PlantedBug[] = [
   {
-    name: 'a server that runs ahead reports applied entries as its standing',
+    name: 'a server that runs ahead reports applied entries as its watermark',
     layer,
     breaks: 'a power failure is no rollback',
     edits: [edit('paxos/core.ts', 'slot: this.stored, promised', 'slot: this.delivered, promised')],
