@@ -17,7 +17,7 @@ const DETAILED_ANCESTORS = 2;
 /** Set in the succession byte if a choice follows. */
 const HAS_CHOICE = 0x80;
 
-/** The state between a successor and one ancestor. It only advances, except by an appeal. */
+/** The state between a successor and one ancestor. It only advances, unless a choice is reopened. */
 export const Succession = {
   /** The successor has not had a leader yet. */
   unserved: 0,
@@ -51,8 +51,8 @@ export interface Ancestor {
 
 export interface Choice {
   readonly timeMs: number;
-  /** How many choices have been appealed. A state with more appeals is the later one. */
-  readonly appeals: number;
+  /** How many choices have been reopened. A state with more of them is the later one. */
+  readonly reopenings: number;
 }
 
 export function findAncestor(
@@ -101,34 +101,34 @@ export function mergeAncestors(
 function isLater(news: Ancestor, known: Ancestor): boolean {
   // Data that has been given up may be set aside already.
   if (known.succession === Succession.keptOld) return false;
-  if (known.succession === Succession.keptNew) return appealsOf(news) > appealsOf(known);
+  if (known.succession === Succession.keptNew) return reopeningsOf(news) > reopeningsOf(known);
   return compareStates(news, known) > 0;
 }
 
 /** Orders what two members of a successor know about one ancestor. */
 export function compareStates(a: Ancestor, b: Ancestor): number {
-  return appealsOf(a) - appealsOf(b) || a.succession - b.succession;
+  return reopeningsOf(a) - reopeningsOf(b) || a.succession - b.succession;
 }
 
-function appealsOf({ choice }: Ancestor): number {
-  return choice?.appeals ?? 0;
+function reopeningsOf({ choice }: Ancestor): number {
+  return choice?.reopenings ?? 0;
 }
 
 /** The state after the operator has chosen at `timeMs`. */
 export function chosen(ancestor: Ancestor, succession: Succession, timeMs: number): Ancestor {
-  return { ...ancestor, succession, choice: { timeMs, appeals: appealsOf(ancestor) } };
+  return { ...ancestor, succession, choice: { timeMs, reopenings: reopeningsOf(ancestor) } };
 }
 
 /** Contests the successor again, although the operator has chosen it, or lets them choose again. */
-export function appealed(ancestor: Ancestor): Ancestor {
+export function reopened(ancestor: Ancestor): Ancestor {
   if (ancestor.succession !== Succession.keptNew) return ancestor;
-  const choice = { timeMs: ancestor.choice?.timeMs ?? 0, appeals: appealsOf(ancestor) + 1 };
+  const choice = { timeMs: ancestor.choice?.timeMs ?? 0, reopenings: reopeningsOf(ancestor) + 1 };
   return { ...ancestor, succession: Succession.contested, choice };
 }
 
 /**
  * `count:u8 (clusterId:16 slot:f64 hash:32 decidedSlot:f64 position succession:u8
- * [timeMs:f64 appeals:i32])*`
+ * [timeMs:f64 reopenings:i32])*`
  */
 export function putAncestors(writer: Writer, ancestors: readonly Ancestor[]): void {
   writer.u8(ancestors.length);
@@ -140,7 +140,7 @@ export function putAncestors(writer: Writer, ancestors: readonly Ancestor[]): vo
     writer.u8(choice === undefined ? succession : succession | HAS_CHOICE);
     if (choice === undefined) continue;
     writer.f64(choice.timeMs);
-    writer.i32(choice.appeals);
+    writer.i32(choice.reopenings);
   }
 }
 
@@ -177,5 +177,5 @@ function takeSuccession(reader: Reader): Pick<Ancestor, 'succession' | 'choice'>
   if (value > Succession.keptOld) throw new DecodeError(`unknown succession ${value}`);
   const succession = value as Succession;
   if ((byte & HAS_CHOICE) === 0) return { succession };
-  return { succession, choice: { timeMs: reader.f64(), appeals: reader.i32() } };
+  return { succession, choice: { timeMs: reader.f64(), reopenings: reader.i32() } };
 }

@@ -3,10 +3,10 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import {
   type Ancestor,
-  appealed,
   chosen,
   descend,
   mergeAncestors,
+  reopened,
   Succession,
 } from './ancestor.ts';
 import { type LineageNote, putNote, takeNote } from './note.ts';
@@ -57,7 +57,7 @@ it.each<[Partial<Encounter>, string]>([
   [{ succession: keptNew, hasLaterWrites: true, isListed: false }, 'yield'],
   [{ succession: keptNew, ranAfterChoice: true, hasLeader: true }, 'yield'],
   [{ succession: keptNew, ranAfterChoice: true, hasLaterWrites: true }, 'wait'],
-  [{ succession: keptNew, hasLeader: true, hasHadClients: true }, 'appeal'],
+  [{ succession: keptNew, hasLeader: true, hasHadClients: true }, 'reopen'],
   [{ succession: keptNew, hasLeader: true, hasHadClients: true, sawContest: true }, 'yield'],
   [{ succession: keptOld }, 'stay'],
 ])('an old member that meets its successor with %j: %s', (change, kind) => {
@@ -80,9 +80,9 @@ describe('ancestors', () => {
     ]);
   });
 
-  it('are contested again by an appeal, which outranks the choice until the next one', () => {
+  it('are contested again by a reopening, which outranks the choice until the next one', () => {
     const first = chosen(ancestor(1), keptNew, 1_000);
-    const open = appealed(first);
+    const open = reopened(first);
     const second = chosen(open, keptNew, 2_000);
     const merge = (own: Ancestor, other: Ancestor) => mergeAncestors([own], [other])[0];
     expect(open.succession).toBe(contested);

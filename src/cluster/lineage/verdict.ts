@@ -30,7 +30,7 @@ export type Verdict =
   /** Keep the data and go on serving; the successor refuses clients. */
   | { readonly kind: 'contest'; readonly why: string }
   /** As `contest`, although an operator has chosen the successor. */
-  | { readonly kind: 'appeal'; readonly why: string }
+  | { readonly kind: 'reopen'; readonly why: string }
   /** The successor is about to give way. */
   | { readonly kind: 'stay' };
 
@@ -64,5 +64,5 @@ function judgeChoice(encounter: Encounter): Verdict {
   const isInUse = (hasLeader && hasHadClients) || (hasLaterWrites && ranAfterChoice);
   if (!isInUse || sawContest) return { kind: 'yield', why: 'the operator chose the new ensemble' };
   const why = 'this ensemble has run since the operator chose the new one';
-  return { kind: hasLeader ? 'appeal' : 'wait', why };
+  return { kind: hasLeader ? 'reopen' : 'wait', why };
 }

@@ -16,13 +16,13 @@ function server(id: number, more: Partial<ServerView> = {}): [number, ServerView
   return [id, { identity: identityOf(id), isSynced: true, lines: lines([1, 2, 3, 4]), ...more }];
 }
 
-const occupant = (identity: Uint8Array, seenForMs = REPLACE_AFTER_MS) =>
+const responder = (identity: Uint8Array, seenForMs = REPLACE_AFTER_MS) =>
   new Map([[3, { identity, seenForMs }]]);
 
 const VIEW: View = {
   membership,
   servers: new Map([server(1), server(2)]),
-  occupants: occupant(identityOf(99)),
+  responders: responder(identityOf(99)),
   stopped: new Set(),
   autoReplace: true,
   isReplacing: false,
@@ -56,9 +56,9 @@ describe('replacement', () => {
     ['another one is in progress', { isReplacing: true }],
     ['the voter is connected', { servers: new Map([server(1), server(2), server(3)]) }],
     ['the others are no quorum', { servers: new Map([server(1), server(2, { isSynced: false })]) }],
-    ['the voter answers at its address', { occupants: occupant(identityOf(3)) }],
-    ['a copy of another voter answers', { occupants: occupant(identityOf(2)) }],
-    ['the new replica has only just appeared', { occupants: occupant(identityOf(99), 0) }],
+    ['the voter answers at its address', { responders: responder(identityOf(3)) }],
+    ['a copy of another voter answers', { responders: responder(identityOf(2)) }],
+    ['the new replica has only just appeared', { responders: responder(identityOf(99), 0) }],
   ])('does not happen if %s', (_, change) => {
     expect(plan({ ...VIEW, ...change })).toEqual({ kind: 'none' });
   });
@@ -84,7 +84,7 @@ describe('server lines', () => {
     ['separate ensembles', [server(2, pair), server(3, { lines: lines([3], true) })]],
   ])('are not applied: %s', (reason, others) => {
     const servers = new Map([server(1, pair), ...others]);
-    expect(plan({ ...VIEW, servers, occupants: new Map() })).toEqual({
+    expect(plan({ ...VIEW, servers, responders: new Map() })).toEqual({
       kind: 'wait',
       reason: expect.stringContaining(reason),
     });
@@ -99,7 +99,7 @@ describe('server lines', () => {
     ['applyLines', 'forced', [server(1, { lines: lines([1], true) }), server(2), server(3)], []],
   ])('with one voter of three: %s if %s', (kind, _, others, stopped) => {
     const servers = new Map([server(1, { lines: lines([1]) }), ...others]);
-    expect(plan({ ...VIEW, servers, stopped: new Set(stopped), occupants: new Map() }).kind).toBe(
+    expect(plan({ ...VIEW, servers, stopped: new Set(stopped), responders: new Map() }).kind).toBe(
       kind,
     );
   });
@@ -124,7 +124,7 @@ describe("a server's own line", () => {
     return server(id, { lines: { ...lines([]), desired: { ...membership, members } } });
   }
   const planOf = (servers: [number, ServerView][], more: Partial<View> = {}) =>
-    plan({ ...VIEW, servers: new Map(servers), occupants: new Map(), ...more });
+    plan({ ...VIEW, servers: new Map(servers), responders: new Map(), ...more });
   const moved = [mapped(1, { 3: 'new' }), mapped(2, { 3: 'new' })];
 
   it('is no mismatch', () => {

@@ -28,7 +28,7 @@ export interface ServerView {
 }
 
 /** The replica that answers at the address of a disconnected voter. */
-export interface Occupant {
+export interface Responder {
   readonly identity: Uint8Array;
   readonly seenForMs: number;
 }
@@ -37,7 +37,7 @@ export interface Occupant {
 export interface View {
   readonly membership: Membership;
   readonly servers: ReadonlyMap<number, ServerView>;
-  readonly occupants: ReadonlyMap<number, Occupant>;
+  readonly responders: ReadonlyMap<number, Responder>;
   /** Voters that have been disconnected for `STOPPED_AFTER_MS`. */
   readonly stopped: ReadonlySet<number>;
   readonly autoReplace: boolean;
@@ -85,9 +85,9 @@ function planReplacement(view: View): Step | null {
  * wrong myid runs elsewhere, so it cannot evict a voter that is merely restarting or partitioned.
  */
 function successorOf(voter: Member, view: View): Uint8Array | null {
-  const occupant = view.occupants.get(voter.id);
-  if (occupant === undefined || view.servers.has(voter.id)) return null;
-  const { identity, seenForMs } = occupant;
+  const responder = view.responders.get(voter.id);
+  if (responder === undefined || view.servers.has(voter.id)) return null;
+  const { identity, seenForMs } = responder;
   if (view.membership.members.some((member) => sameId(member.identity, identity))) return null;
   if (!isBound(voter.identity)) return identity;
   return view.autoReplace && seenForMs >= REPLACE_AFTER_MS ? identity : null;

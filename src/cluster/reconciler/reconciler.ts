@@ -5,9 +5,9 @@ import type { Survey, Surveyor } from '../survey.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { NewAddresses } from './new-addresses.ts';
-import { Occupants } from './occupants.ts';
 import { plan, type ServerView, STOPPED_AFTER_MS, type Step, votersOf } from './plan.ts';
 import type { Probe } from './probe.ts';
+import { Responders } from './responders.ts';
 import { decodeServerLines, type ServerLines, sameLines } from './server-lines.ts';
 
 const INTERVAL_MS = 200;
@@ -36,7 +36,7 @@ export interface ReconcilerOptions {
 /** Gathers the leader's view, and proposes what `plan` makes of it. */
 export class Reconciler {
   private readonly options: ReconcilerOptions;
-  private readonly occupants: Occupants;
+  private readonly responders: Responders;
   private readonly newAddresses: NewAddresses;
   private readonly cancelTimer: () => void;
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
@@ -52,7 +52,7 @@ export class Reconciler {
     const { clock } = options.replica;
     this.options = options;
     const probe: Probe = (id, at) => options.self.survey.probe(id, at, options.clusterId);
-    this.occupants = new Occupants(probe, clock, options.clusterId);
+    this.responders = new Responders(probe, clock, options.clusterId);
     this.newAddresses = new NewAddresses(probe);
     this.quietSinceMs = clock.monotonicMs();
     this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
@@ -83,7 +83,7 @@ export class Reconciler {
     if (canPropose && membership?.number === paxos.configuration.id) {
       step = this.reconcile(membership);
     } else {
-      this.occupants.poll([]);
+      this.responders.poll([]);
       this.absentSinceMs.clear();
       if (canPropose && membership === null) this.upgradeLog([]);
     }
@@ -96,14 +96,16 @@ export class Reconciler {
     if (replica.state.levelSupported < Level.reconciler) return { kind: 'none' };
     const servers = this.servers();
     const absent = votersOf(membership).filter((id) => !servers.has(id));
-    const occupants = this.occupants.poll(members().filter((one) => absent.includes(one.serverId)));
+    const responders = this.responders.poll(
+      members().filter((one) => absent.includes(one.serverId)),
+    );
     const isReplacing = this.isReplacing(servers);
     const stopped = this.trackAbsence(absent);
     const { confirmed } = this.newAddresses;
     const step = plan({
       membership,
       servers,
-      occupants,
+      responders,
       stopped,
       autoReplace,
       isReplacing,
@@ -121,7 +123,7 @@ export class Reconciler {
       ({ id, identity }) =>
         !staying.includes(id) ||
         !isBound(identity) ||
-        (occupants.get(id)?.level ?? 0) >= Level.reconciler,
+        (responders.get(id)?.level ?? 0) >= Level.reconciler,
     );
     this.upgradeLog(exempt.map(({ id }) => id));
     if (!('next' in step)) return step;

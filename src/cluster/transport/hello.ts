@@ -29,7 +29,7 @@ export const Purpose = {
   /** The same, from a server whose own answer has changed. The receiver asks its peers. */
   lineageNews: 12,
   /** As `contest`, from a voter that the operator's choice of the successor did not consider. */
-  appeal: 13,
+  reopen: 13,
   /** Subscribes to the temporary gossip keys of a secured ensemble. */
   gossipKeys: 16,
   /** Asks which of some sessions are connected to this server. */

@@ -1,9 +1,9 @@
 import {
   type Ancestor,
-  appealed,
   chosen,
   findAncestor,
   mergeAncestors,
+  reopened,
   Succession,
 } from '../../cluster/lineage/ancestor.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
@@ -52,12 +52,12 @@ export class Ancestry {
 
   /** `overrides`: also if the operator has chosen the successor. */
   contest(ancestor: Ancestor, overrides: boolean): void {
-    this.advance([overrides ? appealed(ancestor) : ancestor], Succession.contested);
+    this.advance([overrides ? reopened(ancestor) : ancestor], Succession.contested);
   }
 
   choose(ancestors: readonly Ancestor[], succession: Succession): void {
     const nowMs = this.io.clock.wallMs();
-    this.learn(ancestors.map((one) => chosen(appealed(one), succession, nowMs)));
+    this.learn(ancestors.map((one) => chosen(reopened(one), succession, nowMs)));
   }
 
   /** Takes over what members know, and a choice that the operator has made on the old side. */
@@ -93,7 +93,7 @@ export class Ancestry {
   /** Tells the other members of a contest or a choice, once. */
   async announce(neighbors: Neighbors, clusterId: Uint8Array | null): Promise<void> {
     const news = this.ancestors.filter((one) => one.succession >= Succession.contested);
-    const text = news.map(({ succession, choice }) => [succession, choice?.appeals]).join();
+    const text = news.map(({ succession, choice }) => [succession, choice?.reopenings]).join();
     if (text === this.announced) return;
     this.announced = text;
     const knows = (note: LineageNote): boolean =>

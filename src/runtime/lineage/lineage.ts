@@ -39,7 +39,7 @@ import { SuccessorWatch } from './successor-watch.ts';
 const ROUND_MS = 1_000;
 /** Members of a successor ask each other this often, in case a report was lost. */
 const FULL_ROUND_EVERY = 30;
-const PURPOSES = [Purpose.lineage, Purpose.contest, Purpose.lineageNews, Purpose.appeal];
+const PURPOSES = [Purpose.lineage, Purpose.contest, Purpose.lineageNews, Purpose.reopen];
 const SPLIT =
   'possible split brain: another ensemble lists this server as a member; rejecting clients. To rejoin it, run "quoll resolve --keep old"';
 const LOGGED: Partial<Record<string, string>> = {
@@ -285,10 +285,10 @@ export class Lineage {
     this.neighbors.noteCaller(hello);
     const ancestor = findAncestor(ancestry.ancestors, hello.clusterId);
     const before = ancestry.ancestors;
-    const contests = purpose === Purpose.contest || purpose === Purpose.appeal;
+    const contests = purpose === Purpose.contest || purpose === Purpose.reopen;
     // Version 0.2.0 sends no line, and contests without a quorum too. It has to be seen serving.
     if (ancestor && contests && hello.line !== '')
-      ancestry.contest(ancestor, purpose === Purpose.appeal);
+      ancestry.contest(ancestor, purpose === Purpose.reopen);
     // The caller may be a relative that has just started.
     if (ancestry.ancestors === before && (ancestor !== undefined || !this.asksBack)) return;
     this.asksBack = false;
@@ -339,7 +339,7 @@ export class Lineage {
     if (verdict === null || instance === null || this.isStopped) return;
     if (verdict.kind === 'yield')
       return instance.startOver(this.setAsideRequest('replaced', verdict.why));
-    if (verdict.kind !== 'contest' && verdict.kind !== 'appeal') return;
+    if (verdict.kind !== 'contest' && verdict.kind !== 'reopen') return;
     // An observer can neither form a second ensemble nor have made a write durable.
     if (!isVoter(instance.replica.paxos.configuration, this.self.serverId)) return;
     await neighbors.sendTo('successor', Purpose[verdict.kind]);

@@ -1,16 +1,16 @@
 import type { Clock } from '../../io/clock.ts';
 import { sameId } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import type { Occupant } from './plan.ts';
+import type { Responder } from './plan.ts';
 import type { Probe, ProbeReply } from './probe.ts';
 
 interface Watch {
   isProbing: boolean;
-  seen: (Occupant & ProbeReply & { readonly sinceMs: number }) | null;
+  seen: (Responder & ProbeReply & { readonly sinceMs: number }) | null;
 }
 
 /** Tracks which replica answers at the address of each disconnected voter. */
-export class Occupants {
+export class Responders {
   private readonly ask: Probe;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly clusterId: Uint8Array;
@@ -23,8 +23,8 @@ export class Occupants {
   }
 
   /** Probes these voters, forgets all others, and returns what earlier probes found. */
-  poll(voters: readonly PeerAddress[]): Map<number, Occupant & ProbeReply> {
-    const found = new Map<number, Occupant & ProbeReply>();
+  poll(voters: readonly PeerAddress[]): Map<number, Responder & ProbeReply> {
+    const found = new Map<number, Responder & ProbeReply>();
     const previous = this.watches;
     this.watches = new Map();
     for (const voter of voters) {
