@@ -17,7 +17,7 @@ const DETAILED_ANCESTORS = 2;
 /** Set in the succession byte if a choice follows. */
 const HAS_CHOICE = 0x80;
 
-/** The state between a successor and one ancestor. It only advances, unless a choice is reopened. */
+/** The state between a successor and one ancestor. It only advances, unless it is reopened. */
 export const Succession = {
   /** The successor has not had a leader yet. */
   unserved: 0,
