@@ -176,6 +176,19 @@ it('reloads through a symlink swap, and keeps its certificates after a bad reloa
   expect(await zk.exists('/')).not.toBeNull();
 });
 
+it('reports an expired certificate until it is replaced, and stays in service', async () => {
+  const ca = await TestCa.create();
+  const { path } = await ca.issue('expired', EXPIRED);
+  const { run, own } = await start([`ssl.keyStore.location=${path}`], ca);
+  const service = async () => JSON.parse(await run.word('hlth')).service;
+  const codes = async () => (await service()).reasons.map(({ code }) => code);
+  await expect.poll(codes, PATIENT).toContain('certificate-expired');
+  expect(await service()).toMatchObject({ acceptsSessions: true, countsForQuorum: true });
+  copyFileSync(own.path, path);
+  await run.server.reload();
+  await expect.poll(codes, PATIENT).not.toContain('certificate-expired');
+});
+
 it('limits concurrent handshakes and their size, and refuses renegotiation', async () => {
   const { run, port, tls } = await start(['netty.server.outstandingHandshake.limit=1']);
   const stalled = await Client.connect('127.0.0.1', port);

@@ -1,3 +1,4 @@
+import { expiredCertificates } from '../admin/expired-certificates.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { unenforcedQuotas } from '../admin/unenforced-quotas.ts';
@@ -63,6 +64,10 @@ export class ServerProcess implements RunningServer {
       this.status.report(() => [{ code: 'ignored-security-key' }]);
     }
     this.status.report(unenforcedQuotas(this.status, io.clock));
+    this.status.report(expiredCertificates(this.status, io.clock));
+    this.status.report(() =>
+      this.status.lateWrites.isDetected ? [{ code: 'zookeeper-has-run' }] : [],
+    );
     if (config.ioThreads === 0) this.suggestIoThreads();
     this.listener = new ClientListener(config, io, this.status);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());

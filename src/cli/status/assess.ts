@@ -30,6 +30,7 @@ const FINDINGS = {
     'warning',
     'Search its log for "too many connections". Run this command from another host, or restart the client that leaks connections, or raise maxClientCnxns or maxCnxns. A proxy in front of a stopped server looks the same.',
   ],
+  'certificate-expired': ['warning', REASONS['certificate-expired'].advice],
   'tls-mismatch': [
     'warning',
     'Pass --tls-ca and --tls-cert for a TLS port, and no TLS option for a plaintext one. Its log has the reason.',
@@ -145,8 +146,10 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
   const { id, peer, error, obstacle, service, lag = 0 } = member;
   const name = `server ${id ?? (peer && formatAddress(peer))}`;
   if (error !== undefined) {
+    // Its peers do not notice that a server turns clients away. Other errors may be ours alone.
+    const refusesClients = obstacle === 'connection-limit' || obstacle === 'certificate-expired';
     if (obstacle === 'other-ensemble') yield* otherEnsembleFindings(name, member);
-    else if (isUp(member, link))
+    else if (!refusesClients && isUp(member, link))
       yield finding(
         'not-inspected',
         `${name} is up according to its peers, but did not answer: ${error}`,

@@ -20,7 +20,11 @@ export interface Probe {
   /** Why there is no answer. */
   readonly error?: string;
   /** Set if something answers at the address, so that starting the server is no remedy. */
-  readonly obstacle?: 'connection-limit' | 'tls-mismatch' | 'other-ensemble';
+  readonly obstacle?:
+    | 'connection-limit'
+    | 'certificate-expired'
+    | 'tls-mismatch'
+    | 'other-ensemble';
   readonly id?: number | undefined;
   /** As in `srvr`; undefined while the server neither serves nor counts for a quorum. */
   readonly mode?: string | undefined;
@@ -44,6 +48,8 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
   } catch (error) {
     const { message, code = '' }: NodeJS.ErrnoException = errorOf(error);
     if (/^(ECONNRESET|EPIPE)$/.test(code)) return explainClosed(host, peer, message);
+    if (code === 'CERT_HAS_EXPIRED')
+      return { peer, error: message, obstacle: 'certificate-expired' };
     return {
       peer,
       error: message,

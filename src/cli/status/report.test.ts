@@ -32,6 +32,8 @@ async function check(
     const id = Number(host.at(-1));
     const fault = faults[id - 1];
     if (fault === 'down' || fault === 'firewalled') throw new Error('refused');
+    if (fault === 'expired') throw Object.assign(new Error(), { code: 'CERT_HAS_EXPIRED' });
+    if (fault === 'crowded' || fault === 'plain') return '';
     const zxid = fault === 'slow' ? '0x100000001' : '0x100010001';
     if (word === 'srvr')
       return `Zookeeper version: ${version}\nZxid: ${zxid}\nMode: ${id === 1 ? 'leader' : 'follower'}\n`;
@@ -74,7 +76,10 @@ async function check(
     return isReleased ? JSON.stringify({ ...JSON.parse(text), service: undefined }) : text;
   };
   const readConfig = async () => ({ text: LINES, sessionId: 2n << 56n });
-  const report = reportOf(await survey({ ask, readConfig }, [{ host: 'zk2', port: 2181 }]));
+  const closesAtOnce = async () => faults.includes('crowded');
+  const report = reportOf(
+    await survey({ ask, readConfig, closesAtOnce }, [{ host: 'zk2', port: 2181 }]),
+  );
   return [report.status, report.failuresTolerated, ...report.findings.map(({ code }) => code)];
 }
 
@@ -88,6 +93,18 @@ it.each([
   [
     ['', '', 'firewalled'],
     ['healthy', 1, 'not-inspected'],
+  ],
+  [
+    ['', '', 'plain'],
+    ['healthy', 1, 'not-inspected'],
+  ],
+  [
+    ['', '', 'crowded'],
+    ['degraded', 1, 'connection-limit'],
+  ],
+  [
+    ['', '', 'expired'],
+    ['degraded', 1, 'certificate-expired'],
   ],
   [
     ['', '', 'slow'],

@@ -91,6 +91,8 @@ export type ReasonCode =
   | 'bootstrap-blocked'
   | 'duplicate-process'
   | 'voter-without-vote'
+  | 'zookeeper-has-run'
+  | 'certificate-expired'
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
@@ -253,8 +255,19 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'voters follow without a vote, because they are not at their listed addresses',
     advice: CORRECT_LINES,
   },
+  'zookeeper-has-run': {
+    ...WARNING,
+    message: 'ZooKeeper has run since the take-over, and may have writes that Quoll lacks',
+    advice:
+      'Stop all ZooKeeper servers. Search its log for "since the take-over" to list those writes.',
+  },
 
   // The configuration.
+  'certificate-expired': {
+    ...WARNING,
+    message: 'its certificate or an issuer has expired, so new TLS connections fail',
+    advice: 'Replace the key store. The server reloads it without a restart.',
+  },
   'ignored-security-key': {
     ...WARNING,
     message: 'an unknown configuration key is ignored, which may weaken security',

@@ -360,6 +360,11 @@ describe('a running ZooKeeper', () => {
     const expectServing = async (isDetected: boolean) => {
       expect(await migration.children('/app')).toEqual([['early', 'lock']]);
       expect(migration.statuses.get(1)?.lateWrites?.isDetected).toBe(isDetected);
+      const reasons = migration.statuses
+        .get(1)
+        ?.service()
+        .reasons.map(({ code }) => code);
+      expect(reasons?.includes('zookeeper-has-run')).toBe(isDetected);
     };
     migration.start();
     await migration.world.run(5_000_000);

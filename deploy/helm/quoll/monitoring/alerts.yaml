@@ -35,7 +35,7 @@ groups:
           description: Run quoll status for the reason.
       - alert: QuollNeedsAttention
         # A server that does not serve, and the reasons named here, have alerts of their own.
-        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote"} and on (job, instance) quoll_serving == 1
+        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote|zookeeper-has-run|certificate-expired"} and on (job, instance) quoll_serving == 1
         for: 5m
         labels: {severity: warning}
         annotations:
