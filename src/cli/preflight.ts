@@ -20,6 +20,7 @@ import {
   bytesText,
   columns,
   printFailure,
+  printJson,
   printProblems,
   printWarning,
   type Terminal,
@@ -43,7 +44,7 @@ export async function runPreflight(
     else terminal.out(describe(found));
   });
   const ready = code === ExitCode.ok;
-  if (isJson) terminal.out(`${JSON.stringify({ ready, data })}\n`);
+  if (isJson) printJson(terminal, { ready, data });
   else if (loaded.config !== null) {
     terminal.out(`This server is ${ready ? 'ready' : 'not ready'} for the take-over.\n`);
   }

@@ -1,4 +1,5 @@
 import { isatty } from 'node:tty';
+import { printable } from '../base/printable.ts';
 import { formatProblem, type Problem, type Severity } from '../config/problem.ts';
 
 /** Where a command writes; tests put their own in its place. */
@@ -66,8 +67,9 @@ export function printProblems(terminal: Terminal, problems: readonly Problem[]):
   }
 }
 
+/** One line. `JSON.stringify` leaves some control characters, which a terminal would obey. */
 export function printJson(terminal: Terminal, result: object): void {
-  terminal.out(`${JSON.stringify(result, null, 2)}\n`);
+  terminal.out(`${printable(JSON.stringify(result))}\n`);
 }
 
 export function printWarning(terminal: Terminal, message: string): void {

@@ -132,3 +132,12 @@ it('shows a tenant only its own load, and the operator all of it', async () => {
   await operator.setPolicy({ tenants, paths: {} });
   expect(names((await http.get('top')).json.identity).sort()).toEqual(['(anonymous)', '(hidden)']);
 });
+
+it("escapes a client's control characters in JSON", async () => {
+  const { run } = await startHttp();
+  const user = 'a\u009b2J\u202e';
+  await clientOf(run, user);
+  const { out } = await quoll('sessions --json', run);
+  expect(out).toMatch(/^[ -~]+\n$/);
+  expect(JSON.parse(out).sessions[0].client.identity).toContain(user);
+});

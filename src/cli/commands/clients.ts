@@ -14,7 +14,7 @@ import { integerParser } from '../connection/servers.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
 import { confirm } from '../operator.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
-import { bytesText, columns, printWarning, type Terminal } from '../terminal.ts';
+import { bytesText, columns, printJson, printWarning, type Terminal } from '../terminal.ts';
 
 const WATCH_PAUSE_MS = 1_000;
 
@@ -54,11 +54,8 @@ export function registerTop(program: Command, { terminal, setExitCode }: Command
           (name) => [name, top[name].slice(0, args.limit)] as const,
         );
         const texts = tables.filter(([, rows]) => rows.length > 0).map(loadTable);
-        terminal.out(
-          args.json
-            ? `${JSON.stringify({ servers, missing, ...Object.fromEntries(tables) })}\n`
-            : `${texts.join('\n') || 'Nothing to show.\n'}${args.watch ? '\n' : ''}`,
-        );
+        if (args.json) printJson(terminal, { servers, missing, ...Object.fromEntries(tables) });
+        else terminal.out(`${texts.join('\n') || 'Nothing to show.\n'}${args.watch ? '\n' : ''}`);
         const code = reportMissing(top, terminal);
         if (!args.watch) return setExitCode(code);
       }
@@ -78,7 +75,8 @@ export function registerSessions(program: Command, context: CommandContext): voi
     .action(async (args: Target & { match?: string; json?: boolean }) => {
       const client = await clientOf(args);
       const list = await client.send({ command: 'sessions', match: args.match ?? '' });
-      terminal.out(args.json ? `${JSON.stringify(list)}\n` : sessionTable(list.sessions, list));
+      if (args.json) printJson(terminal, list);
+      else terminal.out(sessionTable(list.sessions, list));
       if (list.isTruncated) printWarning(terminal, 'there are more sessions; narrow with --match');
       setExitCode(reportMissing(list, terminal));
     });

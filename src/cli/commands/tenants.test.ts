@@ -70,6 +70,29 @@ it('ends a lock-out in which no other client gets a session or a token', async (
   expect((await tenants('off')).out).toContain('Removed policy');
 });
 
+it('prints JSON for check --offline --json', async () => {
+  const input = JSON.stringify({ tenants: TENANTS, paths: {} });
+  const { out } = await runWithStdio(['tenants', 'check', '-', '--offline', '--json'], { input });
+  expect(JSON.parse(out)).toEqual({ valid: true });
+});
+
+it.each(['SHA1', 'SHA-256', 'SHA-512/256', 'SHA3-256'])(
+  'digest --digest-alg %s prints the member that a server with that algorithm admits',
+  async (algorithm) => {
+    const run = await TestRun.start([`DigestAuthenticationProvider.digestAlg=${algorithm}`]);
+    onTestFinished(() => run.end());
+    const digest = ['tenants', 'digest', 'shop', '--digest-alg', algorithm];
+    const members = [(await runWithStdio(digest, { input: 'pässword\r\n' })).out.trim()];
+    const paths = { '/shop': { access: { shop: 'cdrwa' } } };
+    const apply = ['tenants', 'apply', '-', '-y', '--data-dir', `${run.directory}/data`];
+    const input = JSON.stringify({ tenants: [{ name: 'shop', members }], paths });
+    expect((await runWithStdio(apply, { input })).code).toBe(0);
+    const create = ['create', '/shop', '--server', `127.0.0.1:${run.server.port}`, '--auth'];
+    expect((await runWithStdio([...create, 'digest:shop:other'])).err).toContain('NoAuth');
+    expect((await runWithStdio([...create, 'digest:shop:pässword'])).code).toBe(0);
+  },
+);
+
 it('is refused below feature level 4', async () => {
   const { tenants, file } = await start('quoll.maxFeatureLevel=3');
   const { code, err } = await tenants('apply', file({ '/a/b': { access: {} } }));

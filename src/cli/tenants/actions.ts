@@ -13,7 +13,7 @@ import { confirm } from '../operator.ts';
 import type { Target } from '../operator-options.ts';
 import { parseServer } from '../server-address.ts';
 import type { Stdio } from '../stdio.ts';
-import { printWarning, type Terminal } from '../terminal.ts';
+import { printJson, printWarning, type Terminal } from '../terminal.ts';
 import { readInput } from '../znodes/input.ts';
 import { PolicyClient } from './policy-client.ts';
 import { parsePolicyFile } from './policy-file.ts';
@@ -59,11 +59,13 @@ export async function check(
   const { terminal, stdin } = streams;
   const document = await readPolicy(file, stdin);
   if (args.offline) {
-    terminal.out('The policy is valid.\n');
+    if (args.json) printJson(terminal, { valid: true });
+    else terminal.out('The policy is valid.\n');
     return ExitCode.ok;
   }
   const survey = await asOperator(args, (client) => surveyOf(client, document, terminal));
-  terminal.out(args.json ? `${JSON.stringify(survey)}\n` : impactText(survey));
+  if (args.json) printJson(terminal, survey);
+  else terminal.out(impactText(survey));
   const isExceeded = survey.impacts.some(({ exceeded }) => exceeded.length > 0);
   return mayCutOff(survey) || isExceeded ? ExitCode.unexpected : ExitCode.ok;
 }
