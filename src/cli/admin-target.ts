@@ -15,6 +15,9 @@ export interface AdminHost extends Connection {
   readFile(path: string): string;
 }
 
+/** The server is stopped, or belongs to another user. */
+export class NoLocalAccessError extends InvocationError {}
+
 export function resolveTarget(
   { server, dataDir }: AdminTarget,
   host: AdminHost,
@@ -39,7 +42,7 @@ function readLocalAccess(dataDir: string, host: AdminHost): LocalAccess {
     text = host.readFile(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new InvocationError(
+    throw new NoLocalAccessError(
       `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it`,
     );
   }

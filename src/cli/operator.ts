@@ -55,7 +55,7 @@ export class OperatorClient {
       reply = Object(parseBoundedJson(text));
     } catch {
       throw new NoAnswerError(
-        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later. On a stopped server, use "quoll rescue"`,
+        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later`,
       );
     }
     if ('result' in reply) return reply.result;

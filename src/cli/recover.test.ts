@@ -1,7 +1,9 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
+import { newDirectory } from '../runtime/running-server.test-helper.ts';
 import type { OperatorClient } from './operator.ts';
 import { type RecoverArguments, recoverQuorum } from './recover.ts';
+import { runWithStdio } from './stdio.test-helper.ts';
 import { Kept } from './terminal.test-helper.ts';
 
 const position = { configurationId: 1, ballot: { round: 7, replica: 3 }, slot: 42 };
@@ -27,6 +29,7 @@ it.each<[RecoverArguments, object]>([
   await recoverQuorum({ ...args, json: true }, client, kept.terminal, Readable.from(['yes\n']));
   expect(kept.err).toContain('Later writes that only servers 2 had are lost');
   expect(JSON.parse(kept.out)).toEqual({
+    refusal: null,
     zxid: '0x200000005',
     time: null,
     mayLoseWrites: true,
@@ -34,4 +37,30 @@ it.each<[RecoverArguments, object]>([
     servers: [{ ...plan.servers[0], position: [1, 7, 3, 42] }, plan.servers[1]],
     ...result,
   });
+});
+
+it.each([
+  ['a refusal', { refusal: 'a quorum is alive' }, {}, { refusal: 'a quorum is alive' }],
+  ['a conflict', {}, { conflict: {}, isServing: false }, { setAside: 'set-aside/1' }],
+])('with --json, fails after %s and still prints the result', async (_, planned, last, result) => {
+  const kept = new Kept();
+  const failing = {
+    send: async () => ({ ...plan, ...planned }),
+    until: async () => ({ ...status, ...last }),
+  } as unknown as OperatorClient;
+  const done = recoverQuorum({ yes: true, json: true }, failing, kept.terminal, Readable.from([]));
+  await expect(done).rejects.toMatchObject({ name: 'CommandError' });
+  expect(JSON.parse(kept.out)).toMatchObject({ zxid: '0x200000005', ...result });
+});
+
+it.each([
+  ['recover --data-dir DIR', 'run "quoll recover DIR --into NEW"'],
+  ['recover DIR', 'needs both its directory and --into'],
+  ['recover DIR -n', 'apply only to a running server'],
+  ['recover DIR --into=', '--into needs a directory'],
+  ['rescue DIR --into=', '--into needs a directory'],
+])('refuses "%s" on a stopped server, with advice', async (line, advice) => {
+  const args = line.split(' ').map((word) => (word === 'DIR' ? newDirectory() : word));
+  const refused = await runWithStdio(args);
+  expect(refused).toMatchObject({ code: 2, out: '', err: expect.stringContaining(advice) });
 });

@@ -3,8 +3,9 @@ import { positionText } from '../cluster/lineage/position.ts';
 import type { SurvivorState } from '../cluster/lineage/recovery-plan.ts';
 import { zxidText } from '../datadir/zookeeper/format.ts';
 import type { RecoveryReport } from '../runtime/operator/messages.ts';
+import { NoLocalAccessError } from './admin-target.ts';
 import { CommandError } from './exit-code.ts';
-import { confirm, type OperatorClient } from './operator.ts';
+import { confirm, NoAnswerError, type OperatorClient } from './operator.ts';
 import { positionFields } from './rescue.ts';
 import { sidesText } from './sides.ts';
 import type { Stdio } from './stdio.ts';
@@ -43,16 +44,18 @@ export async function recoverQuorum(
 ): Promise<void> {
   // With --json, the operator still sees the comparison before confirming.
   const terminal = json ? { ...output, out: output.err } : output;
-  const report = await client.send({ command: 'plan-recovery', keep });
+  const report = await client.send({ command: 'plan-recovery', keep }).catch(adviseOnStopped);
+  const printResult = (outcome = {}): void => {
+    if (json) printJson(output, { ...reportFields(report), ...outcome });
+  };
   terminal.out(comparisonOf(report));
   if (report.sides?.length) terminal.out(`\n${sidesText(report.sides)}`);
-  if (report.refusal !== null)
+  if (report.refusal !== null) {
+    printResult();
     throw new CommandError(`not recovered: ${printable(report.refusal)}`);
-  terminal.out(`\n${lossOf(report)}`);
-  if (dryRun) {
-    if (json) printJson(output, reportFields(report));
-    return;
   }
+  terminal.out(`\n${lossOf(report)}`);
+  if (dryRun) return printResult();
   const id = report.servers[0]?.serverId;
   if (!yes) await confirm(`Start a new ensemble from the data of server ${id}?`, terminal, stdin);
   const before = await client.send({ command: 'recover', confirmed: report.fingerprint, keep });
@@ -66,6 +69,7 @@ export async function recoverQuorum(
     SERVING_WAIT_MS,
   );
   terminal.out(`Recovered. The old data is in ${printable(setAside.at(-1) ?? 'set-aside/')}.\n`);
+  printResult({ isServing, setAside: setAside.at(-1) ?? null });
   if (conflict !== null && !isServing) {
     throw new CommandError(
       'servers of the old ensemble are running and have not given way; run "quoll resolve"',
@@ -78,11 +82,17 @@ export async function recoverQuorum(
       ? `Server ${id} is serving, and the other servers are joining it. Check with "quoll status".\n`
       : `Server ${id} serves once a quorum of the voters in its file answers. Start the lost servers with empty data directories, or remove their lines and restart it.\n`,
   );
-  if (json)
-    printJson(output, { ...reportFields(report), isServing, setAside: setAside.at(-1) ?? null });
+}
+
+/** Rethrows, with the other form of the command if the server may be stopped. */
+export function adviseOnStopped(error: unknown): never {
+  if (error instanceof NoAnswerError || error instanceof NoLocalAccessError)
+    error.message += '. For a stopped server, run "quoll recover DIR --into NEW"';
+  throw error;
 }
 
 function reportFields({
+  refusal,
   zxid,
   timeMs,
   mayLoseWrites,
@@ -90,6 +100,7 @@ function reportFields({
   servers,
 }: RecoveryReport): object {
   return {
+    refusal,
     zxid: zxidText(zxid),
     time: timeMs > 0 ? new Date(timeMs).toISOString() : null,
     mayLoseWrites,

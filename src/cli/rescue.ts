@@ -3,7 +3,7 @@ import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
 import type { Position } from '../cluster/lineage/position.ts';
 import { rescue } from '../datadir/rescue.ts';
 import { zxidText } from '../datadir/zookeeper/format.ts';
-import { ExitCode } from './exit-code.ts';
+import { ExitCode, InvocationError } from './exit-code.ts';
 import { offlineIo } from './offline.ts';
 import { printJson, type Terminal } from './terminal.ts';
 
@@ -24,6 +24,8 @@ export async function runRescue(
   { into, dataLogDir, json }: RescueArguments,
   terminal: Terminal,
 ): Promise<number> {
+  // An unset shell variable would put the data in the root directory.
+  if (into === '') throw new InvocationError('--into needs a directory');
   const io = offlineIo();
   const { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs } = await rescue({
     ...io,

@@ -383,10 +383,10 @@ test('members of an ensemble', async (t) => {
       60_000,
       2_000,
     );
-    assert.match(advice, /"quoll rescue" on a stopped one/);
+    assert.match(advice, /"quoll recover DIR --into NEW" on a stopped one/);
     await ensemble.kill(1, 'SIGTERM');
     const [directory, port] = [join(scratch, 'rescued'), await freePort()];
-    await quoll(['rescue', first.dataDirectory, '--into', join(directory, 'data')]);
+    await quoll(['recover', first.dataDirectory, '--into', join(directory, 'data')]);
     const server = await startServer('quoll', writeConfig(directory, port), port);
     assert.equal(await read(port, '/first'), 'kept');
     await server.stop();

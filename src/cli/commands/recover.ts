@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
-import { type RecoverArguments, recoverQuorum } from '../recover.ts';
+import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recover.ts';
 import { type RescueArguments, runRescue } from '../rescue.ts';
 import { type ResolveArguments, resolveConflict } from '../resolve.ts';
 
@@ -57,15 +57,17 @@ export function registerRecover(program: Command, { terminal, stdio }: CommandCo
     .addHelpText('after', RECOVER_HELP)
     .action(async (dir: string | undefined, options: Arguments) => {
       const { into, dataLogDir, dryRun, keep, dataDir, server } = options;
-      if ((dir ?? into ?? dataLogDir) === undefined)
-        return recoverQuorum(options, await clientOf(options), terminal, (stdio ?? process).stdin);
+      if ((dir ?? into ?? dataLogDir) === undefined) {
+        const client = await clientOf(options).catch(adviseOnStopped);
+        return recoverQuorum(options, client, terminal, (stdio ?? process).stdin);
+      }
+      if ((dryRun ?? keep ?? dataDir ?? server) !== undefined)
+        throw new InvocationError(
+          '--dry-run, --keep, --data-dir and --server apply only to a running server; for a stopped one, run "quoll recover DIR --into NEW"',
+        );
       if (dir === undefined || into === undefined)
         throw new InvocationError(
           'a stopped server needs both its directory and --into; for a running one, use --data-dir',
-        );
-      if ((dryRun ?? keep ?? dataDir ?? server) !== undefined)
-        throw new InvocationError(
-          '--dry-run, --keep, --data-dir and --server apply only to a running server',
         );
       await runRescue(dir, { ...options, into }, terminal);
     });

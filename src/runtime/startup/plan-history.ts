@@ -80,7 +80,7 @@ function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Pro
   return {
     what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
     advice:
-      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll rescue" on this directory',
+      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll recover DIR --into NEW" on this directory',
   };
 }
 

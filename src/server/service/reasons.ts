@@ -54,7 +54,8 @@ const DISCONNECTS = { ...NOT_SERVING, clients: 'disconnected' } as const;
 const CHECK_PEERS =
   'If this lasts, check its log and that it can reach the quorum ports of the voters.';
 const FREE_SPACE = 'Free space in its dataDir and dataLogDir, or enlarge the volume.';
-const RECOVER = 'run "quoll recover" on a running survivor, or "quoll rescue" on a stopped one';
+const RECOVER =
+  'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
 const RESOLVE =
   'Run "quoll resolve --keep old" or "quoll resolve --keep new" on a server of the new ensemble.';
 const KEEP_THIS = 'Run "quoll resolve --keep this" on a server of the ensemble to keep.';

@@ -93,7 +93,7 @@ const CASES: Record<Cause, Case[]> = {
         for (const id of [2, 3]) site.server(id).wipe();
       },
       at: 1,
-      advice: '"quoll rescue" on a stopped one',
+      advice: '"quoll recover DIR --into NEW" on a stopped one',
       follow: async (site) => {
         site.kill(1);
         await site.succeed(1);
