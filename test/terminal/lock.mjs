@@ -1,6 +1,7 @@
 // `quoll lock` with real processes and signals.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { constants } from 'node:os';
 import { launch, quollBinary } from '../lib/commands.mjs';
 import { quoll } from './commands.mjs';
@@ -17,7 +18,23 @@ async function hold(address, prelude = '') {
   return { child, closed, token: Number(token) };
 }
 
+/** A supervisor may signal at any time. The server here never answers. */
+async function checkSignalWhileConnecting() {
+  const server = createServer((socket) => socket.on('error', () => {}).destroy());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const args = ['lock', '/lock', '--server', `127.0.0.1:${server.address().port}`, '--', 'true'];
+  const child = launch([process.execPath, quollBinary, ...args]);
+  const closed = once(child, 'close').then(([code, signal]) => code ?? signal);
+  await once(server, 'connection');
+  server.close();
+  // Linux delivers the lower signal first, so SIGTERM ends only a process that survives SIGUSR2.
+  child.kill('SIGUSR2');
+  child.kill('SIGTERM');
+  assert.notEqual(await closed, 'SIGUSR2');
+}
+
 export async function checkLock({ address }) {
+  await checkSignalWhileConnecting();
   const first = await hold(address);
   assert.equal((await quoll(address, 'lock /lock --timeout 0 -- true')).code, 75);
   const waiting = hold(address, 'trap "" TERM;');

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { durationOption } from '../durations.ts';
 import { runLocked } from '../znodes/lock.ts';
-import { znodeAction } from '../znodes/run.ts';
+import { sessionsAction } from '../znodes/run.ts';
 
 const HELP = `
 The command gets QUOLL_FENCING_TOKEN and QUOLL_LOCK_PATH. If the lock is lost, its process group
@@ -37,5 +37,5 @@ export function registerLock(program: Command, context: CommandContext): void {
       durationOption('--session-timeout', help, { bare: 'ms', min: 1, initial: 30_000 }),
     );
   }
-  znodeAction(command, context, runLocked);
+  sessionsAction(command, context, runLocked);
 }

@@ -8,7 +8,7 @@ import { checkPath } from '../../subtree/paths.ts';
 import { ProcessGroup } from '../process-group.ts';
 import { interruptible, STOP_SIGNALS, withSignals } from '../signals.ts';
 import { printFailure, printWarning } from '../terminal.ts';
-import type { ZnodeRun } from './run.ts';
+import type { Run, ZnodeRun } from './run.ts';
 
 /** `EX_TEMPFAIL` and the code after it, which commands rarely use themselves. */
 const LockExit = { busy: 75, lost: 76, cannotRun: 126, notFound: 127 } as const;
@@ -23,12 +23,16 @@ export interface LockArguments {
   readonly killAfter?: number;
 }
 
-/** Without a listener, SIGUSR1 opens Node.js's debugger, and SIGUSR2 ends this process. */
-export function runLocked(run: ZnodeRun, args: LockArguments): Promise<void> {
+/**
+ * Without a listener, SIGUSR1 opens Node.js's debugger, and SIGUSR2 ends this process. Connecting
+ * can take long, so it listens before that.
+ */
+export function runLocked(run: Run, args: LockArguments): Promise<void> {
+  const [path = '', ...operands] = run.operands;
   return withSignals(
     USER_SIGNALS,
     () => {},
-    () => lockAndRun(run, args),
+    async () => lockAndRun({ ...run, zk: await run.sessions.client(), path, operands }, args),
   );
 }
 

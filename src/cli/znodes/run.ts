@@ -98,7 +98,7 @@ export function znodeAction<A>(
 ): void {
   sessionsAction<A>(command, context, async (run, args) => {
     const [given = '/', ...operands] = run.operands;
-    const isWrite = ['create', 'set', 'rm', 'acl', 'edit', 'lock'].includes(command.name());
+    const isWrite = ['create', 'set', 'rm', 'acl', 'edit'].includes(command.name());
     const path = isWrite ? given : withoutTrailingSlash(given);
     await action({ ...run, zk: await run.sessions.client(), path, operands }, args);
   });
