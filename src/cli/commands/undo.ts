@@ -34,11 +34,5 @@ export function registerUndo(program: Command, context: CommandContext): void {
     .option('-n, --dry-run', 'show the difference, and change nothing')
     .option('-y, --yes', 'do not ask')
     .addOption(maxRequestOption());
-  // Commander names a value after the last of its flags, and `undo` reads it as `to`.
-  command.on('option:until', () => {
-    command
-      .setOptionValue('to', command.getOptionValue('until'))
-      .setOptionValue('until', undefined);
-  });
   sessionsAction(addArchiveOptions(command).addHelpText('after', HELP), context, undo);
 }

@@ -21,7 +21,6 @@ import { withSteps } from './steps.ts';
 
 export interface UndoArguments extends SourceArguments {
   readonly from?: string;
-  readonly to?: LogPosition;
   readonly keepNew?: boolean;
   readonly force?: boolean;
   readonly brief?: boolean;
@@ -79,13 +78,12 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
 }
 
 async function load(run: Run, from: string, args: UndoArguments, chroot: string): Promise<Source> {
-  const { to } = args;
+  const { until, ...others } = args;
   const [root = ''] = run.operands;
   const isBackup = isBackupSource(from, args);
-  if (!isBackup && to === undefined)
+  if (!isBackup && until === undefined)
     throw new InvocationError('specify --until with a zxid or a time; "quoll log" lists them');
-  const { until: _, ...others } = args;
-  const options = isBackup || to === undefined ? others : { ...others, until: to };
+  const options = isBackup ? others : args;
   const warnings: string[] = [];
   const loaded = await withSource(
     from,
@@ -95,12 +93,13 @@ async function load(run: Run, from: string, args: UndoArguments, chroot: string)
       const read = async (): Promise<Source> => {
         const restored = await restore({ ...offlineIo(), from: source, into: null, onProgress });
         warnings.push(...restored.warnings);
-        const order = to && ('zxid' in to ? restored.zxid - to.zxid : restored.timeMs - to.timeMs);
+        const order =
+          until && ('zxid' in until ? restored.zxid - until.zxid : restored.timeMs - until.timeMs);
         if (isBackup && (order ?? 0) > 0)
           throw new InvocationError(`the backup is of ${pointText(restored)}, after --until`);
         const earlier = await earlierSubtree(restored, chroot, root);
         const isShort = isBackup ? (order ?? 0) < 0 : restored.endsEarly;
-        if (earlier !== null) return { earlier, unreached: isShort ? to : undefined };
+        if (earlier !== null) return { earlier, unreached: isShort ? until : undefined };
         const where = isShort ? ', where the source ends' : '';
         throw new CommandError(
           `${root} did not exist at ${pointText(restored)}${where}, or was ephemeral`,
