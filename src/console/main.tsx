@@ -1,6 +1,6 @@
 import { render, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { LoadPage } from './activity/load.tsx';
+import { ClientsPage } from './activity/clients.tsx';
 import { LocksPage } from './activity/locks.tsx';
 import { PathsPage } from './activity/paths.tsx';
 import { SessionsPage } from './activity/sessions.tsx';
@@ -19,7 +19,7 @@ const PAGES = [
   ['tree', 'Tree'],
   ['sessions', 'Sessions'],
   ['locks', 'Locks'],
-  ['load', 'Load'],
+  ['clients', 'Top clients'],
   ['paths', 'Top paths'],
   ['tenants', 'Tenants'],
 ] as const;
@@ -64,7 +64,7 @@ function App(): VNode {
         {page === 'tree' && <TreePage path={route.selection ?? '/'} />}
         {page === 'sessions' && <SessionsPage id={route.selection} />}
         {page === 'locks' && <LocksPage />}
-        {page === 'load' && <LoadPage />}
+        {page === 'clients' && <ClientsPage />}
         {page === 'paths' && <PathsPage />}
         {page === 'tenants' && <TenantsPage />}
       </main>

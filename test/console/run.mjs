@@ -218,7 +218,7 @@ test("shows usage against a tenant's limit, and offers a reader no edit", async 
     await see('1 of 1 100 %', card('Paths'));
     await see(/^[1-9][\d,]* of 1/, card('Tenants on this server'));
     await screenshot('tenants');
-    await link('Load').click();
+    await link('Top clients').click();
     await see('default', card('By tenant'));
     await openZnode('/limited');
     await see('some', card('Data'));
@@ -234,12 +234,12 @@ test("shows the ensemble's load, and hides the identities of others", async () =
   try {
     await other.addAuth('digest', 'elsewhere:secret');
     await other.exists('/watched/elsewhere', { watch: () => {} });
-    await link('Load').click();
+    await link('Top clients').click();
     await see('(hidden)', card('By identity'));
     await see('127.0.0.1', card('By address'));
     await card('By subtree').getByRole('link', { name: '/watched', exact: true }).waitFor();
     assert.doesNotMatch(await page.locator('main').innerText(), /digest:elsewhere|not included/);
-    await screenshot('load');
+    await screenshot('clients');
   } finally {
     await other.close();
   }

@@ -5,7 +5,7 @@ export type IconName =
   | 'tree'
   | 'sessions'
   | 'locks'
-  | 'load'
+  | 'clients'
   | 'paths'
   | 'tenants'
   | 'theme'
@@ -20,7 +20,7 @@ const OUTLINES: Record<IconName, string> = {
   tree: 'M3 3h8v5H3zM14 10h7v4h-7zM14 17h7v4h-7zM7 8v11h7M7 12h7',
   sessions: 'M4 8h16l-4-4M20 16H4l4 4',
   locks: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2',
-  load: 'M3 12h4l3-7 4 14 3-7h4',
+  clients: 'M3 12h4l3-7 4 14 3-7h4',
   paths: 'M4 6h16M4 12h11M4 18h6',
   tenants: 'M3 4h8v7H3zM13 4h8v7h-8zM3 13h8v7H3zM13 13h8v7h-8z',
   theme: `${circle(12, 12, 9)}M12 3v18M12 10l5-5M12 16l8-8`,

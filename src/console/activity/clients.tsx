@@ -43,12 +43,12 @@ function tables(top: Top): VNode {
   );
 }
 
-export function LoadPage(): VNode {
+export function ClientsPage(): VNode {
   const top = useApi<Top>('top', {}, { everyMs: 3000 });
   return (
     <>
       <PageHeader
-        title="Load"
+        title="Top clients"
         summary="What the clients of all servers use. Subtrees are estimated from samples."
       />
       <Loaded from={top}>{tables}</Loaded>
