@@ -13,7 +13,7 @@ import type { Io } from './io.ts';
 import { LineageCommands } from './lineage/lineage-commands.ts';
 import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
-import { OperatorDesk } from './operator/desk.ts';
+import { OperatorDispatcher } from './operator/dispatcher.ts';
 import { Shedding } from './operator/shedding.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
@@ -75,14 +75,14 @@ export class ServerProcess implements RunningServer {
     this.status.report(() => this.lineage.conditions);
     const shedding = new Shedding(io, this.status);
     this.status.shed = (percent, from) => shedding.shedNow(percent, from);
-    const desk = new OperatorDesk(config, io, {
+    const dispatcher = new OperatorDispatcher(config, io, {
       ...this.lineage.table,
       ...shedding.table,
       ...clientCommands(this.status),
       ...transferCommand(() => this.runner?.instance?.peering.leaderTransfer ?? null),
       ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),
     });
-    this.listener.answerOperator = (text, caller) => desk.answer(text, caller);
+    this.listener.answerOperator = (text, caller) => dispatcher.answer(text, caller);
     this.status.tls = (service) => io.security?.status(service) ?? null;
     this.status.securePort = () => this.listener.securePort;
     this.status.isPlaintextClosed = () => this.listener.isPlaintextClosed;

@@ -31,12 +31,12 @@ const CHECK_EVERY_MS = 2_000;
 const JITTER_MS = 500;
 /** Longer, so that a server which checks needs no other listing. */
 const VIEW_EVERY_MS = 3_000;
-/** Leaves time for the next listing after a clearance has expired. */
+/** Leaves time for the next listing after a permit has expired. */
 const VIEW_MS_MAX = 10_000;
 /** A download costs more than a listing, and a corrupt object stays corrupt. */
 const RETRY_CORRUPT_MS = 60_000;
 /** An older listing may have missed an upload. */
-const CLEARANCE_MS_MAX = 5_000;
+const PERMIT_MS_MAX = 5_000;
 const LOG_EVERY_MS = 60_000;
 const POLL_MS = 20;
 
@@ -47,7 +47,7 @@ const WAITING = 'bootstrap is waiting until uploads to the archive have stopped'
 const BLOCKED = 'bootstrap blocked: not starting an empty ensemble beside the archive';
 
 /** What a new history begins with. */
-export interface Clearance {
+export interface Permit {
   /** The epoch that has been claimed; null for an empty ensemble. */
   readonly epoch: number | null;
   /** Null unless the data comes from the archive. */
@@ -65,7 +65,7 @@ interface Watch {
  */
 export class BootstrapGate implements CreationGate {
   /** Set while `facts` say that it is cleared. */
-  clearance: Clearance | null = null;
+  permit: Permit | null = null;
   private readonly config: ServerConfig & { readonly archive: ArchiveConfig };
   private readonly io: Io;
   private watch: Watch | null = null;
@@ -92,9 +92,9 @@ export class BootstrapGate implements CreationGate {
   }
 
   get facts(): ArchiveFacts {
-    const { checked, clearance, config, io } = this;
-    const isRecent = io.clock.monotonicMs() - (checked?.atMs ?? 0) < CLEARANCE_MS_MAX;
-    const cleared = clearance !== null && isRecent ? checked : null;
+    const { checked, permit, config, io } = this;
+    const isRecent = io.clock.monotonicMs() - (checked?.atMs ?? 0) < PERMIT_MS_MAX;
+    const cleared = permit !== null && isRecent ? checked : null;
     return { mayRestore: config.archive.restoresAtBootstrap, cleared };
   }
 
@@ -114,15 +114,15 @@ export class BootstrapGate implements CreationGate {
   }
 
   /** For a standalone server, which has no peer to wait for: a refusal ends its start. */
-  async pass(origin: Origin, ifEmpty?: Error, epoch = 0): Promise<Clearance> {
+  async pass(origin: Origin, ifEmpty?: Error, epoch = 0): Promise<Permit> {
     const { clock, stopped } = this.io;
-    while (this.facts.cleared?.origin !== origin || this.clearance === null) {
+    while (this.facts.cleared?.origin !== origin || this.permit === null) {
       this.request({ origin, isCreator: true, epoch });
       const isEmpty = this.listed?.view.length === 0;
       if (this.refusal !== null) throw (isEmpty && ifEmpty) || this.refusal;
       await abortable(stopped, sleep(clock, POLL_MS));
     }
-    return this.clearance;
+    return this.permit;
   }
 
   /** The epoch that a standalone server's restored directory begins with: at least `epoch`. */
@@ -133,20 +133,20 @@ export class BootstrapGate implements CreationGate {
   stop(): void {
     this.isStopped = true;
     this.objects?.store.close();
-    this.objects = this.clearance = this.downloaded = null;
+    this.objects = this.permit = this.downloaded = null;
   }
 
   private async check(request: ArchiveRequest): Promise<void> {
     const { clock } = this.io;
     this.nextCheckMs = Number.POSITIVE_INFINITY;
-    this.clearance = null;
+    this.permit = null;
     const watch = this.watch ?? this.beginWatch();
     // Two restores that keep outbidding each other must fall out of step.
     let pauseMs = CHECK_EVERY_MS - (Number.parseInt(watch.writer, 16) % JITTER_MS);
     try {
-      const clearance = await this.decide(request, watch);
+      const permit = await this.decide(request, watch);
       if (this.isStopped) return;
-      this.clearance = clearance;
+      this.permit = permit;
       this.checked = {
         origin: request.origin,
         atMs: clock.monotonicMs(),
@@ -188,7 +188,7 @@ export class BootstrapGate implements CreationGate {
     }
   }
 
-  private async decide(request: ArchiveRequest, watch: Watch): Promise<Clearance | null> {
+  private async decide(request: ArchiveRequest, watch: Watch): Promise<Permit | null> {
     const { io } = this;
     const { origin, isCreator } = request;
     const { silence } = watch;
@@ -226,11 +226,7 @@ export class BootstrapGate implements CreationGate {
   }
 
   /** Null if another restore has claimed the epoch meanwhile. */
-  private async claimAbove(
-    archive: Archive,
-    least: number,
-    watch: Watch,
-  ): Promise<Clearance | null> {
+  private async claimAbove(archive: Archive, least: number, watch: Watch): Promise<Permit | null> {
     const epochFor = (listed: Archive): number =>
       epochAbove(listed.highestEpochWithout(watch.writer), least, listed.name);
     const epoch = epochFor(archive);
@@ -240,11 +236,7 @@ export class BootstrapGate implements CreationGate {
   }
 
   /** Downloads or claims, after which the listing must be repeated. Null until both are done. */
-  private async prepare(
-    archive: Archive,
-    history: History,
-    watch: Watch,
-  ): Promise<Clearance | null> {
+  private async prepare(archive: Archive, history: History, watch: Watch): Promise<Permit | null> {
     const { version } = watch.silence;
     if (this.downloaded?.version !== version) {
       this.downloaded = null;

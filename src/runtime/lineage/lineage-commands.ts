@@ -13,7 +13,7 @@ import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Io } from '../io.ts';
-import { type OperatorTable, Refusal } from '../operator/desk.ts';
+import { type OperatorTable, Refusal } from '../operator/dispatcher.ts';
 import type { OperatorStatus, RecoveryReport } from '../operator/messages.ts';
 import type { Lineage } from './lineage.ts';
 import { resolve, selfIn, sidesOf } from './resolve.ts';

@@ -1,5 +1,5 @@
 import type { Archiver } from '../../archive/upload/archiver.ts';
-import { type OperatorTable, Refusal } from './desk.ts';
+import { type OperatorTable, Refusal } from './dispatcher.ts';
 
 /** `current` returns null unless the server runs and archives. */
 export function beginArchiveCommand(

@@ -1,7 +1,7 @@
 import type { Activity } from '../../admin/activity/activity.ts';
 import { summarize } from '../../admin/activity/report.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
-import { type OperatorTable, Refusal } from './desk.ts';
+import { type OperatorTable, Refusal } from './dispatcher.ts';
 import { SESSION_ID, TOP_ROWS_MAX } from './messages.ts';
 
 /** The operator's commands that show and end the ensemble's clients. */

@@ -1,7 +1,7 @@
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { Io } from '../io.ts';
-import { type OperatorFields, type OperatorTable, Refusal } from './desk.ts';
+import { type OperatorFields, type OperatorTable, Refusal } from './dispatcher.ts';
 import { SHED_SECONDS_MAX, type ShedProgress } from './messages.ts';
 
 const STEP_MS = 50;

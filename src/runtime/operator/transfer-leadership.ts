@@ -1,5 +1,5 @@
 import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
-import { type OperatorTable, Refusal } from './desk.ts';
+import { type OperatorTable, Refusal } from './dispatcher.ts';
 
 /** `current` returns null unless the server runs as a member of an ensemble. */
 export function transferCommand(

@@ -265,7 +265,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
     serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
     const result = await this.negotiate(undefined, clusterId !== null);
-    const restored = this.gate?.clearance?.restored ?? null;
+    const restored = this.gate?.permit?.restored ?? null;
     this.gate?.stop();
     if (result.kind === 'create' && restored !== null) return this.createFrom(restored, result);
     const chain = chainHash(io.checksums);

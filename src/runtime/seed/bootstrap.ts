@@ -113,7 +113,7 @@ async function bootstrapMember(
     return;
   }
   logger.info({ zxid }, 'creating the ensemble from the data of this server');
-  const firstZxid = Math.max(role.gate?.clearance?.epoch ?? 0, epochAfter(result.seeds)) * EPOCH;
+  const firstZxid = Math.max(role.gate?.permit?.epoch ?? 0, epochAfter(result.seeds)) * EPOCH;
   const { staged } = await createHistory(io, config, originOf(offer, result.seeds), {
     replicaId: role.identity,
     firstZxid,

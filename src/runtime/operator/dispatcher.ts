@@ -29,7 +29,7 @@ export type OperatorTable = {
 };
 
 /** Authorizes, runs and audits the operator's commands, which need no session. */
-export class OperatorDesk {
+export class OperatorDispatcher {
   private readonly config: ServerConfig;
   private readonly io: Io;
   private readonly table: OperatorTable;
