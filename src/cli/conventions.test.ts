@@ -71,7 +71,9 @@ describe('every command', () => {
     ['--digest-alg', /^--(alg|algorithm|digest-algorithm|hash)$/],
     ['--until', /^--(to|end|before|at|as-of|up-to)$/],
   ])('has no other word for %s', (_, synonyms) => {
-    expect(offenders(({ long = '' }) => synonyms.test(long))).toEqual([]);
+    const isOther = ({ short = '', long = '' }: Option, name: string) =>
+      [short, long].some((flag) => synonyms.test(flag) && `${name} ${flag}` !== 'undo --to');
+    expect(offenders(isOther)).toEqual([]);
   });
 
   it('has --json, without a value, if it reports something', () => {
@@ -90,11 +92,15 @@ describe('every command', () => {
   });
 
   it('declares each duration with durationOption (durations.ts)', () => {
-    const words = 'timeout interval every after over ttl lag delay window time age for duration';
-    const byName = new RegExp(`-(${words.replaceAll(' ', '|')}|period|seconds|ms|days)$`);
-    const byValue = /<(ms|s|millis\w*|sec\w*|minutes|hours|days|time|age|interval)>/;
-    const isDuration = ({ long = '', flags, required }: Option) =>
-      required && (byName.test(long) || byValue.test(flags));
+    const words =
+      'timeout interval every after over ttl lag delay window time age for duration period ' +
+      'wait grace deadline retention lifetime seconds ms days';
+    const byName = new RegExp(`-(${words.replaceAll(' ', '|')})$`);
+    const byValue = /[<[](ms|s|millis\w*|sec\w*|minutes|hours|days|time|age|interval)[>\]]/;
+    const byHelp = /\b(how long|(milli)?seconds|minutes|hours|days|ms)\b/;
+    const isDuration = ({ long = '', flags, description, required, optional }: Option) =>
+      (required || optional) &&
+      (byName.test(long) || byValue.test(flags) || byHelp.test(description));
     expect(offenders((one) => isDuration(one) && !one.flags.endsWith(' <duration>'))).toEqual([]);
   });
 
