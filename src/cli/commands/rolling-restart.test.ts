@@ -46,6 +46,17 @@ it('a second voter may stop only once the first is back', async () => {
   expect((await new HttpClient(server.httpUrl).get('/safe-to-stop')).json.code).toBe('not-a-voter');
 });
 
+it('does not wait for a leader that leaves clients to its followers', async () => {
+  const ensemble = await ensembleOf(['leaderServes=no']);
+  const results = await Promise.all(
+    ensemble.ids.map((id) =>
+      quoll(`wait --server 127.0.0.1:${ensemble.run(id).server.port} --timeout 30s`),
+    ),
+  );
+  expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect(results.map(({ out }) => out).join()).toContain('leaves clients to its followers');
+});
+
 it('finds a standalone server by its file, and does not wait for a spare voter', async () => {
   const { run, http } = await startHttp();
   const file = `${run.directory}/wait.cfg`;

@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import type { Health } from '../../admin/four-letter/health.ts';
 import type { StopVerdict } from '../../admin/safe-to-stop.ts';
 import { errorOf } from '../../base/error-of.ts';
+import { parseBoundedJson } from '../../base/json-size.ts';
 import { printable } from '../../base/printable.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
-import { reasonText } from '../../server/service/state.ts';
+import { hasReason, reasonText } from '../../server/service/state.ts';
 import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { type Connection, loadConnection } from '../connection/load.ts';
@@ -23,10 +25,13 @@ import { stopVerdict } from '../status/stop-verdict.ts';
 
 const WAIT_POLL_MS = 200;
 const STOP_POLL_MS = 1_000;
+/** ZooKeeper logs each word that it does not know, but one miss may be a dropped connection. */
+const HEALTH_MISSES_MAX = 3;
 const UNSAFE = 4;
 
 const WAIT_HELP = `
-A server in read-only mode does not count as serving. Also works with Apache ZooKeeper.
+A server in read-only mode does not count as serving; a leader with leaderServes=no does. Also works
+with Apache ZooKeeper.
 
 Examples:
   quoll wait --server zk1:2181 --timeout 2m
@@ -63,8 +68,9 @@ export function registerWait(program: Command, { terminal, setExitCode }: Comman
       const peer = await targetOf(args);
       const connection = await loadConnection(args);
       const hasExited = (): boolean => args.pid !== undefined && !isRunning(args.pid);
+      const isDelegatingLeader = delegatingLeaderCheck(connection, peer);
       const { isServing, text } = await poll(
-        () => servingState(connection.network, peer),
+        () => servingState(connection.network, peer, isDelegatingLeader),
         (state) => state.isServing || hasExited(),
         args.timeout,
         WAIT_POLL_MS,
@@ -159,19 +165,34 @@ async function poll<T>(
 async function servingState(
   network: Connection['network'],
   peer: Peer,
+  isDelegatingLeader: () => Promise<boolean>,
 ): Promise<{ isServing: boolean; text: string }> {
   try {
     const srvr = await askWord(network, peer, 'srvr');
     const mode = field(srvr, 'Mode');
     if (mode === 'read-only') return { isServing: false, text: 'it is in read-only mode' };
     if (mode !== undefined) return { isServing: true, text: mode };
-    const text = /zookeeper/i.test(srvr)
-      ? 'it is starting or has no leader; run quoll status'
-      : 'no valid answer to srvr; a TLS port needs --tls';
-    return { isServing: false, text };
+    if (!/zookeeper/i.test(srvr))
+      return { isServing: false, text: 'no valid answer to srvr; a TLS port needs --tls' };
+    return (await isDelegatingLeader())
+      ? { isServing: true, text: 'leader, and leaves clients to its followers' }
+      : { isServing: false, text: 'it is starting or has no leader; run quoll status' };
   } catch (error) {
     return { isServing: false, text: errorOf(error).message };
   }
+}
+
+/** Only `hlth` shows a leader with `leaderServes=no`. */
+function delegatingLeaderCheck({ network }: Connection, peer: Peer): () => Promise<boolean> {
+  let misses = 0;
+  return async () => {
+    if (misses >= HEALTH_MISSES_MAX) return false;
+    const text = await askWord(network, peer, 'hlth').catch(() => '');
+    misses = text.startsWith('{') ? 0 : misses + 1;
+    if (misses > 0) return false;
+    const { service } = parseBoundedJson(text) as Health;
+    return service?.countsForQuorum === true && hasReason(service, 'leader-serves-no');
+  };
 }
 
 /** Asked only once, because ZooKeeper logs each word that it does not know. */
