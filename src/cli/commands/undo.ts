@@ -28,7 +28,10 @@ export function registerUndo(program: Command, context: CommandContext): void {
     .option('--to, --until <zxid|time>', 'the last transaction to keep', parseLogPosition)
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
     .option('--keep-new', 'keep the znodes that were created since')
-    .option('--force', "accept another ensemble's source, or a sequence counter that stays too low")
+    .option(
+      '--force',
+      "accept another ensemble's source, unknown writes between its end and --until, or a sequence counter that stays too low",
+    )
     .addOption(releaseOption())
     .option('-q, --brief', 'show only the paths of the difference')
     .option('-n, --dry-run', 'show the difference, and change nothing')

@@ -138,8 +138,9 @@ async function checkSource(
     found === 'unknown'
       ? 'the ensemble no longer knows what was written in between'
       : `the write to ${found.path} in between would be lost`;
+  const orForce = found === 'unknown' ? ' or --force' : '';
   throw new CommandError(
-    `the source ends at ${point}, before --until, and ${problem}; use a server's dataDir as the source, or go back that far with --until ${zxidText(earlier.zxid)}`,
+    `the source ends at ${point}, before --until, and ${problem}; use a server's dataDir as the source, or go back that far with --until ${zxidText(earlier.zxid)}${orForce}`,
   );
 }
 
