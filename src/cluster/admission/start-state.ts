@@ -1,3 +1,4 @@
+import { type Ballot, sameBallot } from '../../paxos/ballot.ts';
 import { hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
 import type { PeerMemory } from './peer-memory.ts';
 
@@ -36,6 +37,11 @@ export class StartState {
   end(): void {
     this.isEnded = true;
     if (this.memory.unconfirmed.size > 0) this.save(new Map());
+  }
+
+  /** Call when a leader's ballot is the accepted one on disk. A new one came with that log. */
+  noteAccepted(ballot: Ballot): void {
+    if (this.atStart !== null && !sameBallot(ballot, this.atStart.accepted)) this.end();
   }
 
   /** What to compare this peer's memory with; null for the present state. */

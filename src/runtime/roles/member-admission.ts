@@ -140,6 +140,11 @@ export class MemberAdmission {
     this.reviewElection(replica, startedMs);
     if (replica.isLeading && !this.wasLeading) this.directory.review(true);
     this.wasLeading = replica.isLeading;
+    // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
+    if (this.hasNotedUse || !replica.hasLeader || replica.isLeading) return;
+    const { ballot, watermark } = replica.paxos;
+    if (watermark !== null && sameBallot(watermark.accepted, ballot))
+      this.options.role.startState.noteAccepted(ballot);
   }
 
   /** Call before the new members are dialled. */

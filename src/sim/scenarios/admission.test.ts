@@ -142,6 +142,36 @@ describe('a voter that fetches from an observer while no other voter is reachabl
   );
 });
 
+it.each(['itself', 'the leader'])(
+  'a voter that an idle leader has repaired still counts after a restart of %s',
+  async (restarted) => {
+    const scene = await ensemble(THREE);
+    const first = scene.leaders.at(-1) ?? 0;
+    const machine = scene.machine(first);
+    const old = machine.disk.copy();
+    scene.kill(first);
+    await scene.until(() => scene.leaders.at(-1) !== first);
+    machine.start();
+    await scene.until(() => THREE.every((id) => scene.isServing(id)));
+    const leader = scene.leaders.at(-1) ?? 0;
+    const [other = 0] = THREE.filter((id) => id !== first && id !== leader);
+    for (let i = 0; i < 12; i++) await write(scene, leader);
+    // The sessions expire, and nothing is written from then on.
+    await scene.world.run(10_000_000);
+    machine.mount(old);
+    machine.start();
+    await scene.world.run(4_000_000);
+    expect(logged(scene, 'was rolled back')).toBe(true);
+    expect(scene.ensemble(first)?.admission?.()?.isRolledBack).toBe(false);
+
+    scene.kill(other);
+    scene.start(restarted === 'itself' ? first : leader, files(THREE));
+    await scene.world.run(4_000_000);
+    expect(scene.ensemble(first)?.admission?.()?.isRolledBack).toBe(false);
+    expect([first, leader].map((id) => scene.isServing(id))).toEqual([true, true]);
+  },
+);
+
 it('voters keep their data when a former sole voter is rolled back with its file', async () => {
   const scene = await ensemble([1]);
   const old = scene.machine(1).disk.copy();
