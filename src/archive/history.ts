@@ -40,7 +40,7 @@ export function historiesOf(
   }
   return chains.map((chain) => {
     const own = chain.objects.filter((object) => owners.get(object) === 1);
-    const ranges = withExpiry(rangesOf(catalog, chain), expiredUpToMs(chain, nowMs));
+    const ranges = withExpiry(rangesOf(catalog, chain), (one) => isExpired(one, chain, nowMs));
     // A snapshot's name lasts longer than those of the log, which are merged.
     const { hash } = own.findLast(({ kind }) => kind === 'snapshot')?.to ?? chain.head;
     const suffix = chains.length === 1 ? '' : `-${hash.slice(0, ID_DIGITS)}`;
@@ -67,11 +67,14 @@ export function historiesOf(
 }
 
 /** Nothing expires once the ensemble has stopped, so a loss stays a loss however old it is. */
-function expiredUpToMs({ objects }: Chain, nowMs: number): number {
-  const lastMs = objects.reduce((last, { writtenMs }) => Math.max(last, writtenMs), 0);
+function isExpired(snapshot: IndexObject, { objects }: Chain, nowMs: number): boolean {
+  // An earlier object with a later time shows only that a clock was wrong.
+  const since = objects.filter(({ to }) => to.slot >= snapshot.from.slot);
+  const lastMs = since.reduce((last, { writtenMs }) => Math.max(last, writtenMs), 0);
   const retentionMs = objects.reduce((most, one) => Math.max(most, one.retentionMs), 0);
   // The servers' clocks may be ahead of the reader's.
-  return Math.min(Math.max(nowMs, lastMs), lastMs + SILENCE_MS) - retentionMs;
+  const ranUntilMs = Math.min(Math.max(nowMs, lastMs), lastMs + SILENCE_MS);
+  return snapshot.writtenMs <= ranUntilMs - retentionMs;
 }
 
 /** Also matches an id that was printed earlier, while the object that gave it exists. */

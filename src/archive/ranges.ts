@@ -98,10 +98,13 @@ function breakAfter({ cluster }: Catalog, { head, objects }: Chain, slot: number
  * Retention removes the log before an old snapshot, and may leave something earlier behind: a
  * snapshot whose upload ended later, or what a clone that expired at the same time still shared.
  */
-export function withExpiry(ranges: readonly Range[], expiredUpToMs: number): Range[] {
+export function withExpiry(
+  ranges: readonly Range[],
+  isExpired: (snapshot: IndexObject) => boolean,
+): Range[] {
   const expiredSlot = ranges
     .flatMap(({ bases }) => bases)
-    .findLast(({ snapshot }) => snapshot !== null && snapshot.writtenMs <= expiredUpToMs)?.slot;
+    .findLast(({ snapshot }) => snapshot !== null && isExpired(snapshot))?.slot;
   return ranges.map((range) =>
     range.break?.kind === 'missing' && range.break.toSlot <= (expiredSlot ?? 0)
       ? { ...range, break: { ...range.break, kind: 'expired' } }

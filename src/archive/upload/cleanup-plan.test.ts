@@ -98,3 +98,12 @@ it('keeps reporting a loss long after the ensemble has stopped', async () => {
   catalog.joinAcrossLosses();
   expect(historiesOf(catalog, [], 30 * 86_400_000)[0]?.losses).toHaveLength(1);
 });
+
+it('reports a loss after a server has once uploaded with a clock far ahead', async () => {
+  const mark = { ...object('mark', 10, 10), writtenMs: 365 * 86_400_000 };
+  const objects = [object('log', 0, 10), mark, object('snapshot', 40, 40), object('log', 40, 50)];
+  const daily = objects.map((one) => indexObject(CLUSTER, { ...one, retentionMs: 86_400_000 }));
+  const catalog = await catalogWithout([], daily);
+  catalog.joinAcrossLosses();
+  expect(historiesOf(catalog, [], 60_000).map(({ losses }) => losses.length)).toEqual([1]);
+});
