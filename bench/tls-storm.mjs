@@ -53,7 +53,8 @@ function turnToDial() {
 
 /** Runs in a process of its own, so that its handshakes do not delay the existing sessions. */
 async function fleet({ directory, port }) {
-  const secureContext = createSecureContext(credentials(directory));
+  // Java's first choice. A system's OpenSSL settings may prefer P-384, at ten times the cost.
+  const secureContext = createSecureContext({ ...credentials(directory), ecdhCurve: 'X25519' });
   // A ConnectRequest for a session that outlasts the run without pings.
   const request = Buffer.alloc(49);
   request.writeInt32BE(45, 0);
