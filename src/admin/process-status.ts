@@ -264,6 +264,7 @@ export class ProcessStatus implements ServerStatus {
       isDiskFull: !disk.acceptsWrites,
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
+      snapshotBytes: instance.snapshotter.neededBytes,
       isTreeFull: instance.replica.state.isFull,
       sequenceCounter: instance.sequences.highest,
       hasMembershipMismatch: instance.hasMembershipMismatch(),

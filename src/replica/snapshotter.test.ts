@@ -151,6 +151,7 @@ describe('snapshots', () => {
     store.bytesSinceSnapshot = 100;
     snapshotter.applied(1, HASH);
     await snapshotter.finish(() => ({ slot: 0, hash: HASH }));
+    expect(snapshotter.neededBytes).toBeGreaterThan(0);
     store.error = null;
     store.bytesSinceSnapshot = 150;
     snapshotter.applied(2, HASH);
@@ -159,6 +160,7 @@ describe('snapshots', () => {
     snapshotter.applied(3, HASH);
     await snapshotter.finish(() => ({ slot: 0, hash: HASH }));
     expect([store.slots, snapshotter.failed, fatal]).toEqual([[3], 1, []]);
+    expect(snapshotter.neededBytes).toBe(0);
   });
 
   it('requested by a peer are retried only at long intervals while the disk is full', async () => {

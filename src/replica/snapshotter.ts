@@ -64,6 +64,7 @@ export class Snapshotter {
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
+  private lacksSpace = false;
   private isWanted = false;
   /** Repairs requested, and how many of them a completed snapshot has covered. */
   private repairs = 0;
@@ -104,6 +105,11 @@ export class Snapshotter {
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
+  }
+
+  /** The estimated size of a snapshot if the last one found no space, and otherwise 0. */
+  get neededBytes(): number {
+    return this.lacksSpace ? this.state.bytesUsed * WRITTEN_SHARE : 0;
   }
 
   /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
@@ -230,6 +236,7 @@ export class Snapshotter {
       this.repaired = repairs;
       this.snapshotSlot = slot;
       this.failedAtBytes = 0;
+      this.lacksSpace = false;
       const tookMs = this.clock.monotonicMs() - startedMs;
       this.tookMs.record(tookMs);
       this.logger.info({ slot, ms: Math.round(tookMs) }, 'snapshot written');
@@ -246,6 +253,7 @@ export class Snapshotter {
       this.failed++;
       this.failedAtBytes = this.storage.bytesSinceSnapshot;
       if (isDiskError(error, 'ENOSPC')) {
+        this.lacksSpace = true;
         this.isWanted ||= isWanted;
         this.retryAtMs = this.clock.monotonicMs() + REST_MS;
         this.logger.error(

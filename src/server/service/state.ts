@@ -61,6 +61,8 @@ export interface ServiceFacts extends ReplicationFacts {
   readonly volume: Volume | null;
   /** The size of its files. */
   readonly usedBytes: number;
+  /** The space that a failed snapshot needs; 0 if the last one succeeded. */
+  readonly snapshotBytes: number;
   readonly isTreeFull: boolean;
   /** The highest of any znode. */
   readonly sequenceCounter: number;
@@ -86,6 +88,7 @@ export const HEALTHY: ServiceFacts = {
   isDiskStalled: false,
   volume: null,
   usedBytes: 0,
+  snapshotBytes: 0,
   isTreeFull: false,
   sequenceCounter: 0,
   hasMembershipMismatch: false,
@@ -159,10 +162,12 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   ];
 }
 
-function spaceConditions({ volume, usedBytes, isDiskFull }: ServiceFacts): Condition[] {
+function spaceConditions(facts: ServiceFacts): Condition[] {
+  const { volume, usedBytes, snapshotBytes, isDiskFull } = facts;
   if (volume === null || isDiskFull) return [];
   const { freeBytes, totalBytes } = volume;
-  if (freeBytes >= Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes)) return [];
+  const marginBytes = Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes);
+  if (freeBytes >= Math.max(marginBytes, snapshotBytes)) return [];
   return [{ code: 'low-disk', detail: `${Math.floor(freeBytes / MIB)} MiB free` }];
 }
 
