@@ -22,7 +22,7 @@ export function copyBytes(
 }
 
 /** Up to this many bytes, a word loop is faster than allocating a view for `set`. */
-const WORD_COPY_MAX = 160;
+const WORD_COPY_MAX = 192;
 
 /**
  * Like `copyBytes`, for callers that have views; `target` is the view of `bytes`. Copies eight
@@ -42,17 +42,32 @@ export function copyWords(
   }
   let i = from;
   let o = at;
-  // V8 does not unroll loops, and checks both views again in every iteration.
-  for (; i + 16 <= to; i += 16, o += 16) {
-    const first = source.getFloat64(i, true);
-    const second = source.getFloat64(i + 8, true);
-    // A NaN may be stored with other bits. Every other value is stored exactly.
-    if (Number.isNaN(first) || Number.isNaN(second)) break;
-    target.setFloat64(o, first, true);
-    target.setFloat64(o + 8, second, true);
+  if (to - from < 4) {
+    for (; i < to; i++, o++) target.setUint8(o, source.getUint8(i));
+    return;
   }
-  for (; i + 4 <= to; i += 4, o += 4) target.setInt32(o, source.getInt32(i, true), true);
-  for (; i < to; i++, o++) target.setUint8(o, source.getUint8(i));
+  // V8 does not unroll loops, and an iteration costs as much as several loads and stores.
+  for (const last = to - 32; i <= last; i += 32, o += 32) {
+    const a = source.getFloat64(i, true);
+    const b = source.getFloat64(i + 8, true);
+    const c = source.getFloat64(i + 16, true);
+    const d = source.getFloat64(i + 24, true);
+    // A NaN may be stored with other bits. Every other value is stored exactly.
+    if (Number.isNaN(a) || Number.isNaN(b) || Number.isNaN(c) || Number.isNaN(d)) break;
+    target.setFloat64(o, a, true);
+    target.setFloat64(o + 8, b, true);
+    target.setFloat64(o + 16, c, true);
+    target.setFloat64(o + 24, d, true);
+  }
+  for (const last = to - 8; i < last; i += 8, o += 8) {
+    const a = source.getInt32(i, true);
+    const b = source.getInt32(i + 4, true);
+    target.setInt32(o, a, true);
+    target.setInt32(o + 4, b, true);
+  }
+  if (i + 4 < to) target.setInt32(o, source.getInt32(i, true), true);
+  // The last word may overlap the one before it.
+  target.setInt32(at + to - from - 4, source.getInt32(to - 4, true), true);
 }
 
 /**
