@@ -38,15 +38,20 @@ export function crc32Register(view: DataView, from: number, to: number, register
   for (const last = to - 8; at <= last; at += 8) {
     const low = crc ^ view.getInt32(at, true);
     const high = view.getInt32(at + 4, true);
+    // The terms of `low` come last, so that the others need not wait for the previous step.
     crc =
-      (table[1792 + (low & 0xff)] as number) ^
-      (table[1536 + ((low >>> 8) & 0xff)] as number) ^
-      (table[1280 + ((low >>> 16) & 0xff)] as number) ^
-      (table[1024 + (low >>> 24)] as number) ^
       (table[768 + (high & 0xff)] as number) ^
       (table[512 + ((high >>> 8) & 0xff)] as number) ^
       (table[256 + ((high >>> 16) & 0xff)] as number) ^
-      (table[high >>> 24] as number);
+      (table[high >>> 24] as number) ^
+      (table[1792 + (low & 0xff)] as number) ^
+      (table[1536 + ((low >>> 8) & 0xff)] as number) ^
+      (table[1280 + ((low >>> 16) & 0xff)] as number) ^
+      (table[1024 + (low >>> 24)] as number);
+  }
+  if (at + 4 <= to) {
+    crc = crc32Int(crc, view.getInt32(at));
+    at += 4;
   }
   for (; at < to; at++) crc = (crc >>> 8) ^ (table[(crc ^ view.getUint8(at)) & 0xff] as number);
   return crc;
@@ -56,14 +61,14 @@ export function crc32Register(view: DataView, from: number, to: number, register
 export function crc32Long(register: number, high: number, low: number): number {
   const table = TABLE;
   return (
-    (table[1792 + ((register ^ (high >>> 24)) & 0xff)] as number) ^
-    (table[1536 + (((register >>> 8) ^ (high >>> 16)) & 0xff)] as number) ^
-    (table[1280 + (((register >>> 16) ^ (high >>> 8)) & 0xff)] as number) ^
-    (table[1024 + (((register >>> 24) ^ high) & 0xff)] as number) ^
     (table[768 + (low >>> 24)] as number) ^
     (table[512 + ((low >>> 16) & 0xff)] as number) ^
     (table[256 + ((low >>> 8) & 0xff)] as number) ^
-    (table[low & 0xff] as number)
+    (table[low & 0xff] as number) ^
+    (table[1792 + ((register ^ (high >>> 24)) & 0xff)] as number) ^
+    (table[1536 + (((register >>> 8) ^ (high >>> 16)) & 0xff)] as number) ^
+    (table[1280 + (((register >>> 16) ^ (high >>> 8)) & 0xff)] as number) ^
+    (table[1024 + (((register >>> 24) ^ high) & 0xff)] as number)
   );
 }
 
