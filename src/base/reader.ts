@@ -43,8 +43,7 @@ export class Reader {
 
   private take(count: number): number {
     const from = this.at;
-    if (count > this.end - from)
-      throw new DecodeError(`truncated input: need ${count} bytes at offset ${from}`);
+    if (count > this.end - from) throw truncated(count, from);
     this.at = from + count;
     return from;
   }
@@ -82,7 +81,7 @@ export class Reader {
    */
   span(): number {
     const length = this.i32();
-    if (length < -1) throw new DecodeError(`negative length ${length}`);
+    if (length < -1) throw negativeLength(length);
     this.length = length;
     return length <= 0 ? this.at : this.take(length);
   }
@@ -98,4 +97,13 @@ export class Reader {
     const from = this.span();
     return this.length < 0 ? null : utf8Decode(this.bytes, from, from + this.length);
   }
+}
+
+// The errors are built here, so that the methods above stay short enough for V8 to inline.
+function truncated(count: number, at: number): DecodeError {
+  return new DecodeError(`truncated input: need ${count} bytes at offset ${at}`);
+}
+
+function negativeLength(length: number): DecodeError {
+  return new DecodeError(`negative length ${length}`);
 }

@@ -36,8 +36,11 @@ export class Writer {
 
   /** Makes room for `count` more bytes; `bytes` and `view` may be replaced. */
   reserve(count: number): void {
-    const needed = this.at + count;
-    if (needed <= this.bytes.length) return;
+    if (this.at + count > this.bytes.length) this.grow(this.at + count);
+  }
+
+  /** Apart from `reserve`, because V8 inlines only a limited amount of code into each function. */
+  private grow(needed: number): void {
     const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2));
     grown.set(this.bytes.subarray(0, this.at));
     this.bytes = grown;

@@ -117,9 +117,13 @@ export class WriteRequest {
     reader.skip(MULTI_HEADER_BYTES);
     if (view.getUint8(at + 4) !== 0) return false;
     const type = view.getInt32(at);
-    if (!isMultiPartAt(type, level)) throw new DecodeError(`operation ${type} inside a multi`);
+    if (!isMultiPartAt(type, level)) throw notInMulti(type);
     this.decode(type, reader);
-    if (!isCreate(type)) return true;
+    if (isCreate(type)) this.resolveCreateOfMulti(type);
+    return true;
+  }
+
+  private resolveCreateOfMulti(type: number): void {
     const { flags } = this;
     if (flags < CreateMode.persistent || flags > CreateMode.persistentSequentialWithTTL) {
       throw new DecodeError(`create flags ${flags} inside a multi`);
@@ -131,7 +135,6 @@ export class WriteRequest {
     // As in ZooKeeper, inside a multi the flags decide what is created, not the opcode.
     if (flags === CreateMode.container) this.opcode = Op.createContainer;
     else if (type === Op.createContainer) this.opcode = Op.create2;
-    return true;
   }
 
   /** Whether the path of this create gets a suffix. */
@@ -159,6 +162,11 @@ export class WriteRequest {
     }
     this.aclTo = reader.at;
   }
+}
+
+/** In line, V8 would convert the number to text for every operation, before it is checked. */
+function notInMulti(type: number): DecodeError {
+  return new DecodeError(`operation ${type} inside a multi`);
 }
 
 /** ZooKeeper's creates, whose flags a multi validates while it is decoded. */
