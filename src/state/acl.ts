@@ -188,6 +188,7 @@ export class AclTable {
 
   /** Removes the journal's ACLs that have no references left. */
   private settle(): void {
+    if (this.journal.length === 0) return;
     for (const entry of this.journal) {
       const id = Math.abs(entry);
       if (this.uses[id] === 0 && this.byId[id] !== null) this.forget(id);

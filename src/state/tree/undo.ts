@@ -10,6 +10,9 @@ import {
 } from './layout.ts';
 import type { Parts } from './parts.ts';
 
+/** An array that one transaction grew beyond this length is released afterwards. */
+const GIVEN_UP_KEPT = 1_024;
+
 /**
  * The undo journal of one transaction: the rows' old contents, and the blobs that those refer to. A
  * rollback restores the rows, including links and free rows, and updates the index to match.
@@ -19,7 +22,9 @@ export class Undo {
   private rowsFree: Row = 0;
   private rowsEnd: Row = 0;
   /** Chunk and offset of older blobs that the transaction released. They are freed at commit. */
-  private readonly givenUp: number[] = [];
+  private givenUp: number[] = [];
+  /** The valid length of `givenUp`. V8 would allocate an emptied array again for each multi. */
+  private givenUpCount = 0;
 
   constructor(parts: Parts) {
     this.parts = parts;
@@ -39,8 +44,10 @@ export class Undo {
     const { rows, arena } = this.parts;
     const word = rows.int(row, BLOB);
     const chunk = rows.int(row, BLOB_CHUNK);
-    if (rows.undoing && (word & FLAG_FRESH) === 0) this.givenUp.push(chunk, word & OFFSET_MASK);
-    else arena.free(chunk, word & OFFSET_MASK);
+    if (rows.undoing && (word & FLAG_FRESH) === 0) {
+      this.givenUp[this.givenUpCount++] = chunk;
+      this.givenUp[this.givenUpCount++] = word & OFFSET_MASK;
+    } else arena.free(chunk, word & OFFSET_MASK);
   }
 
   commit(): void {
@@ -51,7 +58,7 @@ export class Undo {
       const word = rows.int(row, BLOB);
       rows.setInt(row, BLOB, word & ~(FLAG_UNDO | FLAG_FRESH));
     }
-    for (let i = 0; i < this.givenUp.length; i += 2) {
+    for (let i = 0; i < this.givenUpCount; i += 2) {
       arena.free(this.givenUp[i] as number, this.givenUp[i + 1] as number);
     }
     lists.commit();
@@ -91,7 +98,8 @@ export class Undo {
   }
 
   private end(): void {
-    if (this.givenUp.length > 0) this.givenUp.length = 0;
+    if (this.givenUpCount > GIVEN_UP_KEPT) this.givenUp = [];
+    this.givenUpCount = 0;
     this.parts.rows.stopUndo();
   }
 }
