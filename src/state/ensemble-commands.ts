@@ -224,7 +224,7 @@ function showConfig(c: Context, text: Uint8Array, version: number): void {
   tree.setMtime(row, c.timeMs);
   const parentAcl = c.aclOf(tree.parent(row));
   const { length } = CONFIG_PATH;
-  outcome.changes.add(ChangeKind.dataChanged, CONFIG_PATH, 0, length, c.aclOf(row), parentAcl);
+  outcome.changes.addCopy(ChangeKind.dataChanged, CONFIG_PATH, 0, length, c.aclOf(row), parentAcl);
   c.effects?.dataChanged(row, CONFIG_PATH, 0, length, c.aclOf(row));
   quota.add(CONFIG_PATH, 0, length, 0, growth);
 }

@@ -15,10 +15,12 @@ const REFUSALS_MAX = 16;
 /** What a write did to one znode; watches are matched against it. */
 export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 
+/** Where a change's path is. A reference to a new log entry would cost a write barrier. */
+const PathIn = { command: 0, copies: 1, deferred: 2 } as const;
+
 class Change {
   kind = 0;
-  /** The buffer that holds the path, or `NO_BYTES` if the path is deferred. */
-  buffer: Uint8Array = NO_BYTES;
+  pathIn: number = PathIn.command;
   from = 0;
   to = 0;
   acl: Acl = NO_ACL;
@@ -34,6 +36,7 @@ class Change {
 export class Changes {
   private length = 0;
   private readonly all: Change[] = [];
+  private command: Uint8Array = NO_BYTES;
   private paths: Writer = new Writer(1024);
   private readonly deferred = new Map<number, () => Uint8Array>();
   /** By index in the multi, for operations that changed no znode or several. */
@@ -57,14 +60,14 @@ export class Changes {
    * command. A deferred path is built on every call.
    */
   pathBuffer(i: number): Uint8Array {
-    const bytes = this.at(i).buffer;
-    return bytes === NO_BYTES ? (this.deferred.get(i)?.() ?? bytes) : bytes;
+    const { pathIn } = this.at(i);
+    if (pathIn === PathIn.command) return this.command;
+    return pathIn === PathIn.copies ? this.paths.bytes : (this.deferred.get(i)?.() ?? NO_BYTES);
   }
 
   /** A view of `pathBuffer`. */
   pathView(i: number): DataView {
-    const bytes = this.pathBuffer(i);
-    return bytes === this.paths.bytes ? this.paths.view : sharedViewOf(bytes);
+    return this.at(i).pathIn === PathIn.copies ? this.paths.view : sharedViewOf(this.pathBuffer(i));
   }
 
   pathFrom(i: number): number {
@@ -96,7 +99,7 @@ export class Changes {
   }
 
   isDeferred(i: number): boolean {
-    return this.at(i).buffer === NO_BYTES;
+    return this.at(i).pathIn === PathIn.deferred;
   }
 
   /** Adds what only metrics need to the last change. */
@@ -123,10 +126,9 @@ export class Changes {
     if (this.counts.size > 0) this.counts.clear();
     if (this.deferred.size > 0) this.deferred.clear();
     if (this.length > CHANGES_KEPT) this.all.length = this.length = 0;
-    // Drop the references, which would otherwise keep log entries and ACLs alive.
+    // Drop the references, which would otherwise keep ACLs alive.
     for (let i = 0; i < this.length; i++) {
       const change = this.at(i);
-      change.buffer = NO_BYTES;
       change.acl = change.parentAcl = NO_ACL;
     }
     this.length = 0;
@@ -139,11 +141,23 @@ export class Changes {
   }
 
   /** For a path inside the command, which stays valid until the next command. */
-  add(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
+  add(kind: number, command: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
+    if (this.command !== command) this.command = command;
+    this.push(kind, PathIn.command, from, to, acl, parent);
+  }
+
+  private push(
+    kind: number,
+    pathIn: number,
+    from: number,
+    to: number,
+    acl: Acl,
+    parent: Acl,
+  ): void {
     if (this.length === this.all.length) this.all.push(new Change());
     const change = this.at(this.length++);
     change.kind = kind;
-    change.buffer = path;
+    change.pathIn = pathIn;
     change.from = from;
     change.to = to;
     change.acl = acl;
@@ -152,12 +166,12 @@ export class Changes {
     change.isTtl = false;
   }
 
-  /** For a path in a scratch buffer. */
+  /** For a path anywhere else. */
   addCopy(kind: number, path: Uint8Array, from: number, to: number, acl: Acl, parent: Acl): void {
     const { paths } = this;
     const at = paths.at;
     paths.raw(path, from, to);
-    this.add(kind, paths.bytes, at, paths.at, acl, parent);
+    this.push(kind, PathIn.copies, at, paths.at, acl, parent);
   }
 
   /** Drops the copy that `addCopy` has just made; `build` returns the same path on demand. */
@@ -165,7 +179,7 @@ export class Changes {
     const i = this.length - 1;
     const change = this.at(i);
     const { from } = change;
-    change.buffer = NO_BYTES;
+    change.pathIn = PathIn.deferred;
     change.from = 0;
     change.to = this.paths.at - from;
     this.paths.at = from;
