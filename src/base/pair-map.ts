@@ -5,9 +5,18 @@
 export class PairMap<V> {
   private readonly outer = new Map<number, Map<number, V>>();
   size = 0;
+  /** The last lookup. A client's pipelined writes follow each other in the log. */
+  private lastHigh = 0;
+  private lastLow = 0;
+  private lastValue: V | undefined = undefined;
 
   get(high: number, low: number): V | undefined {
-    return this.outer.get(high)?.get(low);
+    if (low !== this.lastLow || high !== this.lastHigh || this.lastValue === undefined) {
+      this.lastHigh = high;
+      this.lastLow = low;
+      this.lastValue = this.outer.get(high)?.get(low);
+    }
+    return this.lastValue;
   }
 
   has(high: number, low: number): boolean {
@@ -22,12 +31,14 @@ export class PairMap<V> {
     }
     if (!inner.has(low)) this.size++;
     inner.set(low, value);
+    this.lastValue = undefined;
   }
 
   delete(high: number, low: number): boolean {
     const inner = this.outer.get(high);
     if (inner === undefined || !inner.delete(low)) return false;
     this.size--;
+    this.lastValue = undefined;
     if (inner.size === 0) this.outer.delete(high);
     return true;
   }
