@@ -19,8 +19,12 @@ const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
 /** The time since `arrivedUs`, in µs modulo 2^32. No request waits for half an hour. */
+export function elapsedUs(nowMs: number, arrivedUs: number): number {
+  return Math.max((((nowMs * 1000) | 0) - arrivedUs) | 0, 0);
+}
+
 export function elapsedMs(nowMs: number, arrivedUs: number): number {
-  return Math.max((((nowMs * 1000) | 0) - arrivedUs) | 0, 0) / 1000;
+  return elapsedUs(nowMs, arrivedUs) / 1000;
 }
 
 /** The unanswered requests of all connections. Only numbers, so that counting is cheap. */

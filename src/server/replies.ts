@@ -8,7 +8,7 @@ import type { BodyWriter } from '../state/query.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import type { Output } from './output.ts';
-import { elapsedMs } from './pending.ts';
+import { elapsedUs } from './pending.ts';
 import type { Sender } from './send-queue.ts';
 import type { Services } from './services.ts';
 import { Traffic } from './stats.ts';
@@ -61,6 +61,9 @@ export class Replies implements BodyWriter {
   private isBulk = false;
   /** Replies of this turn whose latency is recorded at the flush. */
   private untimed = 0;
+  /** The latest replies to writes, which share a latency that is not recorded yet. */
+  private equalWrites = 0;
+  private equalWritesUs = 0;
 
   constructor(owner: ReplyOwner, output: Output) {
     this.owner = owner;
@@ -190,7 +193,7 @@ export class Replies implements BodyWriter {
     }
     this.begin().copy(outcome.body.view, 0, outcome.body.at);
     this.closeReply(xid, outcome.zxid, outcome.error, 'writes');
-    this.addLatencies(elapsedMs(replica.appliedMs, arrivedUs), 1, counters.updateLatencyMs);
+    this.timeWrite(elapsedUs(replica.appliedMs, arrivedUs));
   }
 
   /** A watch notification. */
@@ -223,10 +226,12 @@ export class Replies implements BodyWriter {
   /** Records the latency of the reply just ended, whose request was deferred for `waitedMs`. */
   recordDeferred(waitedMs: number): void {
     this.untimed--;
+    this.recordWrites();
     this.addLatencies(waitedMs, 1, this.owner.context.counters.readLatencyMs);
   }
 
   flush(budgetBytes: number): number {
+    this.recordWrites();
     if (this.untimed > 0) this.timeReplies();
     return this.output.flush(budgetBytes);
   }
@@ -275,6 +280,20 @@ export class Replies implements BodyWriter {
     const latencyMs = Math.max(replica.turn.nowMs - this.owner.nowMs, 0);
     this.addLatencies(latencyMs, this.untimed, counters.readLatencyMs);
     this.untimed = 0;
+  }
+
+  /** Pipelined writes arrive together and are applied together, so they are recorded together. */
+  private timeWrite(latencyUs: number): void {
+    if (latencyUs !== this.equalWritesUs) this.recordWrites();
+    this.equalWritesUs = latencyUs;
+    this.equalWrites++;
+  }
+
+  private recordWrites(): void {
+    if (this.equalWrites === 0) return;
+    const { updateLatencyMs } = this.owner.context.counters;
+    this.addLatencies(this.equalWritesUs / 1000, this.equalWrites, updateLatencyMs);
+    this.equalWrites = 0;
   }
 
   private addLatencies(latencyMs: number, count: number, histogram: Histogram): void {

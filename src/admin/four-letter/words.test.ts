@@ -135,6 +135,22 @@ describe('srvr', () => {
     expect([updateLatencyMs.count, updateLatencyMs.max]).toEqual([2, 9]);
   });
 
+  it('records the latency of each pipelined write', () => {
+    const server = wordServer();
+    const client = server.client();
+    server.log.automatic = false;
+    for (const [xid, laterMs] of [0, 0, 4, 0, 5].entries()) {
+      client.send(request(xid + 1, Op.create, createBody(`/${xid}`, 'x')));
+      server.clock.advance(laterMs);
+    }
+    server.log.automatic = true;
+    server.log.finish();
+    server.clock.settle();
+    const { count, sum, last } = server.context.counters.updateLatencyMs;
+    // The opening of the session counts too, and took no time.
+    expect({ count, sum, last }).toEqual({ count: 6, sum: 3 * 9 + 2 * 5, last: 5 });
+  });
+
   it('names a leader and the sizes of its proposals', () => {
     const server = wordServer({ mode: () => 'leader' });
     expect(ask(server, 'srvr')).toMatch(/\nProposal sizes last\/min\/max: -1\/-1\/-1\n$/);
