@@ -52,6 +52,10 @@ export function utf8Encode(text: string): Uint8Array {
 const LONG_TEXT_BYTES = 64;
 /** Characters converted in one call. They are arguments, so they must fit on the stack. */
 const RUN_MAX = 4096;
+/** Scratch space by length, so that decoding a path allocates only its string. */
+const SHORT_TEXTS: number[][] = Array.from({ length: LONG_TEXT_BYTES + 1 }, (_, length) =>
+  new Array<number>(length).fill(0),
+);
 
 /**
  * Decodes leniently, as Java does: each malformed byte becomes U+FFFD. A string built character by
@@ -59,7 +63,7 @@ const RUN_MAX = 4096;
  */
 export function utf8Decode(bytes: Uint8Array, from: number, to: number): string {
   if (to - from <= LONG_TEXT_BYTES && asciiEnd(bytes, from, to) === to) {
-    const units = new Array<number>(to - from);
+    const units = SHORT_TEXTS[to - from] as number[];
     for (let i = 0; i < units.length; i++) units[i] = bytes[from + i] as number;
     return Reflect.apply(String.fromCharCode, null, units);
   }
