@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyBytes, copyWords, equalBytes, equalWords, setI64, viewOf } from './bytes.ts';
+import { copyBytes, copyWords, equalBytes, equalWords, hexOf, setI64, viewOf } from './bytes.ts';
 
 test('copies any range to any offset, and leaves the bytes around it unchanged', () => {
   const place = fc.nat(9);
+  const bytes = fc.uint8Array({ maxLength: 400, size: 'max' });
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 400 }), place, place, place, (all, from, cut, at) => {
+    fc.property(bytes, place, place, place, (all, from, cut, at) => {
       const start = Math.min(from, all.length);
       const to = Math.max(start, all.length - cut);
       const expected = new Uint8Array(420).fill(7);
@@ -19,6 +20,18 @@ test('copies any range to any offset, and leaves the bytes around it unchanged',
       expect(byWords).toEqual(expected);
     }),
   );
+});
+
+test.each([1, 0xff])('copyWords copies every short length, of bytes that are mostly %i', (byte) => {
+  // Words of 0xff read as NaNs, which take the slower loop.
+  const source = Uint8Array.from({ length: 210 }, (_, i) => (i % 8 === 1 ? i : byte));
+  for (let length = 0; length <= 200; length++) {
+    const expected = new Uint8Array(210).fill(7);
+    const target = expected.slice();
+    expected.set(source.subarray(1, 1 + length), 2);
+    copyWords(viewOf(source), 1, 1 + length, target, viewOf(target), 2);
+    expect(hexOf(target)).toBe(hexOf(expected));
+  }
 });
 
 test.each([
