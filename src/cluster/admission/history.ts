@@ -35,7 +35,8 @@ export async function contradicts(
 
 /**
  * Finds a conflict without a hash, for a log that is trimmed beyond a peer's last decided entry.
- * Ballots never fall along one history, so a later entry with a lower ballot belongs to another.
+ * A later entry with a lower ballot belongs to another history. The exception, a reconfiguration
+ * to voters that never saw the higher ballot, makes the lagging peer rejoin as an empty server.
  */
 export async function contradictsBallot(
   { paxos: { storedSlot }, readLog }: HistoryOptions,
