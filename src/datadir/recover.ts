@@ -89,7 +89,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   if (base === null) options.prepare?.(state);
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
-  options.hooks?.onRecovering(start.slot);
+  options.hooks?.onRecovering(start.slot, start.hash);
   const history = options.history === undefined ? null : new History(state, options.history.bytes);
   state.observe(history);
   const saved = options.history?.saved;

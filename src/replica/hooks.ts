@@ -3,7 +3,7 @@ import type { Entry } from '../paxos/entry.ts';
 /** Observes a replica, as the simulator's checkers do. Hooks must not change any state. */
 export interface ReplicaHooks {
   /** An instance starts from the snapshot at this slot, its own or a peer's; 0 if there is none. */
-  onRecovering(slot: number): void;
+  onRecovering(slot: number, hash: Uint8Array): void;
   /** The entry is decided, as this replica has it; called in slot order. Valid during the call. */
   onDecided(entry: Entry): void;
   /** The digest of the state after the slot. */

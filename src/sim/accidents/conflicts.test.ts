@@ -3,7 +3,7 @@ import { checkConflicts } from './conflicts.ts';
 
 function member(name: string, hashes: string, hasReported = false, hasKeptLog = hasReported) {
   const decided = [...hashes].map((hash, i) => ({ slot: i + 1, hash }));
-  return { name, decided, hasReported, hasKeptLog };
+  return { name, first: null, decided, hasReported, hasKeptLog };
 }
 
 it.each([
@@ -12,6 +12,12 @@ it.each([
   ['a silent conflict', member('b', 'xq'), [/slot 2, and reported no conflict/]],
   ['a conflict whose log is gone', member('b', 'xq', true, false), [/lost its conflicting log/]],
   ['a false alarm', member('b', 'xy', true), [/does not conflict/]],
+  ['a conflict in a snapshot', { ...member('b', '', true), first: { slot: 2, hash: 'q' } }, []],
+  [
+    'a false alarm after a snapshot',
+    { ...member('b', '', true), first: { slot: 2, hash: 'y' } },
+    [/does not conflict/],
+  ],
 ])('judges %s', (_, other, expected) => {
   expect(checkConflicts([member('a', 'xyz'), other])).toEqual(
     expected.map((pattern) => expect.stringMatching(pattern)),

@@ -1,6 +1,8 @@
 /** What one member of an ensemble has done, over all its processes. */
 export interface MemberRecord {
   readonly name: string;
+  /** The snapshot from which it first started. The volume may have no entry after it. */
+  readonly first: { readonly slot: number; readonly hash: string } | null;
   readonly decided: readonly { readonly slot: number; readonly hash: string }[];
   /** It has logged the error that it sets a conflicting history aside. */
   readonly hasReported: boolean;
@@ -22,11 +24,14 @@ export function checkConflicts(members: readonly MemberRecord[]): string[] {
       agreed.set(slot, hash);
     }
   }
+  const lastSlot = [...agreed.keys()].reduce((a, b) => Math.max(a, b), 0);
   return members
     .filter(({ hasReported }) => hasReported)
-    .flatMap(({ name, decided, hasKeptLog }) => {
+    .flatMap(({ name, first, decided, hasKeptLog }) => {
       if (!hasKeptLog) return [`${name} has lost its conflicting log`];
-      const agrees = decided.every(({ slot, hash }) => agreed.get(slot) === hash);
+      const isComparable = first !== null && (agreed.has(first.slot) || first.slot > lastSlot);
+      const known = isComparable ? [first, ...decided] : decided;
+      const agrees = known.every(({ slot, hash }) => agreed.get(slot) === hash);
       return agrees ? [`${name} set aside a history that does not conflict`] : [];
     });
 }

@@ -19,12 +19,13 @@ interface Member {
   readonly server: SimServer;
   readonly decided: MemberRecord['decided'][number][];
   slot: number;
+  first: MemberRecord['first'];
   hasReported: boolean;
 }
 
-function recordOf({ server, decided, hasReported }: Member): MemberRecord {
+function recordOf({ server, first, decided, hasReported }: Member): MemberRecord {
   const hasKeptLog = server.disk.paths().some((path) => /\/set-aside\/.*\.qlog$/.test(path));
-  return { name: server.name, decided, hasReported, hasKeptLog };
+  return { name: server.name, first, decided, hasReported, hasKeptLog };
 }
 
 /**
@@ -99,7 +100,8 @@ export class OtherEnsemble {
       },
       hooks: {
         ...NO_HOOKS,
-        onRecovering: (slot) => {
+        onRecovering: (slot, hash) => {
+          member.first ??= { slot, hash: hexOf(hash) };
           member.slot = slot;
         },
         onDecided: ({ slot, hash }) => {
@@ -108,7 +110,7 @@ export class OtherEnsemble {
         },
       },
     });
-    const member: Member = { server, slot: 0, decided: [], hasReported: false };
+    const member: Member = { server, slot: 0, first: null, decided: [], hasReported: false };
     return member;
   }
 }
