@@ -1,4 +1,4 @@
-import { Op } from '../../protocol/constants.ts';
+import { Err, Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import type { ExceededQuota, Outcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
@@ -80,11 +80,13 @@ export class Delivery {
     }
   }
 
-  private countAsLeader({ kind, sequence, closedSession }: Outcome): void {
+  private countAsLeader({ kind, sequence, closedSession, error }: Outcome): void {
     const { stats, sessions } = this.options;
     if (isTransaction(kind)) stats.transactionsCommitted++;
     if (kind === CommandKind.expireSession && closedSession) stats.sessionsExpired++;
-    if (kind === CommandKind.attachSession && !sessions.isOpening(sequence)) stats.revalidations++;
+    // After `sessionMoved` the server sends the same resumption again.
+    if (kind !== CommandKind.attachSession || error === Err.sessionMoved) return;
+    if (!sessions.isOpening(sequence)) stats.revalidations++;
   }
 
   private deliverAttachment(outcome: Outcome, appliedMs: number): void {
