@@ -260,7 +260,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...WARNING,
     message: 'ZooKeeper has run since the take-over, and may have writes that Quoll lacks',
     advice:
-      'Stop all ZooKeeper servers. Search its log for "since the take-over" to list those writes.',
+      'Stop all ZooKeeper servers. To find those writes, search the log of this Quoll server for "since the take-over".',
   },
 
   // The configuration.
