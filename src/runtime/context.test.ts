@@ -1,7 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { loadConfig } from '../config/load.ts';
 import { silentLogger } from '../io/logger.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
+import { Op } from '../protocol/constants.ts';
+import { Session } from '../server/keeper/keeper.test-helper.ts';
 import { HEALTHY, serviceState } from '../server/service/state.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
 import { createContext } from './context.ts';
@@ -43,4 +45,24 @@ it('clients leave file descriptors to the log and to snapshots', () => {
   expect(most(100, 1_024)).toBe(100);
   expect(most(0, 64)).toBe(32);
   expect(most(0, -1)).toBe(0);
+});
+
+it('a write counts for the memory limit before the rest of its log entry is applied', () => {
+  const server = new TestServer({ frameBytesMax: 1_000_000 });
+  const { replica, state } = server;
+  const { memoryFull } = createContext({ ...options(), replica });
+  const zk = new Session(server);
+  Object.assign(state.tree, { maxBytes: state.bytesUsed + 500_000 });
+  // The reply can leave here, and the client's next write can arrive.
+  const beforeEntryEnds: boolean[] = [];
+  const applied = state.applied.bind(state);
+  vi.spyOn(state, 'applied').mockImplementation((slot) => {
+    beforeEntryEnds.push(memoryFull());
+    applied(slot);
+  });
+  expect(memoryFull()).toBe(false);
+  zk.create('/large', { data: 'x'.repeat(600_000) });
+  expect(memoryFull()).toBe(true);
+  zk.call(Op.delete, { path: '/large', version: -1 });
+  expect(beforeEntryEnds).toEqual([true, false]);
 });

@@ -20,7 +20,6 @@ import { PolicyMonitor } from '../server/policy/monitor.ts';
 import { Refusals } from '../server/refusals.ts';
 import { SendQueue } from '../server/send-queue.ts';
 import { Counters, Traffic } from '../server/stats.ts';
-import type { State } from '../state/state.ts';
 import type { Availability } from './roles/availability.ts';
 
 interface ContextOptions {
@@ -51,6 +50,7 @@ interface ContextOptions {
 export function createContext(options: ContextOptions): ServerContext {
   const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
   const { history } = options;
+  const { state } = replica;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(options.memory);
@@ -58,7 +58,7 @@ export function createContext(options: ContextOptions): ServerContext {
   const refusals = new Refusals(replica.clock, options.logger);
   return {
     replica,
-    state: replica.state,
+    state,
     limits: {
       memory,
       frameBytesMax: config.juteMaxbuffer,
@@ -80,7 +80,7 @@ export function createContext(options: ContextOptions): ServerContext {
     secrets,
     sasl: options.sasl ?? null,
     sendQueue: new SendQueue(replica.turn),
-    childLists: new ChildLists(replica.state.tree, memory.childListBytes),
+    childLists: new ChildLists(state.tree, memory.childListBytes),
     largeReads: new LargeReads(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,
@@ -103,7 +103,7 @@ export function createContext(options: ContextOptions): ServerContext {
     attachable: () => !isExhausted(),
     service: options.service,
     leaderlessMs: () => options.availability.leaderlessMs,
-    memoryFull: memoryGauge(replica.state, memory.aclBytes),
+    memoryFull: () => state.isFull || state.acls.bytesUsed >= memory.aclBytes,
     fourLetterWord,
   };
 }
@@ -123,19 +123,6 @@ function connectionsMaxOf(configured: number, descriptorsMax: number): number {
   if (descriptorsMax < 0) return configured;
   const left = Math.max(descriptorsMax - DESCRIPTORS_RESERVED, Math.floor(descriptorsMax / 2));
   return configured > 0 ? Math.min(configured, left) : left;
-}
-
-/** Called for each write, but recomputed only once per slot, since only apply changes the state. */
-function memoryGauge(state: State, aclBytesMax: number): () => boolean {
-  let slot = -1;
-  let isFull = false;
-  return () => {
-    if (state.slot !== slot) {
-      slot = state.slot;
-      isFull = state.isFull || state.acls.bytesUsed >= aclBytesMax;
-    }
-    return isFull;
-  };
 }
 
 /** Detects at startup, not at the first authentication, that Node.js lacks the hash. */
