@@ -265,6 +265,7 @@ export class ProcessStatus implements ServerStatus {
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
       snapshotBytes: instance.snapshotter.neededBytes,
+      isOverDiskQuota: instance.snapshotter.isOverQuota,
       isTreeFull: instance.replica.state.isFull,
       sequenceCounter: instance.sequences.highest,
       hasMembershipMismatch: instance.hasMembershipMismatch(),

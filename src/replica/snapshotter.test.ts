@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DiskError } from '../io/disk.ts';
+import { DiskError, DiskQuotaError } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { State } from '../state/state.ts';
@@ -161,6 +161,20 @@ describe('snapshots', () => {
     await snapshotter.finish(() => ({ slot: 0, hash: HASH }));
     expect([store.slots, snapshotter.failed, fatal]).toEqual([[3], 1, []]);
     expect(snapshotter.neededBytes).toBe(0);
+  });
+
+  it('that exceed a disk quota are reported until one succeeds', async () => {
+    const { store, clock, snapshotter, fatal } = setUp();
+    const seen = [];
+    for (const error of [new DiskQuotaError('x', 'quota'), null]) {
+      store.error = error;
+      snapshotter.request();
+      snapshotter.applied(1, HASH);
+      await snapshotter.settled();
+      seen.push(snapshotter.isOverQuota);
+      clock.advance(30_000);
+    }
+    expect([seen, store.slots, fatal]).toEqual([[true, false], [1], []]);
   });
 
   it('requested by a peer are retried only at long intervals while the disk is full', async () => {

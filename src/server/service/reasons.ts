@@ -97,6 +97,7 @@ export type ReasonCode =
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
+  | 'over-disk-quota'
   | 'disk-full'
   | 'disk-exhausted'
   | 'disk-stalled'
@@ -288,6 +289,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'little disk space is left',
     advice: FREE_SPACE,
+  },
+  'over-disk-quota': {
+    ...WARNING,
+    message: 'its last snapshot exceeded a disk quota, so the log is not trimmed',
+    advice:
+      'Raise the quota or free space. This clears with the next snapshot; "quoll backup" from this server writes one.',
   },
   'disk-full': {
     ...WARNING,

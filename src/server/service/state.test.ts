@@ -62,6 +62,7 @@ it.each<[Partial<ServiceFacts>, string[]]>([
   [{ volume: { totalBytes: 1e12, freeBytes: 2e9 }, usedBytes: 1e9 }, ['low-disk']],
   [{ volume: { totalBytes: 1e9, freeBytes: 2e8 }, snapshotBytes: 3e8 }, ['low-disk']],
   [{ volume: { totalBytes: 1e9, freeBytes: 4e8 }, snapshotBytes: 3e8 }, []],
+  [{ volume: { totalBytes: 1e9, freeBytes: 9e8 }, isOverDiskQuota: true }, ['over-disk-quota']],
   [{ sequenceCounter: 0.75 * 2 ** 31 - 1 }, []],
   [{ sequenceCounter: 0.75 * 2 ** 31 }, ['sequence-near-end']],
   [{ hasMembershipMismatch: true }, ['membership-mismatch']],

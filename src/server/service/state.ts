@@ -63,6 +63,8 @@ export interface ServiceFacts extends ReplicationFacts {
   readonly usedBytes: number;
   /** The space that a failed snapshot needs; 0 if the last one succeeded. */
   readonly snapshotBytes: number;
+  /** The last snapshot exceeded a disk quota, which the free space may not show. */
+  readonly isOverDiskQuota: boolean;
   readonly isTreeFull: boolean;
   /** The highest of any znode. */
   readonly sequenceCounter: number;
@@ -89,6 +91,7 @@ export const HEALTHY: ServiceFacts = {
   volume: null,
   usedBytes: 0,
   snapshotBytes: 0,
+  isOverDiskQuota: false,
   isTreeFull: false,
   sequenceCounter: 0,
   hasMembershipMismatch: false,
@@ -150,6 +153,7 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   if (facts.isDiskExhausted) codes.push('disk-exhausted');
   if (facts.isDiskFull) codes.push('disk-full');
   if (facts.isDiskStalled) codes.push('disk-stalled');
+  if (facts.isOverDiskQuota) codes.push('over-disk-quota');
   if (facts.isTreeFull) codes.push('tree-full');
   if (facts.hasMembershipMismatch) codes.push('membership-mismatch');
   const unreported = codes.filter((code) => !conditions.some((one) => one.code === code));
