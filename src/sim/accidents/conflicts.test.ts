@@ -18,6 +18,12 @@ it.each([
     { ...member('b', '', true), first: { slot: 2, hash: 'y' } },
     [/does not conflict/],
   ],
+  ['a snapshot beyond the log', { ...member('b', '', true), first: { slot: 4, hash: 'q' } }, []],
+  [
+    'a false alarm after a snapshot that no peer can compare',
+    { ...member('b', 'xy', true), first: { slot: 0, hash: 'q' } },
+    [/does not conflict/],
+  ],
 ])('judges %s', (_, other, expected) => {
   expect(checkConflicts([member('a', 'xyz'), other])).toEqual(
     expected.map((pattern) => expect.stringMatching(pattern)),
