@@ -15,13 +15,6 @@ export class DiskError extends Error {
   }
 }
 
-/** An exceeded disk quota. It counts as a full disk, but the volume may show free space. */
-export class DiskQuotaError extends DiskError {
-  constructor(path: string, message: string, cause?: unknown) {
-    super('ENOSPC', path, message, cause);
-  }
-}
-
 export function isDiskError(error: unknown, code: DiskErrorCode): boolean {
   return error instanceof DiskError && error.code === code;
 }

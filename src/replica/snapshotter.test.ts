@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DiskError, DiskQuotaError } from '../io/disk.ts';
+import { DiskError } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { State } from '../state/state.ts';
@@ -151,7 +151,7 @@ describe('snapshots', () => {
     store.bytesSinceSnapshot = 100;
     snapshotter.applied(1, HASH);
     await snapshotter.finish(() => ({ slot: 0, hash: HASH }));
-    expect(snapshotter.neededBytes).toBeGreaterThan(0);
+    expect(snapshotter.isFailing).toBe(true);
     store.error = null;
     store.bytesSinceSnapshot = 150;
     snapshotter.applied(2, HASH);
@@ -160,21 +160,7 @@ describe('snapshots', () => {
     snapshotter.applied(3, HASH);
     await snapshotter.finish(() => ({ slot: 0, hash: HASH }));
     expect([store.slots, snapshotter.failed, fatal]).toEqual([[3], 1, []]);
-    expect(snapshotter.neededBytes).toBe(0);
-  });
-
-  it('that exceed a disk quota are reported until one succeeds', async () => {
-    const { store, clock, snapshotter, fatal } = setUp();
-    const seen = [];
-    for (const error of [new DiskQuotaError('x', 'quota'), null]) {
-      store.error = error;
-      snapshotter.request();
-      snapshotter.applied(1, HASH);
-      await snapshotter.settled();
-      seen.push(snapshotter.isOverQuota);
-      clock.advance(30_000);
-    }
-    expect([seen, store.slots, fatal]).toEqual([[true, false], [1], []]);
+    expect(snapshotter.isFailing).toBe(false);
   });
 
   it('requested by a peer are retried only at long intervals while the disk is full', async () => {

@@ -1,7 +1,7 @@
 import { errorOf } from '../base/error-of.ts';
 import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
-import { DiskQuotaError, isDiskError } from '../io/disk.ts';
+import { isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import type { StateImage } from '../state/image.ts';
 import type { State } from '../state/state.ts';
@@ -64,8 +64,6 @@ export class Snapshotter {
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
-  /** What the last snapshot ran out of. */
-  private shortage: 'space' | 'quota' | null = null;
   private isWanted = false;
   /** Repairs requested, and how many of them a completed snapshot has covered. */
   private repairs = 0;
@@ -76,6 +74,8 @@ export class Snapshotter {
   private running: Promise<void> | null = null;
   private snapshotSlot: number;
   private snapshotZxid: number;
+  /** True from a failed snapshot until one succeeds. */
+  isFailing = false;
   /** Snapshots that could not be written, and how long the others took. */
   failed = 0;
   readonly tookMs: Summary = new Summary();
@@ -106,16 +106,6 @@ export class Snapshotter {
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
-  }
-
-  /** The estimated size of a snapshot if the last one found no space, and otherwise 0. */
-  get neededBytes(): number {
-    return this.shortage === null ? 0 : this.state.bytesUsed * WRITTEN_SHARE;
-  }
-
-  /** The last snapshot exceeded a disk quota. */
-  get isOverQuota(): boolean {
-    return this.shortage === 'quota';
   }
 
   /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
@@ -242,7 +232,7 @@ export class Snapshotter {
       this.repaired = repairs;
       this.snapshotSlot = slot;
       this.failedAtBytes = 0;
-      this.shortage = null;
+      this.isFailing = false;
       const tookMs = this.clock.monotonicMs() - startedMs;
       this.tookMs.record(tookMs);
       this.logger.info({ slot, ms: Math.round(tookMs) }, 'snapshot written');
@@ -257,9 +247,9 @@ export class Snapshotter {
         return;
       }
       this.failed++;
+      this.isFailing = true;
       this.failedAtBytes = this.storage.bytesSinceSnapshot;
       if (isDiskError(error, 'ENOSPC')) {
-        this.shortage = error instanceof DiskQuotaError ? 'quota' : 'space';
         this.isWanted ||= isWanted;
         this.retryAtMs = this.clock.monotonicMs() + REST_MS;
         this.logger.error(

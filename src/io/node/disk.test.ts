@@ -1,7 +1,6 @@
 import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { DiskQuotaError } from '../disk.ts';
 import { NodeDisk } from './disk.ts';
 import { fs } from './file-calls.ts';
 import { newDirectory, removeDirectory } from './temporary.ts';
@@ -61,9 +60,7 @@ test.runIf(process.platform === 'linux')(
 test('a full quota is a full disk', async () => {
   vi.spyOn(process, 'platform', 'get').mockReturnValue('linux');
   fail('write', { code: 'Unknown system error', errno: -constants.errno.EDQUOT });
-  const error = await writeDurably();
-  expect(error).toMatchObject({ code: 'ENOSPC' });
-  expect(error).toBeInstanceOf(DiskQuotaError);
+  expect(await writeDurably()).toMatchObject({ code: 'ENOSPC' });
 });
 
 test.each([

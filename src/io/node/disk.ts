@@ -7,7 +7,6 @@ import {
   DiskError,
   type DiskErrorCode,
   type DiskFile,
-  DiskQuotaError,
   type DiskSpace,
   isDiskError,
   type OpenMode,
@@ -259,8 +258,8 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
 };
 
 function diskError(error: NodeJS.ErrnoException, path: string, action: string): DiskError {
-  const message = `could not ${action} ${path}: ${error.message}`;
   // libuv has no name for EDQUOT, so only the number identifies a full quota.
-  if (error.errno === -osConstants.errno.EDQUOT) return new DiskQuotaError(path, message, error);
-  return new DiskError(CODES[error.code ?? ''] ?? 'OTHER', path, message, error);
+  const isQuota = error.errno === -osConstants.errno.EDQUOT;
+  const code = isQuota ? 'ENOSPC' : (CODES[error.code ?? ''] ?? 'OTHER');
+  return new DiskError(code, path, `could not ${action} ${path}: ${error.message}`, error);
 }

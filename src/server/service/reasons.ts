@@ -97,7 +97,7 @@ export type ReasonCode =
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
-  | 'over-disk-quota'
+  | 'snapshot-failed'
   | 'disk-full'
   | 'disk-exhausted'
   | 'disk-stalled'
@@ -290,11 +290,11 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'little disk space is left',
     advice: FREE_SPACE,
   },
-  'over-disk-quota': {
+  'snapshot-failed': {
     ...WARNING,
-    message: 'its last snapshot exceeded a disk quota, so the log is not trimmed',
+    message: 'its last snapshot found no disk space, so the log is not trimmed',
     advice:
-      'Raise the quota or free space. This clears with the next snapshot; "quoll backup" from this server writes one.',
+      'Free space in its dataDir, or raise its disk quota. The next snapshot clears this; "quoll backup" from this server writes one.',
   },
   'disk-full': {
     ...WARNING,

@@ -61,10 +61,8 @@ export interface ServiceFacts extends ReplicationFacts {
   readonly volume: Volume | null;
   /** The size of its files. */
   readonly usedBytes: number;
-  /** The space that a failed snapshot needs; 0 if the last one succeeded. */
-  readonly snapshotBytes: number;
-  /** The last snapshot exceeded a disk quota, which the free space may not show. */
-  readonly isOverDiskQuota: boolean;
+  /** Free space does not show whether the next one fits: a quota or the inodes may be used up. */
+  readonly hasSnapshotFailed: boolean;
   readonly isTreeFull: boolean;
   /** The highest of any znode. */
   readonly sequenceCounter: number;
@@ -90,8 +88,7 @@ export const HEALTHY: ServiceFacts = {
   isDiskStalled: false,
   volume: null,
   usedBytes: 0,
-  snapshotBytes: 0,
-  isOverDiskQuota: false,
+  hasSnapshotFailed: false,
   isTreeFull: false,
   sequenceCounter: 0,
   hasMembershipMismatch: false,
@@ -153,7 +150,7 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   if (facts.isDiskExhausted) codes.push('disk-exhausted');
   if (facts.isDiskFull) codes.push('disk-full');
   if (facts.isDiskStalled) codes.push('disk-stalled');
-  if (facts.isOverDiskQuota) codes.push('over-disk-quota');
+  if (facts.hasSnapshotFailed) codes.push('snapshot-failed');
   if (facts.isTreeFull) codes.push('tree-full');
   if (facts.hasMembershipMismatch) codes.push('membership-mismatch');
   const unreported = codes.filter((code) => !conditions.some((one) => one.code === code));
@@ -166,12 +163,10 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   ];
 }
 
-function spaceConditions(facts: ServiceFacts): Condition[] {
-  const { volume, usedBytes, snapshotBytes, isDiskFull } = facts;
+function spaceConditions({ volume, usedBytes, isDiskFull }: ServiceFacts): Condition[] {
   if (volume === null || isDiskFull) return [];
   const { freeBytes, totalBytes } = volume;
-  const marginBytes = Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes);
-  if (freeBytes >= Math.max(marginBytes, snapshotBytes)) return [];
+  if (freeBytes >= Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes)) return [];
   return [{ code: 'low-disk', detail: `${Math.floor(freeBytes / MIB)} MiB free` }];
 }
 
