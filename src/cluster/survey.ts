@@ -1,13 +1,11 @@
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
-import type { Anchor } from '../paxos/entry.ts';
 import { decodeJoiningNote, type FoundEnsemble } from './bootstrap/joining.ts';
 import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
-import { requestEntries } from './catch-up/fetcher.ts';
+import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/fetcher.ts';
 import { type LineageNote, takeNote } from './lineage/note.ts';
 import { decodeProbeReply, type ProbeReply } from './reconciler/probe.ts';
 import { Asker, type Question } from './transport/ask.ts';
-import { takeAnchor } from './transport/fields.ts';
 import { FrameType } from './transport/frames.ts';
 import { type Hello, Purpose } from './transport/hello.ts';
 import type { PeerIo } from './transport/listener.ts';
@@ -129,14 +127,18 @@ export class Survey {
     return (await Promise.all(asked)).filter((reply) => reply !== null);
   }
 
-  /** An entry at or before `slot` that is decided at an address; null if it names none. */
-  async anchorAt(target: Target, clusterId: Uint8Array, slot: number): Promise<Anchor | null> {
+  /** What is decided at an address, with an anchor at or before `slot`; null if it names none. */
+  async historyAt(
+    target: Target,
+    clusterId: Uint8Array,
+    slot: number,
+  ): Promise<PeerHistory | null> {
     if (this.isStopped) return null;
     const answer = await this.asker.ask(target.address, {
       hello: this.hello(target, { purpose: Purpose.fetch, clusterId }),
       request: (frames) => requestEntries(frames, slot + 1),
       replyType: FrameType.entries,
-      decode: takeAnchor,
+      decode: takePeerHistory,
       isLong: true,
     });
     return answer.kind === 'reply' ? answer.reply : null;

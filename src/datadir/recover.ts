@@ -4,8 +4,9 @@ import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { NO_BALLOT } from '../paxos/ballot.ts';
+import { type BallotRange, extendRanges } from '../paxos/ballot-ranges.ts';
 import { type Configuration, hasOtherVoters } from '../paxos/configuration.ts';
-import type { Anchor, Entry } from '../paxos/entry.ts';
+import { type Anchor, type Entry, EntryKind } from '../paxos/entry.ts';
 import { decodeHardState, type HardState, stateIn } from '../paxos/hard-state.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
@@ -26,6 +27,9 @@ export interface Recovered {
   /** The log after that, which is not known to be decided yet. */
   readonly undecided: readonly Entry[];
   readonly snapshotSlot: number;
+  /** The ballots of the replayed entries, and the leaders' first entries among them. */
+  readonly ballots: readonly BallotRange[];
+  readonly openings: readonly Anchor[];
   readonly loadMs: number;
   readonly replayMs: number;
   readonly replayedCommands: number;
@@ -118,7 +122,7 @@ async function replayDecided(
   state: State,
   start: Anchor,
   onApplied: (entry: Anchor) => void,
-): Promise<{ applied: Anchor; undecided: Entry[]; replayedCommands: number }> {
+): Promise<Pick<Recovered, 'applied' | 'undecided' | 'ballots' | 'openings' | 'replayedCommands'>> {
   const { storage, serverId } = options;
   const { configuration } = hardStateOf(options);
   const decides = new Quorums(configuration.quorums).isWriteQuorum(new Set([serverId]));
@@ -127,6 +131,8 @@ async function replayDecided(
   let applied = start;
   let waiting: Entry[] = [];
   let replayedCommands = 0;
+  const ballots: BallotRange[] = [];
+  const openings: Anchor[] = [];
   for await (const entries of storage.entries(hasPeers)) {
     options.stopped?.throwIfAborted();
     const decidedSlot = decides ? Number.POSITIVE_INFINITY : storage.decidedSlot;
@@ -138,12 +144,17 @@ async function replayDecided(
     const last = decided[decided.length - 1];
     if (last === undefined) continue;
     applied = { slot: last.slot, hash: last.hash.slice() };
-    for (const entry of decided) options.hooks?.onDecided(entry);
+    for (const entry of decided) {
+      const { slot, kind, hash } = entry;
+      extendRanges(ballots, entry, slot);
+      if (kind === EntryKind.opening) openings.push({ slot, hash: hash.slice() });
+      options.hooks?.onDecided(entry);
+    }
     options.hooks?.onApplied(last.slot, state.digestHigh, state.digestLow);
   }
   // The bodies are views of large blocks that were read: those must not stay for a few entries.
   const undecided = waiting.map((entry) => ({ ...entry, body: entry.body.slice() }));
-  return { applied, undecided, replayedCommands };
+  return { applied, undecided, ballots, openings, replayedCommands };
 }
 
 /** What the log has made of the configuration since the acceptor's state was saved. */

@@ -61,6 +61,7 @@ export class Snapshotter {
   private readonly onFatal: (error: Error) => void;
   private readonly onBacklog: (() => void) | undefined;
   private readonly whenStored: (slot: number) => Promise<void> | null;
+  private readonly beforeWrite: () => Promise<void> | null;
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
@@ -95,6 +96,8 @@ export class Snapshotter {
     onBacklog?: () => void;
     /** See `RunAhead.whenStored`. Absent: the state is never ahead of the log. */
     whenStored?: (slot: number) => Promise<void> | null;
+    /** Saves what must outlast the log, which is trimmed after the snapshot. */
+    beforeWrite?: () => Promise<void> | null;
   }) {
     this.state = options.state;
     this.storage = options.storage;
@@ -106,6 +109,7 @@ export class Snapshotter {
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
+    this.beforeWrite = options.beforeWrite ?? (() => null);
   }
 
   /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
@@ -228,6 +232,8 @@ export class Snapshotter {
       // Recovery, adoption and trimming all need a log that reaches the newest snapshot.
       const stored = this.whenStored(slot);
       if (stored !== null) await stored;
+      const saved = this.beforeWrite();
+      if (saved !== null) await saved;
       await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(image));
       this.repaired = repairs;
       this.snapshotSlot = slot;

@@ -12,7 +12,6 @@ import type { Greeting, Hello } from '../transport/hello.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import { Processes, type ProcessesOptions, processName } from './processes.ts';
 import {
-  type DecidedBallot,
   decodeReport,
   decodeWelcomeNote,
   encodeReport,
@@ -70,8 +69,6 @@ interface CheckedWelcome extends WelcomeNote {
  * history does not conflict with this one.
  */
 export class Admission implements Gate {
-  /** Travels in the reports. */
-  lastDecided: DecidedBallot | null = null;
   private readonly options: AdmissionOptions;
   private readonly processes: Processes;
   private readonly callers = new Map<number, Caller>();
@@ -233,7 +230,6 @@ export class Admission implements Gate {
       watermark: paxos.watermark,
       candidacy: this.options.candidacy(),
       used: this.options.memory.used,
-      lastDecided: this.lastDecided,
     });
   }
 

@@ -1,13 +1,13 @@
 import { equalBytes } from '../../base/bytes.ts';
-import { compareBallots } from '../../paxos/ballot.ts';
+import { rangesConflict } from '../../paxos/ballot-ranges.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
+import type { PeerHistory } from '../catch-up/fetcher.ts';
 import type { PeerMemory } from './peer-memory.ts';
-import type { DecidedBallot } from './report.ts';
 
 export interface HistoryOptions {
   readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
-  readonly memory: Pick<PeerMemory, 'openingUpTo'>;
+  readonly memory: Pick<PeerMemory, 'openingUpTo' | 'ballots'>;
   readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
 }
 
@@ -21,28 +21,22 @@ export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anc
   return hash === null ? memory.openingUpTo(last) : { slot: last, hash };
 }
 
-/** True if another entry than `theirs` is decided here. Null if that cannot be told. */
+/**
+ * True if a peer has decided other entries than this server. Null if that cannot be told. The
+ * ballots reveal a leader that only one history has; the hash, two that had the same ballot.
+ */
 export async function contradicts(
   history: HistoryOptions,
-  theirs: Anchor,
+  { anchor, ballots }: PeerHistory,
 ): Promise<boolean | null> {
+  if (rangesConflict(history.memory.ballots, ballots)) return true;
+  return anchor && hashDiffers(history, anchor);
+}
+
+async function hashDiffers(history: HistoryOptions, theirs: Anchor): Promise<boolean | null> {
   const { slot } = theirs;
   if (slot === 0 || slot > history.paxos.storedSlot) return null;
   const known = anchorUpTo(history, slot);
   const own = known?.slot === slot ? known : (await history.readLog(slot, 1))?.[0];
   return own === undefined ? null : !equalBytes(own.hash, 0, theirs.hash, 0, own.hash.length);
-}
-
-/**
- * Finds a conflict without a hash, for a log that is trimmed beyond a peer's last decided entry.
- * A later entry with a lower ballot belongs to another history. The exception, a reconfiguration
- * to voters that never saw the higher ballot, makes the lagging peer rejoin as an empty server.
- */
-export async function contradictsBallot(
-  { paxos: { storedSlot }, readLog }: HistoryOptions,
-  theirs: DecidedBallot | null,
-): Promise<boolean> {
-  if (theirs === null || storedSlot < theirs.slot) return false;
-  const [last] = (await readLog(storedSlot, 1)) ?? [];
-  return last !== undefined && compareBallots(last, theirs) < 0;
 }

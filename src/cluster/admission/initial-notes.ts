@@ -35,7 +35,7 @@ export function initialNotes(
     const knownVoters = wasReconfigured ? listed : [];
     const trustsLog = file === null && facts.hasSameLines;
     const used = boundTo(NEVER_USED, addressesOfAll([...facts.files, ...facts.logged]));
-    const empty = { voters: new Map(), openings: [], used, unconfirmed: new Map() };
+    const empty = { voters: new Map(), openings: [], ballots: [], used, unconfirmed: new Map() };
     const own = facts.files.filter(({ id }) => id === facts.serverId);
     return {
       clusterId,

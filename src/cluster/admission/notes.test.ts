@@ -44,6 +44,7 @@ describe('the notes at a start', () => {
     ...{ trustsLog: true, knownVoters: [1, 2, 3] },
     voters: new Map([[2, { identity: new Uint8Array(16).fill(2), watermark }]]),
     openings: [{ slot: 9, hash: new Uint8Array(32).fill(9) }],
+    ballots: [{ first: 9, last: 2 ** 33, ...ballot }],
     used: { current: ['x:2888'], former: ['a:2888'] },
     unconfirmed: new Map([[3, { ...watermark, slot: 7 }]]),
   };
@@ -74,11 +75,12 @@ describe('the notes at a start', () => {
     expect(initialNotes(await file(), checksums, other)).toMatchObject(empty);
   });
 
-  /** Version 0.2.0 wrote the same file without its four last lists. */
+  /** Version 0.2.0 wrote the same file without its five last lists. */
   async function releasedFile(lines: string, trustsLog: boolean): Promise<Uint8Array> {
-    const notes = { ...saved, trustsLog, used: NEVER_USED, ownSockets: [], unconfirmed: new Map() };
+    const empty = { used: NEVER_USED, ownSockets: [], unconfirmed: new Map(), ballots: [] };
+    const notes = { ...saved, trustsLog, ...empty };
     const files = serverLinesIn(lines.replace(/(\S+)(\d) ?/g, 'server.$2=$1:2888:3888\n'));
-    const bytes = (await file({ ...notes, lines: addressLines(files) })).slice(0, -16);
+    const bytes = (await file({ ...notes, lines: addressLines(files) })).slice(0, -20);
     viewOf(bytes).setUint32(0, checksums.crc32(bytes, 4, bytes.length, 0));
     return bytes;
   }

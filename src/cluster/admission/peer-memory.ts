@@ -1,6 +1,7 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import type { Anchor } from '../../paxos/entry.ts';
+import { type BallotRange, extendRanges, joinRanges } from '../../paxos/ballot-ranges.ts';
+import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { hasGoneBack, highestWatermark, type Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { sameId } from '../transport/hello.ts';
@@ -11,17 +12,25 @@ import type { UsedAddresses } from './used-addresses.ts';
 /** Under load the notes change all the time, and each write costs two fsyncs. */
 const SAVE_INTERVAL_MS = 10_000;
 const OWN_SOCKETS_MAX = 256;
-const OPENINGS_MAX = 128;
+const LEADERS_MAX = 128;
 
 export interface PeerMemoryOptions extends NotesPlace {
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
+/** The decided log after the snapshot, as recovery has read it. */
+interface Replay extends Pick<PeerNotes, 'ballots' | 'openings'> {
+  readonly snapshotSlot: number;
+}
+
 /** Keeps the `PeerNotes` of a running server, and saves them in the background. */
 export class PeerMemory {
   private readonly options: PeerMemoryOptions;
   private notes: PeerNotes;
+  /** Changed in place for each entry, and put into the notes when they are saved. */
+  private ranges: BallotRange[];
+  private hasNewSlots = false;
   private saved: PeerNotes | null = null;
   private savedMs: number;
   private isUrgent = true;
@@ -31,6 +40,7 @@ export class PeerMemory {
   constructor(options: PeerMemoryOptions, notes: PeerNotes) {
     this.options = options;
     this.notes = notes;
+    this.ranges = [...notes.ballots];
     this.savedMs = options.clock.monotonicMs();
   }
 
@@ -112,12 +122,33 @@ export class PeerMemory {
 
   noteOpening({ slot, hash }: Anchor): void {
     const earlier = this.notes.openings.filter((opening) => opening.slot < slot);
-    this.update({ openings: [...earlier, { slot, hash: hash.slice() }].slice(-OPENINGS_MAX) });
+    this.update({ openings: [...earlier, { slot, hash: hash.slice() }].slice(-LEADERS_MAX) });
   }
 
   /** The latest known first entry of a leader, at or before `slot`. */
   openingUpTo(slot: number): Anchor | null {
     return this.notes.openings.findLast((opening) => opening.slot <= slot) ?? null;
+  }
+
+  get ballots(): readonly BallotRange[] {
+    return this.ranges;
+  }
+
+  /** The saved notes may be behind the log after a crash, or ahead of it in a copy. */
+  noteReplay({ snapshotSlot, ballots, openings }: Replay): void {
+    const savedSlot = this.openings.at(-1)?.slot ?? 0;
+    for (const opening of openings) if (opening.slot > savedSlot) this.noteOpening(opening);
+    this.ranges = joinRanges(this.ranges, snapshotSlot, ballots).slice(-LEADERS_MAX);
+    this.hasNewSlots = true;
+  }
+
+  /** Call with each decided entry. */
+  noteBallot(entry: Entry): void {
+    // A restarted replica decides its last entries again.
+    if (entry.slot <= (this.ranges.at(-1)?.last ?? 0)) return;
+    extendRanges(this.ranges, entry, entry.slot);
+    this.hasNewSlots = true;
+    if (this.ranges.length > LEADERS_MAX) this.ranges.shift();
   }
 
   /** Call when a voter disconnects: it may return from an older volume. */
@@ -137,6 +168,8 @@ export class PeerMemory {
   }
 
   private save(): void {
+    if (this.hasNewSlots) this.notes = { ...this.notes, ballots: this.ranges };
+    this.hasNewSlots = false;
     const { notes, options } = this;
     if (notes === this.saved || this.saving !== null) return;
     this.isUrgent = false;

@@ -3,11 +3,19 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
-import { putAnchor, putList, takeAnchor, takeList } from '../transport/fields.ts';
+import {
+  putAnchor,
+  putBallotRanges,
+  putList,
+  takeAnchor,
+  takeBallotRanges,
+  takeList,
+} from '../transport/fields.ts';
 import { takeId } from '../transport/hello.ts';
 import { parseAddressLines, quorumAddresses, socketName } from './addresses.ts';
 import { putWatermark, takeWatermark } from './report.ts';
@@ -47,6 +55,8 @@ export interface PeerNotes {
   readonly voters: ReadonlyMap<number, VoterNote>;
   /** The first entries of the latest leaders, oldest first. They outlast the log. */
   readonly openings: readonly Anchor[];
+  /** The slots of the latest leaders, except those that came only in a peer's snapshot. */
+  readonly ballots: readonly BallotRange[];
   readonly used: UsedAddresses;
   /**
    * The `socketNames` that this server has had. While its file has only these, its line in the log
@@ -118,7 +128,7 @@ export function writePeerNotes(place: NotesPlace, notes: PeerNotes): Promise<voi
  * file := crc32:u32 version:i32 clusterId:16 lines:ustring trustsLog:bool count:i32 (id:i32)*
  *         count:i32 (id:i32 identity:16 watermark)* count:i32 (slot:f64 hash:32)*
  *         [current:addresses former:addresses count:i32 (ownSocket:ustring)*
- *          count:i32 (id:i32 watermark)*]
+ *          count:i32 (id:i32 watermark)* count:i32 (first:f64 last:f64 ballot)*]
  * ```
  */
 function encodeNotes(writer: Writer, notes: PeerNotes): void {
@@ -139,6 +149,7 @@ function encodeNotes(writer: Writer, notes: PeerNotes): void {
     writer.i32(id);
     putWatermark(writer, watermark);
   });
+  putBallotRanges(writer, notes.ballots);
 }
 
 function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes | null {
@@ -163,7 +174,8 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
   if (reader.remaining > 0) {
     const [used, ownSockets] = [takeUsed(reader), takeAddresses(reader) ?? []];
     const unconfirmed = takeList(reader, () => [reader.i32(), takeState()] as const);
-    return { ...notes, used, ownSockets, unconfirmed: new Map(unconfirmed) };
+    const ballots = takeBallotRanges(reader);
+    return { ...notes, used, ownSockets, unconfirmed: new Map(unconfirmed), ballots };
   }
   // Version 0.2.0 kept only the lines of its last start, which reconfig may have outdated.
   const rows = parseAddressLines(notes.lines);
@@ -177,5 +189,6 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
     used: (isOneSided ? boundTo : usedWith)(NEVER_USED, addresses),
     ownSockets: notes.trustsLog ? sockets : [],
     unconfirmed: new Map(),
+    ballots: [],
   };
 }

@@ -1,6 +1,5 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Entry } from '../../paxos/entry.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import { putBallot, takeBallot } from '../transport/fields.ts';
@@ -20,12 +19,7 @@ export interface PeerReport {
   readonly watermark: Watermark | null;
   readonly candidacy: Candidacy;
   readonly used: UsedAddresses;
-  /** Null until the sender's process has decided an entry, and from version 0.2.0. */
-  readonly lastDecided: DecidedBallot | null;
 }
-
-/** A decided slot, and the ballot under which its entry was first proposed. */
-export type DecidedBallot = Pick<Entry, 'slot' | 'round' | 'replica'>;
 
 /** What a member appends to its welcome. */
 export interface WelcomeNote {
@@ -50,9 +44,6 @@ export function encodeReport(writer: Writer, report: PeerReport): void {
   writer.i32(report.candidacy.priority);
   writer.bool(report.candidacy.isHealthy);
   putUsed(writer, report.used);
-  if (report.lastDecided === null) return;
-  writer.f64(report.lastDecided.slot);
-  putBallot(writer, report.lastDecided);
 }
 
 export function decodeReport(reader: Reader): PeerReport {
@@ -65,7 +56,6 @@ export function decodeReport(reader: Reader): PeerReport {
     watermark: takeWatermark(reader),
     candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
     used: takeUsed(reader),
-    lastDecided: reader.remaining > 0 ? { slot: count(reader.f64()), ...takeBallot(reader) } : null,
   };
 }
 

@@ -1,11 +1,12 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor, Unchained } from '../../paxos/entry.ts';
 import { putAddresses } from '../admission/used-addresses.ts';
 import { dial } from '../transport/dial.ts';
-import { takeBytes } from '../transport/fields.ts';
+import { takeAnchor, takeBallotRanges, takeBytes } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -38,6 +39,12 @@ export interface FetchTarget {
   beginInstall(announced: Anchor & { zxid: number; bytes: number }): Promise<SnapshotSink | null>;
 }
 
+/** What a peer has decided, as far as it says. */
+export interface PeerHistory {
+  readonly anchor: Anchor | null;
+  readonly ballots: readonly BallotRange[];
+}
+
 export interface FetcherOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
@@ -48,8 +55,8 @@ export interface FetcherOptions {
   readonly addresses?: () => readonly string[];
   /** The peer's log after `after` does not fit the log here. */
   readonly onRefused?: (from: number, after: Anchor) => void;
-  /** Resolves to true if `decided` contradicts the log here, which ends the transfer. */
-  readonly conflicts?: (from: number, address: Peer, decided: Anchor) => Promise<boolean>;
+  /** Resolves to true if `theirs` contradicts the history here, which ends the transfer. */
+  readonly conflicts?: (from: number, address: Peer, theirs: PeerHistory) => Promise<boolean>;
   /** A transfer has ended; it may have brought nothing. */
   readonly onEnd?: (helped: boolean) => void;
 }
@@ -63,6 +70,14 @@ export function requestEntries(
   writer.f64(fromSlot);
   if (addresses !== undefined) putAddresses(writer, addresses);
   frames.end();
+}
+
+/** Reads an `entries` frame for its comparison alone. */
+export function takePeerHistory(payload: Reader): PeerHistory {
+  const anchor = takeAnchor(payload);
+  payload.skip(HASH_BYTES);
+  takeEntries(payload);
+  return { anchor, ballots: takeBallotRanges(payload) };
 }
 
 /** Fetches decided entries, or a snapshot, from one peer after the other until one has helped. */
@@ -201,7 +216,7 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
       this.options.onRefused?.(this.peer.serverId, after);
-      this.compare(after);
+      this.compare({ anchor: after, ballots: takeBallotRanges(payload) });
       return;
     }
     this.helped = true;
@@ -209,12 +224,12 @@ class Transfer implements FrameHandler {
   }
 
   /** A snapshot that follows waits for the result, because it would overwrite the other history. */
-  private compare(decided: Anchor): void {
+  private compare(theirs: PeerHistory): void {
     const { address, peer } = this;
     const { conflicts } = this.options;
     if (conflicts === undefined || address === undefined) return;
     this.inOrder(async () => {
-      if (await conflicts(peer.serverId, address, decided)) this.finish();
+      if (await conflicts(peer.serverId, address, theirs)) this.finish();
     });
   }
 
@@ -223,10 +238,12 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES).slice();
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
-    const { serverId: server } = this.peer;
-    this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
+    // An anchor before it proves only that the histories agree up to the sender's latest leader.
+    this.compare({ anchor: null, ballots: takeBallotRanges(payload) });
     this.inOrder(async () => {
       if (this.isOver) return;
+      const { serverId: server } = this.peer;
+      this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
       this.sink = await this.options.target.beginInstall(announced);
       if (this.sink === null) this.end();
     });

@@ -1,6 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
@@ -32,6 +33,26 @@ export function putBallot(writer: Writer, ballot: Ballot): void {
 
 export function takeBallot(reader: Reader): Ballot {
   return { round: reader.f64(), replica: reader.i32() };
+}
+
+/** `count:i32 (first:f64 last:f64 ballot)*` */
+export function putBallotRanges(writer: Writer, ranges: readonly BallotRange[]): void {
+  putList(writer, ranges, (range) => {
+    writer.f64(range.first);
+    writer.f64(range.last);
+    putBallot(writer, range);
+  });
+}
+
+/** The list is a trailing field, which versions before 0.3.0 do not write. */
+export function takeBallotRanges(reader: Reader): BallotRange[] {
+  if (reader.remaining === 0) return [];
+  const take = (): BallotRange => ({
+    first: reader.f64(),
+    last: reader.f64(),
+    ...takeBallot(reader),
+  });
+  return takeList(reader, take);
 }
 
 export function putAnchor(writer: Writer, { slot, hash }: Anchor): void {

@@ -82,6 +82,7 @@ export class ReplicaInstance {
       ...snapshots,
       onBacklog: () => this.snapshotIfDue(),
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
+      beforeWrite: () => this.peering.beforeSnapshot?.() ?? null,
     });
     const peering = this.createPeering();
     this.peering = peering;

@@ -7,16 +7,12 @@ import {
   planElection,
   votersToAsk,
 } from '../../cluster/admission/election-plan.ts';
-import {
-  anchorUpTo,
-  contradicts,
-  contradictsBallot,
-  type HistoryOptions,
-} from '../../cluster/admission/history.ts';
+import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
 import type { StartState } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
+import type { PeerHistory } from '../../cluster/catch-up/fetcher.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
@@ -25,6 +21,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { setAside } from '../../datadir/set-aside.ts';
 import type { Peer } from '../../io/network.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -157,16 +154,16 @@ export class MemberAdmission {
   }
 
   decided(entries: readonly Entry[]): void {
+    const { memory } = this.options.role;
     for (const entry of entries) {
-      if (entry.kind === EntryKind.opening) this.options.role.memory.noteOpening(entry);
+      if (entry.kind === EntryKind.opening) memory.noteOpening(entry);
+      memory.noteBallot(entry);
     }
-    const last = entries.at(-1);
-    if (last) this.gate.lastDecided = { slot: last.slot, round: last.round, replica: last.replica };
     // The leader is at a listed address, and its log continues this one.
     const replica = this.running?.replica;
     if (this.hasNotedUse || !replica?.hasLeader) return;
     const { ballot, accepted } = replica.paxos;
-    this.hasNotedUse = sameBallot(ballot, accepted) && last?.round === ballot.round;
+    this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
     if (!this.hasNotedUse) return;
     this.directory.noteUse();
     this.options.role.startState.end();
@@ -174,6 +171,10 @@ export class MemberAdmission {
 
   anchorUpTo(slot: number): Anchor | null {
     return this.running === null ? null : anchorUpTo(this.running.history, slot);
+  }
+
+  ballots(): readonly BallotRange[] {
+    return this.options.role.memory.ballots;
   }
 
   isForeignTo(addresses: readonly string[] | null): boolean {
@@ -189,22 +190,18 @@ export class MemberAdmission {
     const { role, storage } = this.options;
     const { history } = this.running;
     const { storedSlot } = history.paxos;
-    const anchor = await role.survey.anchorAt(
+    const theirs = await role.survey.historyAt(
       { serverId, address },
       storage.identity.clusterId,
       storedSlot,
     );
     // Storage may close meanwhile.
-    return anchor && contradicts(history, anchor).catch(() => null);
+    return theirs && contradicts(history, theirs).catch(() => null);
   }
 
-  /** True if the entry that the server at `address` has decided contradicts the log here. */
-  async conflicts(id: number, address: Peer, decided: Anchor): Promise<boolean> {
-    if (this.running === null) return false;
-    const { history } = this.running;
-    const differs = await contradicts(history, decided);
-    const theirs = this.gate.reportOf(id)?.lastDecided ?? null;
-    if (!(differs ?? (await contradictsBallot(history, theirs)))) return false;
+  /** True if what the server at `address` has decided contradicts the history here. */
+  async conflicts(id: number, address: Peer, theirs: PeerHistory): Promise<boolean> {
+    if (this.running === null || !(await contradicts(this.running.history, theirs))) return false;
     // Any other address may be a copy's, which says nothing about the server itself.
     const reached = this.options.connections().welcomeOf(id)?.address;
     const isReached = reached !== undefined && sameAddress(reached, address);

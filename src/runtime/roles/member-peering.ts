@@ -106,7 +106,7 @@ export class MemberPeering implements Peering {
       hello: { clusterId, serverId, identity, line },
       peers: () => this.allowedSources(),
       addresses: () => this.admission.directory.known,
-      conflicts: (from, address, decided) => this.admission.conflicts(from, address, decided),
+      conflicts: (from, address, theirs) => this.admission.conflicts(from, address, theirs),
       target: this.target,
     });
     this.peers = new Peers({
@@ -318,6 +318,10 @@ export class MemberPeering implements Peering {
     this.fetcher.stop();
     this.disconnect();
     this.replica = this.target.replica = null;
+  }
+
+  beforeSnapshot(): Promise<void> {
+    return this.options.role.memory.flush();
   }
 
   decided(entries: readonly Entry[]): void {

@@ -209,6 +209,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     });
     const { disk, checksums, clock, logger } = io;
     this.peerMemory = new PeerMemory({ disk, checksums, clock, logger, dataDir }, notes);
+    this.peerMemory.noteReplay(recovered);
     // Before the inherited lines are rewritten: a start without notes would call them unchanged.
     if (peerNotes === null && !hasSameLines) await this.peerMemory.flush();
   }

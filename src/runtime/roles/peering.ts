@@ -73,6 +73,8 @@ export interface Peering {
   transferLeadership(replica: Replica): Promise<void>;
   /** Call when the log changes the membership, or when that is first read. */
   membersChanged(): void;
+  /** Saves the notes that outlast the log. Absent: not a member. */
+  beforeSnapshot?(): Promise<void>;
   /** Entries are decided, and about to be applied. */
   decided(entries: readonly Entry[]): void;
   /** The replica id of a non-member with this server id, for the reconfig that will add it. */

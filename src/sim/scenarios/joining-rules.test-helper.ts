@@ -1,4 +1,11 @@
-import { ALL, expectRefusal, expectSame, Site, STAGING } from './joining-site.test-helper.ts';
+import {
+  ALL,
+  expectRefusal,
+  expectSame,
+  SHORT_LOG,
+  Site,
+  STAGING,
+} from './joining-site.test-helper.ts';
 
 type Case = (site: Site) => Promise<void>;
 
@@ -320,23 +327,34 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       site,
     ) => {
       for (const id of [1, 2]) site.copy(id, id + 3);
-      const oldest = () =>
-        site
-          .server(3)
-          .disk.paths()
-          .filter((path) => path.endsWith('.qlog'))
-          .sort()[0];
-      site.runAt([3], ALL, ['snapSizeLimitInKb=8']);
-      const [first, client] = [oldest(), site.client(3)];
-      for (let left = 100; left > 0; left -= oldest() === first ? 0 : 1)
-        await site.settle(client.setData('/data', 'x'.repeat(2_000)));
-      await site.settle(client.close());
+      await site.trimLog(3, ALL);
       site.copy(3, 6);
       site.runAt([4, 5], STAGING);
       await site.create(4, '/staging');
-      site.runAt([6], STAGING);
-      await site.until(() => site.setAside(6)[0] === 'conflicting-history');
-      await site.expectTree('data staging', 6);
+      await expectNewestCopySetAside(site);
+    },
+    "a copy with a later leader and a trimmed log does not overwrite a quorum's writes": async (
+      site,
+    ) => {
+      for (const id of [1, 2]) site.copy(id, id + 3);
+      for (const name of ['a', 'b', 'c']) {
+        site.runAt(ALL, ALL);
+        await site.create(3, `/${name}`);
+      }
+      await site.trimLog(3, ALL);
+      site.copy(3, 6);
+      site.runAt([4, 5], STAGING);
+      await site.create(4, '/staging');
+      await expectNewestCopySetAside(site);
+    },
+    'two histories conflict although every server has trimmed its log': async (site) => {
+      for (const id of [1, 2]) site.copy(id, id + 3);
+      await site.trimLog(3, ALL, 300);
+      site.copy(3, 6);
+      site.runAt([4, 5], STAGING, [SHORT_LOG]);
+      await site.create(4, '/staging');
+      await site.trimLog(4, STAGING);
+      await expectNewestCopySetAside(site);
     },
     'recover shows conflicting histories, and needs a choice': async (site) => {
       await site.stage();
@@ -388,6 +406,12 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
     },
   },
 };
+
+async function expectNewestCopySetAside(site: Site): Promise<void> {
+  site.runAt([6], STAGING);
+  await site.until(() => site.setAside(6)[0] === 'conflicting-history');
+  await site.expectTree('data staging', ...STAGING);
+}
 
 export async function runCase(accident: Case, seed: number): Promise<void> {
   await accident(await Site.formed(seed));

@@ -6,6 +6,8 @@ export const ALL: readonly number[] = [1, 2, 3];
 /** The machines of a second ensemble with the same server ids. */
 export const STAGING: readonly number[] = [4, 5, 6];
 
+export const SHORT_LOG = 'snapSizeLimitInKb=8';
+
 export function expectSame(actual: unknown, expected: unknown, what: string): void {
   const [is, should] = [actual, expected].map((one) => JSON.stringify(one));
   assert(is === should, `${what}: ${is} instead of ${should}`);
@@ -80,6 +82,20 @@ export class Site extends Generations {
   copy(from: number, to: number): void {
     this.kill(to);
     this.server(to).mount(this.server(from).disk.copy());
+  }
+
+  /** Restarts a server with a short log, and writes until `more` entries after its first trim. */
+  async trimLog(machine: number, hosts: readonly number[], more = 100): Promise<void> {
+    const oldest = () =>
+      this.server(machine)
+        .disk.paths()
+        .filter((path) => path.endsWith('.qlog'))
+        .sort()[0];
+    this.runAt([machine], hosts, [SHORT_LOG]);
+    const [first, client] = [oldest(), this.client(machine)];
+    for (let left = more; left > 0; left -= oldest() === first ? 0 : 1)
+      await this.settle(client.setData('/data', 'x'.repeat(2_000)));
+    await this.settle(client.close());
   }
 
   /** Runs copies of production's volumes on the spare machines, writes `/staging`, and stops. */
