@@ -32,6 +32,11 @@ it.each([
   ['1-9a 10-12b', '1-5a 13-99a', false],
   ['1-9a', '', false],
 ])('%s and %s conflict: %s', (a, b, expected) => {
-  expect(rangesConflict(ranges(a), ranges(b))).toBe(expected);
-  expect(rangesConflict(ranges(b), ranges(a))).toBe(expected);
+  expect(rangesConflict(ranges(a), ranges(b), 0)).toBe(expected);
+  expect(rangesConflict(ranges(b), ranges(a), 0)).toBe(expected);
+});
+
+it('ranges do not conflict in slots that are known to agree', () => {
+  const [a, b] = [ranges('1-9a 10-12b 13-20c'), ranges('1-12a 13-20c')];
+  expect([11, 12].map((slot) => rangesConflict(a, b, slot))).toEqual([true, false]);
 });

@@ -7,8 +7,8 @@ export interface BallotRange extends Ballot {
 }
 
 /**
- * Adds later slots to `ranges`. A leader's entries are consecutive, so the same ballot also covers
- * any slots in between.
+ * Adds later slots to `ranges`. A ballot leads once, so its entries are consecutive, and it also
+ * covers any slots between two of them.
  */
 export function extendRanges(
   ranges: BallotRange[],
@@ -35,7 +35,13 @@ export function joinRanges(
   return ranges;
 }
 
-/** True if the two lists give one slot different ballots, which proves two histories. */
-export function rangesConflict(a: readonly BallotRange[], b: readonly BallotRange[]): boolean {
-  return a.some((x) => b.some((y) => x.first <= y.last && y.first <= x.last && !sameBallot(x, y)));
+/** True if the two lists give a slot after `afterSlot` different ballots: two histories. */
+export function rangesConflict(
+  a: readonly BallotRange[],
+  b: readonly BallotRange[],
+  afterSlot: number,
+): boolean {
+  const overlap = (x: BallotRange, y: BallotRange): boolean =>
+    Math.max(x.first, y.first, afterSlot + 1) <= Math.min(x.last, y.last);
+  return a.some((x) => b.some((y) => overlap(x, y) && !sameBallot(x, y)));
 }

@@ -58,7 +58,7 @@ interface Caller {
   unverifiedPolls: number;
 }
 
-/** A verified peer's welcome. Its claim of a rollback is believed only if no hash conflicts. */
+/** A verified peer's welcome. Its claim of a rollback is believed unless the histories conflict. */
 interface CheckedWelcome extends WelcomeNote {
   claim: 'none' | 'comparing' | 'conflicting';
 }

@@ -23,14 +23,17 @@ export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anc
 
 /**
  * True if a peer has decided other entries than this server. Null if that cannot be told. The
- * ballots reveal a leader that only one history has; the hash, two that had the same ballot.
+ * ballots reveal a leader that only one history has. The hash distinguishes two leaders that used
+ * the same ballot.
  */
 export async function contradicts(
   history: HistoryOptions,
   { anchor, ballots }: PeerHistory,
 ): Promise<boolean | null> {
-  if (rangesConflict(history.memory.ballots, ballots)) return true;
-  return anchor && hashDiffers(history, anchor);
+  const differs = anchor && (await hashDiffers(history, anchor));
+  // An equal hash proves more than the notes do.
+  const agreedSlot = differs === false ? (anchor?.slot ?? 0) : 0;
+  return rangesConflict(history.memory.ballots, ballots, agreedSlot) || differs;
 }
 
 async function hashDiffers(history: HistoryOptions, theirs: Anchor): Promise<boolean | null> {

@@ -142,6 +142,13 @@ export class PeerMemory {
     this.hasNewSlots = true;
   }
 
+  /** A peer's snapshot at `slot` is about to replace this server's history. */
+  adoptBallots(theirs: readonly BallotRange[], slot: number): Promise<void> {
+    this.ranges = joinRanges(theirs, slot, []).slice(-LEADERS_MAX);
+    this.hasNewSlots = true;
+    return this.flush();
+  }
+
   /** Call with each decided entry. */
   noteBallot(entry: Entry): void {
     // A restarted replica decides its last entries again.

@@ -55,7 +55,7 @@ export interface PeerNotes {
   readonly voters: ReadonlyMap<number, VoterNote>;
   /** The first entries of the latest leaders, oldest first. They outlast the log. */
   readonly openings: readonly Anchor[];
-  /** The slots of the latest leaders, except those that came only in a peer's snapshot. */
+  /** The slots of the latest leaders, oldest first. There may be gaps. */
   readonly ballots: readonly BallotRange[];
   readonly used: UsedAddresses;
   /**

@@ -36,7 +36,10 @@ export interface FetchTarget {
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean;
   /** True while so many bytes wait for the disk that the transfer should pause. */
   readonly hasDiskBacklog: boolean;
-  beginInstall(announced: Anchor & { zxid: number; bytes: number }): Promise<SnapshotSink | null>;
+  beginInstall(
+    announced: Anchor & { zxid: number; bytes: number },
+    ballots: readonly BallotRange[],
+  ): Promise<SnapshotSink | null>;
 }
 
 /** What a peer has decided, as far as it says. */
@@ -238,13 +241,14 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES).slice();
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
-    // An anchor before it proves only that the histories agree up to the sender's latest leader.
-    this.compare({ anchor: null, ballots: takeBallotRanges(payload) });
+    const ballots = takeBallotRanges(payload);
+    // A sender that knows no anchor may still know the ballots.
+    this.compare({ anchor: null, ballots });
     this.inOrder(async () => {
       if (this.isOver) return;
       const { serverId: server } = this.peer;
       this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
-      this.sink = await this.options.target.beginInstall(announced);
+      this.sink = await this.options.target.beginInstall(announced, ballots);
       if (this.sink === null) this.end();
     });
   }

@@ -1,4 +1,6 @@
+import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/fetcher.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Anchor, Unchained } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
@@ -9,9 +11,11 @@ import type { PeeringOptions } from './peering.ts';
 export class ReplicaTarget implements FetchTarget {
   replica: Replica | null = null;
   private readonly options: PeeringOptions;
+  private readonly memory: PeerMemory | undefined;
 
-  constructor(options: PeeringOptions) {
+  constructor(options: PeeringOptions, memory?: PeerMemory) {
     this.options = options;
+    this.memory = memory;
   }
 
   get learnFrom(): Anchor {
@@ -28,6 +32,7 @@ export class ReplicaTarget implements FetchTarget {
 
   async beginInstall(
     announced: Parameters<Storage['beginInstall']>[0],
+    ballots: readonly BallotRange[],
   ): Promise<SnapshotSink | null> {
     const { storage, restartFromSnapshot, mayRestart } = this.options;
     if (!mayRestart()) return null;
@@ -43,7 +48,10 @@ export class ReplicaTarget implements FetchTarget {
           // Verify first: a corrupt snapshot must not end this instance, and another peer may have
           // a good one.
           await install.verify();
-          await restartFromSnapshot(() => install.finish());
+          await restartFromSnapshot(async () => {
+            await this.memory?.adoptBallots(ballots, slot);
+            await install.finish();
+          });
         } catch (error) {
           // Otherwise no later install could begin.
           await install.abort();

@@ -88,7 +88,7 @@ export class MemberPeering implements Peering {
     const { peerIo, listener, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
-    this.target = new ReplicaTarget(options);
+    this.target = new ReplicaTarget(options, options.role.memory);
     this.admission = new MemberAdmission({
       ...options,
       connections: () => this.peers,

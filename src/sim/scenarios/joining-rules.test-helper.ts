@@ -356,6 +356,26 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       await site.trimLog(4, STAGING);
       await expectNewestCopySetAside(site);
     },
+    'a server that caught up by snapshot reveals a conflict in the slots before it': async (
+      site,
+    ) => {
+      for (const id of ALL) site.copy(id, id + 3);
+      await site.create(3, '/production');
+      await site.wait(2);
+      site.runAt([4, 6], STAGING, [SHORT_LOG]);
+      await site.create(4, '/staging');
+      for (const id of [4, 6]) await site.trimLog(id, STAGING);
+      site.runAt([5], STAGING, [SHORT_LOG]);
+      await site.expectTree('data staging', 5);
+      await site.trimLog(5, STAGING);
+      site.kill(4);
+      site.copy(3, 6);
+      site.runAt([6], STAGING);
+      await site.wait(10);
+      site.runAt([4], STAGING);
+      await site.until(() => site.setAside(6)[0] === 'conflicting-history');
+      await site.expectTree('data staging', ...STAGING);
+    },
     'recover shows conflicting histories, and needs a choice': async (site) => {
       await site.stage();
       await site.create(1, '/production');
