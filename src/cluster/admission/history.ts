@@ -28,12 +28,13 @@ export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anc
  */
 export async function contradicts(
   history: HistoryOptions,
-  { anchor, ballots }: PeerHistory,
+  { anchor, ballots, opening }: PeerHistory,
 ): Promise<boolean | null> {
-  const differs = anchor && (await hashDiffers(history, anchor));
+  const atAnchor = anchor && (await hashDiffers(history, anchor));
+  if (atAnchor === null && opening !== null && (await hashDiffers(history, opening))) return true;
   // An equal hash proves more than the notes do.
-  const agreedSlot = differs === false ? (anchor?.slot ?? 0) : 0;
-  return rangesConflict(history.memory.ballots, ballots, agreedSlot) || differs;
+  const agreedSlot = atAnchor === false ? (anchor?.slot ?? 0) : 0;
+  return rangesConflict(history.memory.ballots, ballots, agreedSlot) || atAnchor;
 }
 
 async function hashDiffers(history: HistoryOptions, theirs: Anchor): Promise<boolean | null> {

@@ -2,12 +2,12 @@ import { OBSERVER_FETCHES_MAX } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { PeerMemory } from '../admission/peer-memory.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';
-import { putBallotRanges } from '../transport/fields.ts';
+import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
@@ -32,7 +32,7 @@ export interface FetchSource {
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
   anchorUpTo(slot: number): Anchor | null;
   /** Lets a peer compare histories where the hashes have been trimmed. */
-  ballots?(): readonly BallotRange[];
+  readonly notes?: Pick<PeerMemory, 'ballots' | 'openingUpTo'> | undefined;
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
   isForeignTo?(addresses: readonly string[] | null): boolean;
   openNewestSnapshot(): Promise<SnapshotSource | null>;
@@ -185,7 +185,12 @@ class Fetch implements FrameHandler {
     writer.raw(after.hash);
     writer.raw(last.hash);
     putEntries(writer, entries);
-    if (entries.length === 0) putBallotRanges(writer, this.source.ballots?.() ?? []);
+    const { notes } = this.source;
+    if (entries.length === 0 && notes !== undefined) {
+      putBallotRanges(writer, notes.ballots);
+      const opening = notes.openingUpTo(after.slot);
+      if (opening !== null) putAnchor(writer, opening);
+    }
     this.frames.end();
   }
 
@@ -209,7 +214,7 @@ class Fetch implements FrameHandler {
       writer.raw(snapshot.hash);
       writer.f64(snapshot.zxid);
       writer.f64(snapshot.bytes);
-      putBallotRanges(writer, this.source.ballots?.() ?? []);
+      putBallotRanges(writer, this.source.notes?.ballots ?? []);
       this.frames.end();
       const chunk = new Uint8Array(CHUNK_BYTES);
       for (let at = 0; at < snapshot.bytes && !this.isClosed; ) {

@@ -46,6 +46,8 @@ export interface FetchTarget {
 export interface PeerHistory {
   readonly anchor: Anchor | null;
   readonly ballots: readonly BallotRange[];
+  /** The first entry of the anchor's leader, for a receiver that has trimmed the anchor's slot. */
+  readonly opening: Anchor | null;
 }
 
 export interface FetcherOptions {
@@ -80,7 +82,12 @@ export function takePeerHistory(payload: Reader): PeerHistory {
   const anchor = takeAnchor(payload);
   payload.skip(HASH_BYTES);
   takeEntries(payload);
-  return { anchor, ballots: takeBallotRanges(payload) };
+  return historyAfter(anchor, payload);
+}
+
+function historyAfter(anchor: Anchor | null, trailer: Reader): PeerHistory {
+  const ballots = takeBallotRanges(trailer);
+  return { anchor, ballots, opening: trailer.remaining > 0 ? takeAnchor(trailer) : null };
 }
 
 /** Fetches decided entries, or a snapshot, from one peer after the other until one has helped. */
@@ -219,7 +226,7 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
       this.options.onRefused?.(this.peer.serverId, after);
-      this.compare({ anchor: after, ballots: takeBallotRanges(payload) });
+      this.compare(historyAfter(after, payload));
       return;
     }
     this.helped = true;
@@ -241,14 +248,14 @@ class Transfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES).slice();
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
-    const ballots = takeBallotRanges(payload);
+    const theirs = historyAfter(null, payload);
     // A sender that knows no anchor may still know the ballots.
-    this.compare({ anchor: null, ballots });
+    this.compare(theirs);
     this.inOrder(async () => {
       if (this.isOver) return;
       const { serverId: server } = this.peer;
       this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
-      this.sink = await this.options.target.beginInstall(announced, ballots);
+      this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
       if (this.sink === null) this.end();
     });
   }

@@ -7,7 +7,7 @@ import type { PeeringOptions } from './peering.ts';
 export function fetchSource(
   replica: Replica,
   options: PeeringOptions,
-  member: Pick<FetchSource, 'anchorUpTo' | 'ballots' | 'isForeignTo'> = { anchorUpTo: () => null },
+  member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'> = { anchorUpTo: () => null },
 ): FetchSource {
   const { storage, writeSnapshot, io } = options;
   return {
@@ -21,7 +21,7 @@ export function fetchSource(
     writeSnapshot,
     onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo: (slot) => member.anchorUpTo(slot),
-    ballots: () => member.ballots?.() ?? [],
+    notes: member.notes,
     isForeignTo: (addresses) => member.isForeignTo?.(addresses) === true,
   };
 }

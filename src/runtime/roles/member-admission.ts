@@ -21,7 +21,6 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { setAside } from '../../datadir/set-aside.ts';
 import type { Peer } from '../../io/network.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
-import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -173,8 +172,8 @@ export class MemberAdmission {
     return this.running === null ? null : anchorUpTo(this.running.history, slot);
   }
 
-  ballots(): readonly BallotRange[] {
-    return this.options.role.memory.ballots;
+  get notes(): PeerMemory {
+    return this.options.role.memory;
   }
 
   isForeignTo(addresses: readonly string[] | null): boolean {
