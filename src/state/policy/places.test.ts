@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { Perm } from '../../protocol/constants.ts';
 import { Places } from './places.ts';
 
 const ENTRIES = ['/a', '/ab', '/b/c', '/b/*', '/d/e'];
@@ -14,4 +15,13 @@ it('finds the same entry for a path whatever it looked up before', () => {
       expect(places.of(path).access?.entry, `${path} after ${before}`).toBe(expected);
     }
   }
+});
+
+it.each(['/a', '/zookeeper', '/keeper'])('changing the quota of %s needs ADMIN there', (path) => {
+  const tenant = { name: 'default', index: 0, isDefault: true, isOperator: false };
+  const mayCreateQuota = (letters: string) =>
+    new Places(new Map([[path, { access: { default: letters } }]]), 1)
+      .of(`/zookeeper/quota${path}/zookeeper_limits`)
+      .allows(tenant, Perm.create);
+  expect(['cdrw', 'cdrwa'].map(mayCreateQuota)).toEqual([false, true]);
 });

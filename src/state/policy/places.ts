@@ -38,7 +38,7 @@ export class Places {
     for (const path of [...PUBLIC_ZNODES, KEEPER, QUOTAS]) this.make(path);
     for (const [path, { access }] of entries) {
       this.make(path);
-      if (access !== undefined && path !== '/' && !isSystemSubtree(path)) this.make(QUOTAS + path);
+      if (access !== undefined && path !== '/') this.make(QUOTAS + path);
     }
     this.fill(this.root, new Place('', tenantCount), 0, entries);
     this.linkQuotas(this.make(QUOTAS), this.root);
