@@ -41,7 +41,8 @@ function testsContaining(text: string): string[] {
 
 export default defineConfig({
   test: {
-    testTimeout: 60_000,
+    // This only ends a hung test. Some need a minute of wall time while CI's other jobs run.
+    testTimeout: 180_000,
     hookTimeout: 60_000,
     pool: 'forks',
     // Modules keep no state between test files, so each worker loads them once.
