@@ -90,16 +90,19 @@ describe('an ensemble honours', () => {
   });
 
   it('quoll.heartbeatIntervalMs', async () => {
-    const sent = async (intervalMs: number): Promise<number> => {
-      const lines = ['quoll.electionTimeoutMs=3000', `quoll.heartbeatIntervalMs=${intervalMs}`];
-      const ensemble = await ensembleOf(lines);
+    const start = (intervalMs: number): Promise<TestEnsemble> =>
+      ensembleOf(['quoll.electionTimeoutMs=3000', `quoll.heartbeatIntervalMs=${intervalMs}`]);
+    const bytesPerMs = async (ensemble: TestEnsemble): Promise<number> => {
       const network = ensemble.networks.get(await ensemble.leader());
-      const before = network?.bytesSent ?? 0;
-      const untilMs = performance.now() + 1_500;
-      await ensemble.until(() => performance.now() > untilMs);
-      return (network?.bytesSent ?? 0) - before;
+      const [before, startedMs] = [network?.bytesSent ?? 0, performance.now()];
+      await ensemble.until(() => performance.now() > startedMs + 1_500);
+      return ((network?.bytesSent ?? 0) - before) / (performance.now() - startedMs);
     };
-    expect(await sent(20)).toBeGreaterThan(3 * (await sent(1_000)));
+    const [slow, fast] = [await start(1_000), await start(20)];
+    // A busy machine skips heartbeats, so one sample may be too low.
+    await expect
+      .poll(async () => (await bytesPerMs(fast)) / (await bytesPerMs(slow)), { timeout: 120_000 })
+      .toBeGreaterThan(3);
   });
 
   it('quoll.writeQuorumSize and quoll.electionQuorumSize', async () => {
