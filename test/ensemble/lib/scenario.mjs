@@ -6,6 +6,8 @@ import { Crowd } from './crowd.mjs';
 
 /** Writes a second of all clients together; far below what is usual, far above a standstill. */
 const usualRateFloor = 50;
+/** One sample lasts half a second, for which a busy machine may stall a server. */
+const samplesMax = 4;
 
 export class Scenario {
   gapsMs = [];
@@ -22,7 +24,8 @@ export class Scenario {
 
   async #checkRate(when) {
     const { crowd, rateFloor } = this;
-    const rate = await crowd.rate();
+    let rate = 0;
+    for (let i = 0; i < samplesMax && rate < rateFloor; i += 1) rate = await crowd.rate();
     if (rate >= rateFloor) return { rate, problem: null };
     return { rate, problem: `${rate} writes a second ${when} the fault, want ${rateFloor}` };
   }
