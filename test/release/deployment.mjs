@@ -1,6 +1,14 @@
 // The servers whose data directories are pinned, and the storage of those directories in git.
 import { randomBytes, randomInt } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
@@ -24,11 +32,17 @@ export const layouts = {
   encrypted: ['encrypted'],
   // The survivor of `quoll recover`, and the two empty servers that joined it.
   recovered: ['recovered-1', 'recovered-2', 'recovered-3'],
+  // A standalone server with the policy in `policy.yaml`.
+  tenants: ['tenants'],
+  // A restored ensemble that met its serving ancestor, after `quoll resolve --keep new`.
+  resolved: ['resolved-1', 'resolved-2', 'resolved-3'],
+  // The same before `resolve`. Version 0.3.0 stored the conflict, and refuses clients.
+  contested: ['contested-1', 'contested-2', 'contested-3'],
 };
 
 /** The layouts that were recorded for a release. Each release could write more of them. */
 export function layoutsOf(commit) {
-  const count = { cd1e077: 2, e47a573: 7 }[commit];
+  const count = { cd1e077: 2, e47a573: 7, '2ebbdcff': 11 }[commit];
   return Object.keys(layouts).slice(0, count);
 }
 
@@ -60,12 +74,36 @@ function loopbackAddress() {
   return `127.2.${randomInt(256)}.${randomInt(1, 255)}`;
 }
 
-function copyFiles(from, to, convert) {
+const ZEROS = Buffer.alloc(65_536);
+/** By compressed content. Most directories have the same 16 MiB reserve, and each is used often. */
+const expandedFiles = new Map();
+
+/** The length of a compressed file, and its bytes without the whole blocks of zeros at its end. */
+function expand(compressed) {
+  const key = compressed.toString('latin1');
+  if (!expandedFiles.has(key)) {
+    const bytes = brotliDecompressSync(compressed, { chunkSize: 2 ** 20 });
+    let end = bytes.length;
+    while (end >= ZEROS.length && ZEROS.equals(bytes.subarray(end - ZEROS.length, end))) {
+      end -= ZEROS.length;
+    }
+    expandedFiles.set(key, { head: Buffer.from(bytes.subarray(0, end)), length: bytes.length });
+  }
+  return expandedFiles.get(key);
+}
+
+function writeExpanded(path, compressed) {
+  const { head, length } = expand(compressed);
+  const target = path.replace(/\.br$/, '');
+  writeFileSync(target, head, { mode: 0o600 });
+  truncateSync(target, length);
+}
+
+function copyFiles(from, to, write) {
   for (const name of readdirSync(from, { recursive: true })) {
     if (!statSync(join(from, name)).isFile()) continue;
-    const [target, bytes] = convert(join(to, name), readFileSync(join(from, name)));
-    mkdirSync(dirname(target), { recursive: true, mode: 0o700 });
-    writeFileSync(target, bytes, { mode: 0o600 });
+    mkdirSync(dirname(join(to, name)), { recursive: true, mode: 0o700 });
+    write(join(to, name), readFileSync(join(from, name)));
   }
 }
 
@@ -78,6 +116,11 @@ export class Deployment {
     this.#directory = directory;
     this.binary = binary;
     this.names = names;
+  }
+
+  /** Where server `id` listens for its peers. */
+  quorumAddress(id) {
+    return { host: this.#address, port: Number(voterLines[`server.${id}`].split(':')[1]) };
   }
 
   dataDirectory(name) {
@@ -107,16 +150,16 @@ export class Deployment {
   /** Compresses each file: log segments are preallocated and mostly zeros. */
   save(commit) {
     const options = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
-    const compress = (path, bytes) => [`${path}.br`, brotliCompressSync(bytes, options)];
+    const compress = (path, bytes) =>
+      writeFileSync(`${path}.br`, brotliCompressSync(bytes, options), { mode: 0o600 });
     for (const [directory, name] of this.#folders()) {
       copyFiles(directory, join(testdata, commit, name), compress);
     }
   }
 
   restore(commit) {
-    const expand = (path, bytes) => [path.replace(/\.br$/, ''), brotliDecompressSync(bytes)];
     for (const [directory, name] of this.#folders()) {
-      copyFiles(join(testdata, commit, name), directory, expand);
+      copyFiles(join(testdata, commit, name), directory, writeExpanded);
     }
   }
 

@@ -1,5 +1,6 @@
 // Writes testdata/COMMIT with the build of that commit: data directories, the trees and sessions
-// in them, a backup, archives, a subtree dump, and the public surface. Needs Debian's ZooKeeper.
+// in them, a backup, archives, subtree dumps, a tenant policy and the public surface.
+// Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
 import assert from 'node:assert/strict';
 import {
@@ -11,6 +12,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildRelease, releasedCommit } from '../lib/builds.mjs';
@@ -20,6 +22,7 @@ import { Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
 import { connectWith, leaveRecipes } from './recipes.mjs';
 import { serviceOf } from './service.mjs';
 import { quoll, surfaceOf } from './surface.mjs';
+import { leaveTenants } from './tenants.mjs';
 import { owner, populate, syncedTree } from './tree.mjs';
 
 const commit = process.argv[2] ?? releasedCommit;
@@ -102,6 +105,56 @@ function logged(servers, text) {
   });
 }
 
+/** The trees of layouts whose servers refuse clients once they are recorded. */
+const lastServedTrees = {};
+
+/** While `body` runs, connections to one address reach another, as after a stale DNS record. */
+async function withRedirection(from, to, body) {
+  const sockets = [];
+  const listener = createServer((near) => {
+    const far = connect(to);
+    for (const socket of [near, far]) sockets.push(socket.on('error', () => {}));
+    near.pipe(far).pipe(near);
+  }).listen(from);
+  await body().finally(() => {
+    listener.close();
+    for (const socket of sockets) socket.destroy();
+  });
+}
+
+/** Restores an ensemble beside the running one that it replaces, and lets them meet briefly. */
+function contest(deployment) {
+  const voters = ['ancestor-1', 'ancestor-2', 'ancestor-3'];
+  return withDeployment(voters, async (ancestor) => {
+    const [source] = await ancestor.start();
+    await populate(source, '/snapshot');
+    const file = `${ancestor.dataDirectory(voters[0])}.qsnap`;
+    const local = ['--data-dir', ancestor.dataDirectory(voters[0])];
+    await run('backup', file, '--server', `127.0.0.1:${source}`, ...local);
+    await populate(source, '/ancestor-only');
+    await run('restore', file, '--into', deployment.dataDirectory(deployment.names[0]));
+    const machines = await deployment.configure();
+    const servers = await deployment.launch('quoll', machines);
+    const ports = machines.map(({ port }) => port);
+    const sessions = { '/log': await populate(ports[0], '/log') };
+    const tree = await syncedTree(ports[0]);
+    for (const port of ports) assert.deepEqual(await syncedTree(port), tree);
+    const stored = (name) => readFileSync(join(deployment.dataDirectory(name), 'quoll/ancestors'));
+    const before = deployment.names.map(stored);
+    const storesConflict = async (index) => {
+      const hasChanged = () => !stored(deployment.names[index]).equals(before[index]);
+      await eventually('the conflict is stored', hasChanged, 120_000);
+    };
+    await servers[2].stop();
+    await withRedirection(deployment.quorumAddress(3), ancestor.quorumAddress(3), async () => {
+      for (const index of [0, 1]) await storesConflict(index);
+    });
+    await deployment.launch('quoll', [machines[2]], { wait: false });
+    await storesConflict(2);
+    return { ports, sessions, tree };
+  });
+}
+
 /** Each fills the directories of a layout, and returns the sessions that it leaves open. */
 const recipes = {
   standalone: serveTwice,
@@ -117,9 +170,14 @@ const recipes = {
       return session;
     });
     const ports = await deployment.start();
-    const voters = async (port) => (await fourLetterWord(port, 'conf')).match(/:participant/g);
+    const participants = async (port) =>
+      (await fourLetterWord(port, 'conf')).match(/:participant/g);
     for (const port of ports) {
-      await eventually('three voters', async () => (await voters(port))?.length === 3, 60_000);
+      await eventually(
+        'three voters',
+        async () => (await participants(port))?.length === 3,
+        60_000,
+      );
     }
     const sessions = { '/standalone': before, '/log': await populate(ports[0], '/log') };
     await kill(deployment, ports);
@@ -212,6 +270,34 @@ const recipes = {
     await kill(deployment, ports);
     return sessions;
   },
+
+  async tenants(deployment) {
+    const [port] = await deployment.start();
+    const sessions = { '/log': await populate(port, '/log') };
+    const server = ['--server', `127.0.0.1:${port}`];
+    const dump = ['dump', '/log', join(testdata, commit, 'exact-dump.json'), '--exact'];
+    await run(...dump, ...server, '--auth', 'digest:super:admin');
+    await leaveTenants(run, join(testdata, commit, 'policy.yaml'), server);
+    await deployment.stop('SIGTERM');
+    return sessions;
+  },
+
+  async resolved(deployment) {
+    const { ports, sessions } = await contest(deployment);
+    const server = ['--server', `127.0.0.1:${ports[0]}`];
+    const local = ['--data-dir', deployment.dataDirectory(deployment.names[0])];
+    await run('resolve', '--keep', 'new', '--yes', ...server, ...local);
+    for (const port of ports) await run('wait', '--server', `127.0.0.1:${port}`);
+    await kill(deployment, ports);
+    return sessions;
+  },
+
+  async contested(deployment) {
+    const { sessions, tree } = await contest(deployment);
+    lastServedTrees.contested = tree;
+    await deployment.stop('SIGTERM');
+    return sessions;
+  },
 };
 
 rmSync(join(testdata, commit), { recursive: true, force: true });
@@ -221,8 +307,8 @@ for (const layout of layoutsOf(commit)) {
   await withDeployment(layouts[layout], async (deployment) => {
     writeTable(`${layout}-sessions`, await recipes[layout](deployment));
     deployment.save(commit);
-    const [port] = await deployment.start();
-    writeTable(`${layout}-tree`, await syncedTree(port));
+    const tree = lastServedTrees[layout] ?? (await syncedTree((await deployment.start())[0]));
+    writeTable(`${layout}-tree`, tree);
   });
 }
 writeTable('service', await withRecorded('ensemble', (all) => serviceOf(build, all)));

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { buildWorkingTree, releasedCommits } from '../lib/builds.mjs';
@@ -13,8 +13,10 @@ import { canOverlap, Deployment, layouts, layoutsOf, testdata } from './deployme
 import { connectWith, continueRecipes } from './recipes.mjs';
 import { serviceOf } from './service.mjs';
 import { breakingChanges, quoll, surfaceOf } from './surface.mjs';
+import { expectPolicyEnforced } from './tenants.mjs';
 import { create, owner, readTree, resume, syncedTree } from './tree.mjs';
 
+const SUPER_USER = 'digest:super:admin';
 const NO_AUTH = -102;
 const QUOTA_EXCEEDED = -125;
 
@@ -22,9 +24,22 @@ let build;
 let surface;
 beforeAll(async () => {
   build = buildWorkingTree();
+  await fillCodeCache();
   surface = await surfaceOf(build);
-}, 300_000);
+}, 600_000);
 afterAll(() => rmSync(build.root, { recursive: true, force: true }));
+
+/** A server saves its compiled code after a few seconds, which halves the cost of each command. */
+async function fillCodeCache() {
+  const deployment = new Deployment(build.binary, layouts.standalone);
+  const isFilled = () => readdirSync(dirname(build.binary)).some((name) => name.endsWith('.cache'));
+  try {
+    await deployment.start();
+    await eventually('the code cache is saved', isFilled, 120_000, 250);
+  } finally {
+    await deployment.dispose();
+  }
+}
 
 /** Checks the state that no stat shows: session password, ACL, quota and sequence counter. */
 async function expectUsable(port, root, session) {
@@ -137,6 +152,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
             return stdout.includes('/log/upgraded');
           },
           60_000,
+          500,
         );
         await source.stop('SIGTERM');
         const paths = Object.keys(await restoredTree());
@@ -144,6 +160,38 @@ describe.each(releasedCommits)('release %s', (commit) => {
       },
       180_000,
     );
+  }
+
+  if (layoutNames.includes('tenants')) {
+    test('a stored tenant policy is enforced, and its file applies with the same meaning', async () => {
+      const [port] = await restored(layouts.tenants).start();
+      await expectPolicyEnforced(port);
+      const run = (...args) =>
+        quoll(build, 'tenants', ...args, '--server', `127.0.0.1:${port}`, '--auth', SUPER_USER);
+      const stored = JSON.parse((await run('show', '--json')).stdout);
+      expect(await run('off')).toMatchObject({ code: 0 });
+      const file = join(testdata, commit, 'policy.yaml');
+      expect(await run('apply', file, '--yes')).toMatchObject({ code: 0 });
+      expect(JSON.parse((await run('show', '--json')).stdout)).toEqual(stored);
+      await expectPolicyEnforced(port);
+    });
+
+    test('an exact dump loads with its versions, times and sequence counters', async () => {
+      const deployment = new Deployment(build.binary, layouts.standalone);
+      onTestFinished(() => deployment.dispose());
+      const [port] = await deployment.start();
+      const load = ['load', join(testdata, commit, 'exact-dump.json'), '--persist-ephemerals'];
+      const connection = ['--server', `127.0.0.1:${port}`, '--auth', SUPER_USER];
+      expect(await quoll(build, ...load, ...connection)).toMatchObject({ code: 0 });
+      // Zxids and ephemeral owners belong to the ensemble, so a dump does not carry them.
+      const contents = (tree) =>
+        Object.entries(tree)
+          .filter(([path]) => path.startsWith('/log'))
+          .map(([path, { czxid, mzxid, pzxid, owner, ...rest }]) => ({ path, ...rest }))
+          // A load starts the lifetime of a TTL znode again.
+          .map((znode) => (znode.path.includes('/ttl-') ? { ...znode, mtime: 0 } : znode));
+      expect(contents(await syncedTree(port))).toEqual(contents(pinned('tenants-tree')));
+    });
   }
 
   test.each(layoutNames)('%s: every znode, stat and session is kept', async (layout) => {
@@ -163,7 +211,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
     const settings = { 'readonlymode.enabled': true };
     const [port] = await restored([name], context.onTestFinished).start({ settings, wait: false });
     const open = () => Connection.openReadOnly(port).catch(() => null);
-    const client = await eventually('read-only mode', open, 40_000);
+    const client = await eventually('read-only mode', open, 120_000, 250);
     expect(await readTree(client)).toEqual(pinned(`${layout}-tree`));
   });
 

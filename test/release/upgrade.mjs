@@ -1,7 +1,7 @@
 // A rolling upgrade from each release to dist/ under writes, and a rollback to the latest release.
 // No acknowledged write, session or watch event may be lost.
 //   node test/release/upgrade.mjs [--from COMMIT,COMMIT] [--only leader-last,leader-first,roll-back]
-//        [--seed N] [--binary FILE]
+//        [--seed N] [--binary FILE] [--full-load]
 import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -39,7 +39,7 @@ function restart(scenario, title, id, kind, signal = 'SIGTERM') {
 
 const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id, 'quoll');
 
-const RELEASED_LEVEL = 3;
+const RELEASED_LEVEL = 4;
 const HOLD = `quoll.maxFeatureLevel=${RELEASED_LEVEL}\n`;
 /** A member holds the level for five seconds after its start, with or without the key. */
 const LEVEL_RISES_WITHIN_MS = 7_000;
@@ -57,7 +57,7 @@ async function upgradeWithHeldLevel(scenario) {
   }
   for (const id of ensemble.ids) {
     const hasWaited = async () => (await figure(ensemble, id, 'uptime')) > LEVEL_RISES_WITHIN_MS;
-    await eventually(`server ${id} has run long enough`, hasWaited);
+    await eventually(`server ${id} has run long enough`, hasWaited, 60_000, 500);
     assert.equal(await figure(ensemble, id, 'quoll_feature_level'), RELEASED_LEVEL);
   }
 }
@@ -96,7 +96,7 @@ const orders = {
       await upgrade(scenario, 'released server', id);
     }
     const level = () => figure(ensemble, 1, 'quoll_feature_level');
-    await eventually('the level rises', async () => (await level()) > RELEASED_LEVEL);
+    await eventually('the level rises', async () => (await level()) > RELEASED_LEVEL, 60_000, 500);
   },
 };
 
@@ -119,6 +119,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
+    'full-load': { type: 'boolean', default: false },
   },
 });
 const commits = values.from.split(',');
@@ -129,7 +130,8 @@ for (const commit of commits) {
   for (const name of chosen(values.only, Object.keys(orders))) {
     if (name === 'roll-back' && commit !== releasedCommit) continue;
     testWithReport(`${name} from ${commit}`, { timeout: 600_000 }, (report) => {
-      const context = { report, binary: values.binary, random: new Random(Number(values.seed)) };
+      const random = new Random(Number(values.seed));
+      const context = { report, binary: values.binary, random, isFullLoad: values['full-load'] };
       const upgradeAll = (scenario) => run(scenario, orders[name], kind);
       return withCrowd(context, name, { ...options, kind }, upgradeAll);
     });
