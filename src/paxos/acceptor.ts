@@ -15,8 +15,11 @@ import type {
   PreVote,
 } from './messages.ts';
 
-/** The probe of an unsolicited reply, which shows only that this replica is alive. */
-const NO_PROBE = 0;
+/** The probe of a reply that shows only that this replica is alive, and of a request for one. */
+export const NO_PROBE = 0;
+
+/** A promise that is longer than this may still be in transit when its prepare is repeated. */
+const LONG_PROMISE_BYTES = 65_536;
 
 /** The chunks of a leader's log received so far. None takes effect before the last arrives. */
 interface Staging {
@@ -38,6 +41,8 @@ export class Acceptor {
   private staging: Staging | null = null;
   /** The highest slot that the leader has reported as accepted by itself. */
   private leaderVote = 0;
+  /** The ballot of the long promise that was sent on the present connection. */
+  private longPromise: Ballot | null = null;
   private readonly core: Core;
 
   constructor(core: Core) {
@@ -65,6 +70,17 @@ export class Acceptor {
       behind: message.configurationId < core.configurationId,
     });
     return true;
+  }
+
+  /**
+   * True if the leader can decide nothing without this replica, which has no vote under its ballot.
+   * Silence makes it step down. Up to 0.3.0, a leader stays for as long as it gets any reply.
+   */
+  ignores({ ballot, configurationId }: Message): boolean {
+    const { core } = this;
+    if (!core.distrusts(ballot) || configurationId !== core.configurationId) return false;
+    const others = core.quorums.spec.voters.map(({ id }) => id).filter((id) => id !== core.id);
+    return !core.quorums.isWriteQuorum(new Set(others));
   }
 
   /**
@@ -117,6 +133,11 @@ export class Acceptor {
     const { ballot } = message;
     const withEntries = isAhead && !damaged;
     const isKnown = message.configurationId === core.configurationId;
+    if (withEntries && slots.bytesBehind(message.decided) > LONG_PROMISE_BYTES) {
+      // A copy for each repeated prepare would fill a slow link.
+      if (this.longPromise !== null && sameBallot(this.longPromise, ballot)) return;
+      this.longPromise = ballot;
+    }
     let next = message.decided + 1;
     for (let isLast = false; !isLast; ) {
       const entries = withEntries ? slots.slice(next, core.options.chunkBytes) : [];
@@ -140,6 +161,27 @@ export class Acceptor {
         isLast,
       });
     }
+  }
+
+  /** A connection to or from the peer has changed, so what was sent to it may be lost. */
+  reconnected(peer: number): void {
+    if (this.longPromise?.replica === peer) this.longPromise = null;
+  }
+
+  /** The leader, or else the candidate that this replica has promised. */
+  get awaited(): number {
+    return this.hasLeader ? this.leaderBallot.replica : this.core.promised.replica;
+  }
+
+  /** Reports that this replica is alive, while heartbeats wait behind a long message. */
+  answerUnasked(): void {
+    const ballot = this.hasLeader ? this.leaderBallot : this.core.promised;
+    this.showAlive(ballot);
+  }
+
+  /** Answers the ballot's leader without confirming anything, and without waiting longer for it. */
+  showAlive(ballot: Ballot): void {
+    this.answer(ballot.replica, ballot, NO_PROBE, this.follows(ballot));
   }
 
   onAcceptSync(from: number, message: AcceptSync): void {
@@ -222,10 +264,13 @@ export class Acceptor {
 
   private answer(to: number, ballot: Ballot, probe: number, synced: boolean): void {
     const { configurationId, slots, decided } = this.core;
-    const damaged = this.core.damaged || this.core.isRolledBack;
+    const isRolledBack = this.core.distrusts(ballot);
+    const damaged = this.core.damaged || isRolledBack;
     const { lastSlot: last } = slots;
     const reply = { ballot, configurationId, probe, synced, last, decided, damaged };
-    this.core.send(to, { type: 'heartbeatReply', ...reply });
+    const awaitsRepair = this.core.isRolledBack && !synced;
+    const mark = isRolledBack ? { isRolledBack } : awaitsRepair && { awaitsRepair };
+    this.core.send(to, { type: 'heartbeatReply', ...reply, ...mark });
   }
 
   onBehind(from: number, message: Behind): void {
@@ -233,22 +278,26 @@ export class Acceptor {
     if (message.decided > this.core.decided) this.core.output.fetchFrom = from;
   }
 
-  /** Tells the leader how far the log is durable here under its ballot; `again` repeats it. */
+  /**
+   * Tells the leader how far the log is durable here under its ballot; `again` repeats it. Without
+   * a vote it acknowledges only decided entries, which moves the send window and decides nothing.
+   */
   report(again = false): void {
     const { core } = this;
     const { leader, leaderBallot } = this;
     if (leader === null || leader === core.id || !this.follows(leaderBallot)) return;
     if (!core.isAcceptedDurable) return;
     const { reported } = this;
-    if (!again && reported !== null && reported.slot >= core.durable) return;
-    const hash = core.slots.hashAt(core.durable);
+    const slot = this.hasVote ? core.durable : Math.min(core.durable, core.decided);
+    if (!again && reported !== null && reported.slot >= slot) return;
+    const hash = core.slots.hashAt(slot);
     assert(hash !== null, 'the end of the durable log is in memory');
-    this.reported = { slot: core.durable, hash };
+    this.reported = { slot, hash };
     core.send(leader, {
       type: 'accepted',
       ballot: leaderBallot,
       configurationId: core.configurationId,
-      slot: core.durable,
+      slot,
       hash,
     });
   }
@@ -272,9 +321,14 @@ export class Acceptor {
   count(): void {
     const { core } = this;
     if (this.leaderVote <= core.decided || !this.follows(this.leaderBallot)) return;
-    if (!core.isAcceptedDurable) return;
+    if (!core.isAcceptedDurable || !this.hasVote) return;
     const limit = core.openStopSign ?? Number.POSITIVE_INFINITY;
     core.noteChosen(Math.min(this.leaderVote, core.durable, limit - 1));
+  }
+
+  /** False while this replica must be part of no quorum of its leader. */
+  private get hasVote(): boolean {
+    return !this.core.distrusts(this.leaderBallot);
   }
 
   private follows(ballot: Ballot): boolean {

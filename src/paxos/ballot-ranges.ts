@@ -1,5 +1,8 @@
 import { type Ballot, sameBallot } from './ballot.ts';
 
+/** How many of the latest leaders a server records, and compares with a peer. */
+export const LEADERS_MAX = 128;
+
 /** Decided slots whose entries were all first proposed under one ballot. */
 export interface BallotRange extends Ballot {
   readonly first: number;

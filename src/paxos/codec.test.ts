@@ -69,6 +69,16 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     decided: count,
     damaged: fc.boolean(),
   }),
+  fc.record({
+    type: fc.constant('heartbeatReply' as const),
+    ...{ ...base, probe: count, synced: fc.boolean(), last: count, decided: count },
+    ...{ damaged: fc.constant(true), isRolledBack: fc.constant(true) },
+  }),
+  fc.record({
+    type: fc.constant('heartbeatReply' as const),
+    ...{ ...base, probe: count, synced: fc.boolean(), last: count, decided: count },
+    ...{ damaged: fc.boolean(), awaitsRepair: fc.constant(true) },
+  }),
   fc.record({ type: fc.constant('behind' as const), ...base, decided: count }),
   fc.record({ type: fc.constant('handOver' as const), ...base }),
 );

@@ -23,11 +23,13 @@ const TYPES = [
 
 const HASH_BYTES = 32;
 /**
- * The last byte of a promise. Released versions read a boolean, so they ignore a promise of either
- * kind.
+ * The last byte of a promise or a heartbeat reply. A version that reads a boolean there takes
+ * any of these values for damage.
  */
 const DAMAGED = 1;
 const ROLLED_BACK = 2;
+/** Added to that byte in a heartbeat reply. */
+const AWAITS_REPAIR = 4;
 
 /**
  * ```
@@ -74,7 +76,8 @@ export function encodeMessage(writer: Writer, message: Message): void {
       writer.bool(message.synced);
       writer.f64(message.last);
       writer.f64(message.decided);
-      writer.bool(message.damaged);
+      if (message.isRolledBack === true) writer.u8(ROLLED_BACK);
+      else writer.u8(Number(message.damaged) + (message.awaitsRepair === true ? AWAITS_REPAIR : 0));
       return;
     case 'decide':
     case 'behind':
@@ -177,8 +180,11 @@ function takeFields(
     }
     case 'heartbeatReply': {
       const [probe, synced, last] = [takeCount(reader), reader.bool(), takeCount(reader)];
-      const [decided, damaged] = [takeCount(reader), reader.bool()];
-      return { type, ballot, configurationId, probe, synced, last, decided, damaged };
+      const [decided, loss] = [takeCount(reader), reader.u8()];
+      const damaged = (loss & ~AWAITS_REPAIR) !== 0;
+      const reply = { type, ballot, configurationId, probe, synced, last, decided, damaged };
+      if ((loss & AWAITS_REPAIR) !== 0) return { ...reply, awaitsRepair: true };
+      return loss === ROLLED_BACK ? { ...reply, isRolledBack: true } : reply;
     }
     case 'decide':
     case 'behind':

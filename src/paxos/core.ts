@@ -10,9 +10,11 @@ import {
   segmentsOf,
 } from './configuration.ts';
 import { type Anchor, type ChainHash, type Entry, EntryKind } from './entry.ts';
+import { FreshBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
 import type { Message } from './messages.ts';
 import { emptyOutput, type Output } from './output.ts';
+import { Patience, type PatienceOptions } from './patience.ts';
 import type { Quorums } from './quorum.ts';
 import { Slots } from './slots.ts';
 import { unwrittenShare } from './unwritten.ts';
@@ -27,6 +29,8 @@ export interface PaxosOptions {
   readonly heartbeatTicks: number;
   /** A follower starts an election after 1 to 1.5 times this many ticks without a leader. */
   readonly electionTicks: number;
+  /** Absent: the timeouts are fixed, and arriving bytes count without a limit. */
+  readonly patience?: PatienceOptions;
   /** Decided entries stay in memory for others up to this many bytes. */
   readonly retainBytes: number;
   /** Bytes of entries in one message; a larger entry goes alone. */
@@ -75,6 +79,7 @@ export class Core {
   readonly options: PaxosOptions;
   readonly id: number;
   readonly slots: Slots;
+  readonly patience: Patience;
   promised: Ballot;
   /**
    * The ballot under which the log was accepted in the configuration in force. A stop-sign resets
@@ -96,6 +101,7 @@ export class Core {
   lacksStopSign: boolean;
   /** See `HardState.rolledBackIn`; 0 if no rollback is known. */
   rolledBackIn: number;
+  readonly freshBallots: FreshBallots = new FreshBallots();
   /** It neither promises nor campaigns, but still follows a leader. */
   isHeld: boolean;
   /** Peers that follow without a vote, whatever the configuration says. */
@@ -143,6 +149,7 @@ export class Core {
   constructor(options: PaxosOptions) {
     this.options = options;
     this.id = options.id;
+    this.patience = new Patience(options.electionTicks, options.heartbeatTicks, options.patience);
     this.promised = options.state.promised;
     this.accepted = options.state.accepted;
     this.configuration = options.state.configuration;
@@ -200,6 +207,12 @@ export class Core {
     return this.rolledBackIn > 0;
   }
 
+  /** It was rolled back, and the leader of `ballot` may have been deposed before that. */
+  distrusts(ballot: Ballot): boolean {
+    // Its own campaign began after the mark, which ends any earlier one.
+    return this.isRolledBack && ballot.replica !== this.id && !this.freshBallots.has(ballot);
+  }
+
   /** The log may lack entries of this or a later configuration in a way that no election covers. */
   get isLogVoid(): boolean {
     return this.damaged || this.rolledBackIn > this.configurationId;
@@ -215,11 +228,12 @@ export class Core {
   /**
    * Marks this acceptor as rolled back if `had` is less than a peer remembers; true if so. It may
    * have gone further than the peer knows, so reaching `remembered` again does not clear the mark:
-   * only a leader's log does, or a configuration after `latestConfigurationId`.
+   * only the log of a fresh ballot does, in `latestConfigurationId` or a later configuration.
    */
   recall(remembered: Watermark, latestConfigurationId: number, had: Watermark): boolean {
     if (!hasGoneBack(had, remembered)) return false;
     const { configurationId, promised } = this;
+    if (!this.isRolledBack) this.freshBallots.clear();
     this.rolledBackIn = Math.max(this.rolledBackIn, configurationId, latestConfigurationId);
     if (compareBallots(remembered.promised, promised) > 0) this.promise(remembered.promised);
     else this.saveState();
@@ -298,9 +312,20 @@ export class Core {
     this.inSync = true;
     const clearsDamage = this.isLossOnDisk;
     this.isLossOnDisk = this.lacksStopSign = this.damaged = false;
-    if (this.rolledBackIn <= this.configurationId) this.rolledBackIn = 0;
+    if (this.isRepairedBy(ballot, fromSlot, entries)) this.rolledBackIn = 0;
     this.acceptedWrite = this.replaceTail(fromSlot, entries, chosen, clearsDamage);
     this.noteChosen(chosen);
+  }
+
+  /**
+   * True if adopting this log ends a rollback. A log that ends its configuration does not: the
+   * lost votes may belong to the next one, whose entries its leader need not have.
+   */
+  private isRepairedBy(ballot: Ballot, fromSlot: number, entries: readonly Entry[]): boolean {
+    if (this.rolledBackIn !== this.configurationId || this.distrusts(ballot)) return false;
+    const endsConfiguration = ({ kind, body }: Entry): boolean =>
+      kind === EntryKind.configuration && configurationIn(body).id > this.configurationId;
+    return (this.openStopSign ?? fromSlot) >= fromSlot && !entries.some(endsConfiguration);
   }
 
   /**
@@ -544,7 +569,7 @@ export class Core {
 
   private setConfiguration(configuration: Configuration): void {
     this.configuration = configuration;
-    if (this.rolledBackIn < configuration.id) this.rolledBackIn = 0;
+    if (this.isRolledBack) this.rolledBackIn = Math.max(this.rolledBackIn, configuration.id);
     this.quorums = quorumsOf(configuration);
     this.isAlone = peersOf(configuration, this.id).length === 0;
   }

@@ -4,6 +4,7 @@ import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts'
 import type { Core } from './core.ts';
 import { chainEntries, type Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
+import { isCheck, needsCheck, PromiseChecks } from './promise-checks.ts';
 
 /** One replica's promise, with the chunks received so far. */
 export interface Promised {
@@ -42,12 +43,25 @@ export class Election {
   private extraTicks = 0;
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
+  private readonly checks = new PromiseChecks();
   /** The decided slot when the campaign began. Promises carry the log after it. */
   private decidedBefore = 0;
+  /** Voters from which a message, perhaps a promise, has been arriving since the last prepare. */
+  private readonly arriving = new Set<number>();
+  /** The last round that has decided something here, or has been counted as a failed election. */
+  private judgedRound: number;
+  private decidedAtTick: number;
+  /** The last pre-vote timed out, and no grant has arrived since. */
+  private isUnanswered = false;
+  private ticksSinceAnswer = 0;
+  /** A local stall has restarted the timer since the leader's last message. */
+  private hasStalled = false;
 
   constructor(core: Core, acceptor: Acceptor) {
     this.core = core;
     this.acceptor = acceptor;
+    this.judgedRound = core.promised.round;
+    this.decidedAtTick = core.decided;
     const { heartbeatTicks } = core.options;
     this.dueTicks = 1 + core.options.random(2 * heartbeatTicks);
   }
@@ -79,16 +93,71 @@ export class Election {
     if (this.core.isPromiseDurable) this.acceptor.ticksSincePromise++;
     if (!hasLeader && this.core.isWriting) return;
     this.ticks++;
+    this.ticksSinceAnswer++;
     if (this.phase === 'idle') {
-      if (++this.acceptor.ticksSinceLeader >= this.dueTicks) this.start();
+      if (++this.acceptor.ticksSinceLeader < this.dueTicks || this.waitsLonger) return;
+      this.noteTimeout();
+      this.start();
       return;
     }
-    const { electionTicks, heartbeatTicks } = this.core.options;
-    if (this.phase === 'preVoting' && this.ticks >= electionTicks) this.abandon();
-    else if (this.ticks % heartbeatTicks === 0) {
-      if (this.phase === 'preparing') this.sendPrepare();
-      else this.sendPreVote();
+    if (this.phase === 'preVoting' && this.ticks >= this.core.patience.electionTicks) {
+      this.abandon();
+      this.isUnanswered = true;
+    } else if (this.ticks % this.core.options.heartbeatTicks === 0) {
+      if (this.phase === 'preparing') {
+        this.sendPrepare();
+        this.countPromises();
+      } else this.sendPreVote();
     }
+  }
+
+  /** A raised timeout applies only to a leader or a candidate that may still be at work. */
+  private get waitsLonger(): boolean {
+    const { acceptor, core } = this;
+    const extraTicks = core.patience.extraTicksFor(acceptor.awaited);
+    const ticks = acceptor.hasLeader ? acceptor.ticksSinceLeader : acceptor.ticksSincePromise;
+    return extraTicks > 0 && ticks < this.dueTicks + extraTicks;
+  }
+
+  /** Call it at each tick, in any role. A ballot under which something is decided has succeeded. */
+  noteDecisions(): void {
+    const { decided, accepted } = this.core;
+    if (decided > this.decidedAtTick) this.judgedRound = Math.max(this.judgedRound, accepted.round);
+    this.decidedAtTick = decided;
+  }
+
+  /** The wait for a leader, or a leader's wait for its quorum, has timed out. */
+  noteTimeout(): void {
+    const { promised, patience } = this.core;
+    if (promised.round <= this.judgedRound) return;
+    this.judgedRound = promised.round;
+    patience.electionFailed();
+  }
+
+  /**
+   * Restarts the timer after a local stall, but only once for each silence: a replica with a
+   * starved CPU stalls all the time, and would never start an election.
+   */
+  stalled(): void {
+    if (this.hasStalled) return;
+    this.hasStalled = true;
+    this.acceptor.ticksSinceLeader = 0;
+  }
+
+  onLeaderMessage(): void {
+    this.hasStalled = false;
+  }
+
+  /** A part of a message has arrived, `ticks` after the peer's last whole one; see `Patience`. */
+  onBytes(from: number, ticks: number | null): void {
+    const { acceptor } = this;
+    if (this.phase === 'preparing') this.arriving.add(from);
+    if (ticks === null || from !== acceptor.awaited) return;
+    acceptor.ticksSinceLeader = 0;
+    if (Number.isFinite(acceptor.ticksSincePromise)) acceptor.ticksSincePromise = 0;
+    if (Math.min(ticks, this.ticksSinceAnswer) < this.core.options.heartbeatTicks) return;
+    this.ticksSinceAnswer = 0;
+    acceptor.answerUnasked();
   }
 
   /**
@@ -127,6 +196,7 @@ export class Election {
     this.acceptor.leader = null;
     this.postpone();
     this.phase = 'preVoting';
+    this.isUnanswered = false;
     this.ticks = 0;
     this.ballot = NO_BALLOT;
     this.sendPreVote();
@@ -159,6 +229,8 @@ export class Election {
     this.ballot = { round: core.roundSeen + 1, replica: core.id };
     this.decidedBefore = core.decided;
     this.promises.clear();
+    this.checks.clear();
+    this.arriving.clear();
     this.acceptor.leader = null;
     this.acceptor.ticksSincePromise = Number.POSITIVE_INFINITY;
     core.promise(this.ballot);
@@ -190,7 +262,7 @@ export class Election {
       const promised = this.promises.get(id);
       if (promised?.isWhole === true) continue;
       // Do not restart a transfer that is progressing, or it would never finish on a slow link.
-      const isMoving = promised?.isMoving === true;
+      const isMoving = this.arriving.delete(id) || promised?.isMoving === true;
       if (promised !== undefined) promised.isMoving = false;
       if (isMoving) continue;
       const standing = { ...this.standing(), decided: this.decidedBefore };
@@ -202,7 +274,8 @@ export class Election {
     const { core, acceptor } = this;
     const lacks = acceptor.isAheadOf(message) && message.decided < core.slots.baseSlot;
     const behind = lacks || message.configurationId < core.configurationId;
-    const { electionTicks } = core.options;
+    const electionTicks =
+      core.options.electionTicks + core.patience.extraTicksFor(acceptor.awaited);
     const hearsLeader = acceptor.hasLeader && acceptor.ticksSinceLeader < electionTicks;
     const awaitsOther =
       from !== core.promised.replica && acceptor.ticksSincePromise < electionTicks;
@@ -221,9 +294,15 @@ export class Election {
 
   onPreVoteReply(from: number, message: PreVoteReply): void {
     this.core.noteRound(message.promised);
+    if (isCheck(message.ballot)) {
+      this.onCheckReply(from, message);
+      return;
+    }
     if (message.behind) this.core.output.fetchFrom = from;
-    if (this.phase !== 'preVoting' || !sameBallot(message.ballot, this.ballot)) return;
-    if (!message.granted) return;
+    if (!message.granted || !sameBallot(message.ballot, this.ballot)) return;
+    if (this.isUnanswered) this.core.patience.electionFailed();
+    this.isUnanswered = false;
+    if (this.phase !== 'preVoting') return;
     this.grants.add(from);
     this.countGrants();
   }
@@ -248,6 +327,7 @@ export class Election {
   forget(id: number): void {
     this.grants.delete(id);
     this.promises.delete(id);
+    this.checks.forget(id);
   }
 
   onNack(from: number, message: Nack): void {
@@ -264,10 +344,30 @@ export class Election {
   onPromise(from: number, message: Promise1b): void {
     if (this.phase !== 'preparing' || !sameBallot(message.ballot, this.ballot)) return;
     if (message.damaged || !this.collect(from, message)) return;
-    const whole = [...this.promises].filter(([, promised]) => promised.isWhole);
-    const current = whole.filter(([, { isRolledBack }]) => !isRolledBack);
-    if (this.elects(new Set(whole.map(([id]) => id)), new Set(current.map(([id]) => id))))
+    this.countPromises();
+  }
+
+  /** Once the promises suffice, it wins or asks their senders whether they still hold. */
+  private countPromises(): void {
+    const { core } = this;
+    const whole = [...this.promises].filter(([, { isWhole }]) => isWhole).map(([id]) => id);
+    if (!this.isElectedBy(whole)) return;
+    if (!needsCheck(core.quorums, core.id, whole)) {
       this.win();
+      return;
+    }
+    const check = { ...this.standing(), ballot: this.checks.begin(whole) };
+    for (const id of whole) core.send(id, { type: 'preVote', ...check });
+  }
+
+  private onCheckReply(from: number, { ballot, promised }: PreVoteReply): void {
+    if (this.phase !== 'preparing' || compareBallots(promised, this.ballot) < 0) return;
+    if (this.isElectedBy(this.checks.answer(from, ballot))) this.win();
+  }
+
+  private isElectedBy(promisers: readonly number[]): boolean {
+    const current = promisers.filter((id) => this.promises.get(id)?.isRolledBack === false);
+    return this.elects(new Set(promisers), new Set(current));
   }
 
   /** Adds a chunk; true once the suffix is complete. A partial one could lack chosen entries. */

@@ -11,8 +11,8 @@ export interface HardState {
   readonly accepted: Ballot;
   readonly configuration: Configuration;
   /**
-   * Set while the acceptor is known to have been rolled back: the latest configuration in which it
-   * may have accepted entries that it no longer has.
+   * Set while the acceptor is known to have been rolled back: the latest configuration that it or
+   * a peer has reached. Only a leader of that configuration or a later one can repair it.
    */
   readonly rolledBackIn?: number;
 }
@@ -27,7 +27,7 @@ export function stateIn(configuration: Configuration, state: HardState): HardSta
   if (configuration.id < known) return state;
   const accepted = configuration.id === known ? state.accepted : NO_BALLOT;
   const { promised, rolledBackIn = 0 } = state;
-  const mark = rolledBackIn >= configuration.id ? { rolledBackIn } : {};
+  const mark = rolledBackIn > 0 ? { rolledBackIn: Math.max(rolledBackIn, configuration.id) } : {};
   return { promised, accepted, configuration, ...mark };
 }
 

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
+import { NO_PROBE } from './acceptor.ts';
 import { type Ballot, sameBallot } from './ballot.ts';
 import { peersOf } from './configuration.ts';
 import type { Core } from './core.ts';
@@ -25,6 +26,10 @@ export class Leader {
   private probeWanted = 1;
   private ticks = 0;
   private confirmed = 0;
+  /** For `stuckTicks`, this probe has not been confirmed and no slot has been decided. */
+  private awaitedProbe = 0;
+  private decidedAtTick = 0;
+  private stuckTicks = 0;
   /** The highest slot for which this replica has sent its own vote to a follower. */
   private toldVote = 0;
 
@@ -34,7 +39,8 @@ export class Leader {
     this.configurationId = core.configurationId;
     for (const id of learners) this.learners.add(id);
     this.followMembers();
-    for (const [id, { decided }] of victory.promises) {
+    for (const [id, { decided, isRolledBack }] of victory.promises) {
+      if (isRolledBack && !this.mayRepair) continue;
       const progress = this.progress.get(id);
       if (progress !== undefined) this.sync(progress, decided);
     }
@@ -104,19 +110,53 @@ export class Leader {
 
   /** False if the leader has lost its quorum, so that another replica may already lead. */
   tick(): boolean {
-    const { heartbeatTicks, electionTicks } = this.core.options;
-    if (++this.ticks % heartbeatTicks === 0) this.confirm();
-    const heard = new Set([this.core.id]);
+    const { options, patience, slots, decided } = this.core;
+    if (++this.ticks % options.heartbeatTicks === 0) this.confirm();
     for (const progress of this.progress.values()) {
-      progress.tick(this.core.slots.lastSlot);
-      if (progress.silentTicks++ < electionTicks && progress.isCounted) heard.add(progress.id);
+      progress.tick(slots.lastSlot);
+      progress.silentTicks++;
+    }
+    const hasAdvanced = this.confirmed >= this.awaitedProbe || decided > this.decidedAtTick;
+    this.stuckTicks = hasAdvanced ? 0 : this.stuckTicks + 1;
+    if (hasAdvanced) this.awaitedProbe = this.probe;
+    this.decidedAtTick = decided;
+    patience.noteWait(this.stuckTicks);
+    return this.hasHeardQuorum(patience.electionTicks);
+  }
+
+  /** The quorum is silent, and only a raised timeout keeps this replica in its role. */
+  get isOverdue(): boolean {
+    const { options, patience } = this.core;
+    const isRaised = patience.electionTicks > options.electionTicks;
+    return isRaised && !this.hasHeardQuorum(options.electionTicks);
+  }
+
+  private hasHeardQuorum(withinTicks: number): boolean {
+    const heard = new Set([this.core.id]);
+    for (const { id, silentTicks, isCounted, isRolledBack } of this.progress.values()) {
+      if (silentTicks <= withinTicks && isCounted && !isRolledBack) heard.add(id);
     }
     return this.core.quorums.isWriteQuorum(heard);
   }
 
   /**
+   * True if the links are so slow that for `syncLimit` nothing was decided and a heartbeat did not
+   * reach a quorum and return. Heartbeats need no disk, so stalled or full disks do not count.
+   */
+  get isStuck(): boolean {
+    return this.stuckTicks >= this.core.patience.syncTicks;
+  }
+
+  /** Bytes from the peer show that it is alive, but confirm no probe. */
+  onBytes(from: number): void {
+    const progress = this.progress.get(from);
+    if (progress?.deferredProbe === null) progress.silentTicks = 0;
+  }
+
+  /**
    * True if a follower is damaged and the others can elect this replica without it. A follower that
-   * lost entries accepted under this ballot cannot vote until it gets the log under a higher one.
+   * lost entries accepted under this ballot, or was rolled back, cannot vote until it gets the log
+   * under a higher one.
    */
   get shouldRenew(): boolean {
     const { electionTicks } = this.core.options;
@@ -126,6 +166,20 @@ export class Leader {
     return this.core.quorums.isElectionQuorum(
       new Set([this.core.id, ...whole.map(({ id }) => id)]),
     );
+  }
+
+  /**
+   * True if no higher ballot can have been elected with a promise that a rolled-back voter has
+   * lost. If election quorums overlap, this leader's election shows that. Otherwise the voters that
+   * have not confirmed this ballot must be too few to elect anyone, or all must have answered.
+   */
+  private get mayRepair(): boolean {
+    const { quorums } = this.core;
+    if (quorums.electionsOverlap) return true;
+    const voters = quorums.spec.voters.map(({ id }) => id);
+    const unconfirmed = voters.filter((id) => this.probeHeardBy(id) === NO_PROBE);
+    if (!quorums.isElectionQuorum(new Set(unconfirmed))) return true;
+    return unconfirmed.every((id) => (this.counted(id)?.deferredProbe ?? NO_PROBE) !== NO_PROBE);
   }
 
   addLearner(id: number): void {
@@ -168,8 +222,15 @@ export class Leader {
   onHeartbeatReply(from: number, message: HeartbeatReply): void {
     const progress = this.progress.get(from);
     if (progress === undefined || !sameBallot(message.ballot, this.ballot)) return;
+    if (message.awaitsRepair === true && !this.mayRepair) {
+      // The peer counts as silent, so that a leader that has no quorum without it steps down.
+      progress.deferredProbe = Math.max(progress.deferredProbe ?? NO_PROBE, message.probe);
+      return;
+    }
+    progress.deferredProbe = null;
     progress.silentTicks = 0;
-    progress.heardProbe = Math.max(progress.heardProbe, message.probe);
+    progress.isRolledBack = message.isRolledBack === true;
+    if (!progress.isRolledBack) progress.heardProbe = Math.max(progress.heardProbe, message.probe);
     const hadItsChance = progress.isSynced && message.probe > progress.syncedAtProbe;
     progress.isDamaged = message.damaged && (message.synced || hadItsChance);
     this.countProbes();
@@ -267,12 +328,14 @@ export class Leader {
   private sendHeartbeats(): void {
     const { core } = this;
     this.probe++;
+    // Followers must not wait for an overdue leader, which may be cut off from the majority.
+    const probe = this.isOverdue ? NO_PROBE : this.probe;
     for (const progress of this.progress.values()) {
       if (progress.sentAtCheck === 0) {
         progress.sentAtCheck = progress.next;
         progress.checkedProbe = this.probe;
       }
-      const heartbeat = { probe: this.probe, decided: core.decided } as const;
+      const heartbeat = { probe, decided: core.decided } as const;
       core.send(progress.id, { type: 'heartbeat', ...this.head(), ...heartbeat });
     }
     this.countProbes();

@@ -7,7 +7,7 @@ interface Base {
   readonly configurationId: number;
 }
 
-/** Asks whether the receiver would promise this ballot. Changes no state. */
+/** Asks whether the receiver would promise this ballot. Changes no state. See also `PromiseChecks`. */
 export interface PreVote extends Base {
   readonly type: 'preVote';
   readonly accepted: Ballot;
@@ -109,7 +109,12 @@ export interface HeartbeatReply extends Base {
   readonly synced: boolean;
   readonly last: number;
   readonly decided: number;
+  /** The sender needs the log under a new ballot. */
   readonly damaged: boolean;
+  /** The reason is a rollback, which may have lost a promise, so the reply confirms nothing. */
+  readonly isRolledBack?: boolean;
+  /** The sender was rolled back, and will vote as soon as it has the log of this fresh ballot. */
+  readonly awaitsRepair?: boolean;
 }
 
 /** The receiver lacks entries that have left the leader's memory, and must fetch them. */

@@ -1,5 +1,5 @@
 import { unreachable } from '../base/assert.ts';
-import { Acceptor } from './acceptor.ts';
+import { Acceptor, NO_PROBE } from './acceptor.ts';
 import { type Ballot, compareBallots, sameBallot } from './ballot.ts';
 import type { Configuration } from './configuration.ts';
 import { Core, type PaxosOptions } from './core.ts';
@@ -29,8 +29,16 @@ export class Paxos {
   private readonly learners = new Set<number>();
   /** Peers that have disconnected and sent nothing since. */
   private readonly lost = new Set<number>();
+  private abstains = false;
+  /** The latest heartbeat while it abstains. Answering it afterwards saves a heartbeat interval. */
+  private unanswered: { readonly from: number; readonly message: Message } | null = null;
   /** Orders the voters as successors: the highest is preferred, and the default is 0. */
   readonly ranks: Map<number, number> = new Map();
+  /**
+   * Called when this replica has stopped leading because its links are too slow. The caller should
+   * close them, or the queued messages would keep the followers from electing another leader.
+   */
+  onStuck: () => void = () => {};
 
   constructor(options: PaxosOptions) {
     this.core = new Core(options);
@@ -190,8 +198,45 @@ export class Paxos {
     const { uncounted } = this.core;
     if (uncounted.size > 0 && uncounted.has(from) && !this.isFollowerReply(message)) return;
     if (this.lost.size > 0) this.lost.delete(from);
+    const { patience, promised, id } = this.core;
+    const { round, replica } = message.ballot;
+    const isCurrent = round >= promised.round && (replica !== id || this.leading !== null);
+    patience.onMessage(from, message, isCurrent);
+    if (this.core.isRolledBack) this.core.freshBallots.note(from, message, this.core.promised);
     this.dispatch(from, message);
     this.settle();
+  }
+
+  /**
+   * A part of a message has arrived from the peer. That shows only that it is alive: it confirms no
+   * probe and acknowledges nothing.
+   */
+  receiveBytes(from: number): void {
+    const { uncounted, patience } = this.core;
+    if (this.leading === null && uncounted.has(from)) return;
+    // Two followers exchange only keepalives, whose intervals would look like late messages.
+    const isExpected = this.leading !== null || from === this.acceptor.awaited;
+    const ticks = isExpected ? patience.onBytes(from) : null;
+    if (this.leading === null) this.election.onBytes(from, ticks);
+    else this.leading.onBytes(from);
+  }
+
+  /** True while a timeout is longer than configured. */
+  get isBackedOff(): boolean {
+    return this.core.patience.isBackedOff;
+  }
+
+  /** By how much the election timeout is longer than configured. */
+  get extraTicks(): number {
+    return this.core.patience.electionTicks - this.core.options.electionTicks;
+  }
+
+  /** The leader, or the leader's quorum, is silent, and only a raised timeout keeps it in place. */
+  get isOverdue(): boolean {
+    if (this.extraTicks === 0) return false;
+    if (this.leading !== null) return this.leading.isOverdue;
+    const { electionTicks } = this.core.options;
+    return this.acceptor.hasLeader && this.acceptor.ticksSinceLeader >= electionTicks;
   }
 
   private isFollowerReply({ type }: Message): boolean {
@@ -221,8 +266,19 @@ export class Paxos {
   }
 
   /**
+   * Keeps this replica from following a leader while its peers may still report a rollback. The
+   * leader may be deposed, and its log would hide the rollback. `hold` does the same for elections.
+   */
+  abstain(abstains: boolean): void {
+    const { unanswered } = this;
+    this.abstains = abstains;
+    this.unanswered = null;
+    if (unanswered !== null) this.receive(unanswered.from, unanswered.message);
+  }
+
+  /**
    * A peer that has reached `latestConfigurationId` remembers this of the replica. True if the
-   * replica `had` less: it was rolled back, and needs a leader's log before its vote counts again.
+   * replica `had` less: it was rolled back, and its vote counts again only under a fresh ballot.
    */
   recall(
     remembered: Watermark,
@@ -252,9 +308,17 @@ export class Paxos {
   }
 
   tick(): void {
+    this.core.patience.tick();
+    this.election.noteDecisions();
     if (this.leading === null) this.election.tick();
-    else if (!this.leading.tick()) this.stepDown();
-    else if (this.leading.shouldRenew) {
+    else if (!this.leading.tick()) {
+      this.election.noteTimeout();
+      this.stepDown();
+    } else if (this.leading.isStuck) {
+      this.core.patience.leaderWasStuck();
+      this.stepDown();
+      this.onStuck();
+    } else if (this.leading.shouldRenew) {
       this.stepDown();
       this.election.campaign();
     }
@@ -268,7 +332,7 @@ export class Paxos {
 
   /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
-    this.acceptor.ticksSinceLeader = 0;
+    this.election.stalled();
   }
 
   /** Every write handed out up to this number, counted from 1, is durable. */
@@ -281,6 +345,7 @@ export class Paxos {
   }
 
   connected(peer: number): void {
+    this.acceptor.reconnected(peer);
     this.leading?.reconnected(peer);
   }
 
@@ -301,6 +366,10 @@ export class Paxos {
 
   disconnected(peer: number): void {
     this.lost.add(peer);
+    this.core.patience.quit(peer);
+    this.acceptor.reconnected(peer);
+    // It may return on an older volume, and no longer be bound by its promise.
+    this.election.forget(peer);
     if (this.leading === null && this.acceptor.leader === peer) this.election.hurry(peer);
   }
 
@@ -435,8 +504,17 @@ export class Paxos {
     }
   }
   private dispatchFromLeader(from: number, message: FromLeader): void {
-    if (this.acceptor.refuses(from, message)) return;
+    if (this.acceptor.refuses(from, message) || this.acceptor.ignores(message)) return;
+    if (this.abstains) {
+      if (message.type === 'heartbeat') this.unanswered = { from, message };
+      return;
+    }
+    if (message.type === 'heartbeat' && message.probe === NO_PROBE) {
+      this.acceptor.showAlive(message.ballot);
+      return;
+    }
     if (from !== this.core.id) this.yieldTo();
+    this.election.onLeaderMessage();
     switch (message.type) {
       case 'acceptSync':
         this.acceptor.onAcceptSync(from, message);

@@ -36,6 +36,10 @@ export class Progress {
   silentTicks = 0;
   /** It lost entries that it may have accepted under the leader's own ballot. */
   isDamaged = false;
+  /** It was rolled back, and has no vote under this ballot. */
+  isRolledBack = false;
+  /** While its repair must wait (`Leader.mayRepair`): the latest heartbeat that it answered. */
+  deferredProbe: number | null = null;
 
   constructor(id: number, decidesWithLeader: boolean, isCounted = true) {
     this.id = id;

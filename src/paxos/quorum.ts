@@ -35,6 +35,11 @@ export class Quorums {
     this.groups = groupWeights(spec);
   }
 
+  /** True if any two election quorums share a voter. */
+  get electionsOverlap(): boolean {
+    return this.spec.hierarchical || 2 * this.electionSize > this.spec.voters.length;
+  }
+
   /** Ids of non-voters are ignored. */
   isElectionQuorum(ids: ReadonlySet<number>): boolean {
     return this.decides(ids, this.electionSize);

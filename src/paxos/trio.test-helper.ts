@@ -2,37 +2,48 @@ import { expect } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { decodeMessage, encodeMessage } from './codec.ts';
-import { EntryKind } from './entry.ts';
+import { type Entry, EntryKind } from './entry.ts';
 import { decodeHardState, encodeHardState, type HardState } from './hard-state.ts';
+import type { Envelope } from './messages.ts';
 import { Paxos } from './paxos.ts';
+import type { QuorumSpec } from './quorum.ts';
 import { testChain } from './testing/chain.ts';
 import { loneOptions } from './testing/lone.ts';
 import type { Watermark } from './watermark.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];
 
-/** Three cores whose disks complete at once, and whose messages pass through the codec. */
+/** Three cores, or those of `ids`. Disks complete at once, and messages pass through the codec. */
 export class Trio {
   readonly cores: Map<number, Paxos> = new Map();
   readonly states: Map<number, HardState> = new Map();
   readonly down: Set<number> = new Set();
+  /** Returns false for a message that is lost. */
+  passes: (from: number, envelope: Envelope) => boolean = () => true;
+  readonly decided: Map<number, Entry[]> = new Map();
   private readonly writes = new Map<number, number>();
 
-  constructor() {
-    for (const id of IDS) this.start(id);
+  private readonly ids: readonly number[];
+  private readonly sizes: Partial<QuorumSpec>;
+
+  constructor(ids: readonly number[] = IDS, sizes: Partial<QuorumSpec> = {}) {
+    this.ids = ids;
+    this.sizes = sizes;
+    for (const id of this.ids) this.start(id);
   }
 
   /** With an empty log, as in a new ensemble. */
   start(id: number, saved?: HardState): Paxos {
     const lone = loneOptions(testChain);
     const { configuration } = lone.state;
-    const voters = IDS.map((one) => ({ id: one, weight: 1, group: 0 }));
-    const quorums = { ...configuration.quorums, voters };
+    const voters = this.ids.map((one) => ({ id: one, weight: 1, group: 0 }));
+    const quorums = { ...configuration.quorums, ...this.sizes, voters };
     const state = saved ?? { ...lone.state, configuration: { ...configuration, quorums } };
     const random = (below: number) => (id * 7) % below;
     const core = new Paxos({ ...lone, id, state, random, retainBytes: 1_000_000 });
     this.cores.set(id, core);
     this.writes.set(id, 0);
+    this.decided.set(id, []);
     return core;
   }
 
@@ -41,12 +52,12 @@ export class Trio {
   }
 
   get leaders(): number[] {
-    return IDS.filter((id) => !this.down.has(id) && this.core(id).isOpen);
+    return this.ids.filter((id) => !this.down.has(id) && this.core(id).isOpen);
   }
 
   run(ticks = 400): void {
     for (let i = 0; i < ticks; i++) {
-      const up = IDS.filter((id) => !this.down.has(id));
+      const up = this.ids.filter((id) => !this.down.has(id));
       for (const id of up) this.core(id).tick();
       this.exchange(4);
     }
@@ -54,15 +65,18 @@ export class Trio {
 
   /** Delivers messages and completes writes, while no time passes. */
   exchange(rounds: number): void {
-    const up = IDS.filter((id) => !this.down.has(id));
+    const up = this.ids.filter((id) => !this.down.has(id));
     for (let round = 0; round < rounds; round++) for (const id of up) this.step(id);
   }
 
   private step(id: number): void {
     const core = this.core(id);
     if (core.wantsOpening) core.propose(EntryKind.opening, new Uint8Array(1));
-    const { writes, sends } = core.drain();
+    const { writes, sends, decided, fetchFrom } = core.drain();
+    this.decided.get(id)?.push(...decided);
+    if (fetchFrom !== null && !this.down.has(fetchFrom)) this.fetch(core, fetchFrom);
     for (const { to, message } of sends.filter((one) => !this.down.has(one.to))) {
+      if (!this.passes(id, { to, message })) continue;
       const writer = new Writer();
       encodeMessage(writer, message);
       this.core(to).receive(id, decodeMessage(new Reader(writer.written())));
@@ -75,9 +89,16 @@ export class Trio {
     }
   }
 
-  rollBack(id: number): void {
-    const remembered = this.core(id).watermark as Watermark;
-    expect(this.start(id).recall(remembered, 1)).toBe(true);
+  private fetch(core: Paxos, from: number): void {
+    const after = core.learnFrom;
+    const entries = this.decided.get(from)?.slice(after.slot) ?? [];
+    core.learn(after, entries, (entries.at(-1) ?? after).hash);
+  }
+
+  /** Empties the voter's disk, and tells it what a peer remembers. */
+  rollBack(id: number, remembered: Watermark | null = this.core(id).watermark): void {
+    expect(this.start(id).recall(remembered as Watermark, 1)).toBe(true);
+    for (const peer of this.ids) if (peer !== id) this.core(peer).count(id, true);
   }
 }
 

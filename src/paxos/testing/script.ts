@@ -28,7 +28,8 @@ const QUIET = new Set(['heartbeat', 'heartbeatReply']);
  * `cluster 3 [+11] [chunk=1] [retain=0]`, `tick 1 [10]`, `write 1 [1]` (completes its writes),
  * `deliver [1->2] [type] [n]` (the messages in flight, or n of them), `lose [1->2] [type]`, `settle`
  * (delivers and writes until nothing is left), `propose 1 [value]`, `reconfigure 1 1,2,11`,
- * `crash 1`, `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2`, `heal`, `handover 1`, `status`.
+ * `crash 1`, `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2 [silently]`, `heal`, `handover 1`,
+ * `status`.
  *
  * The letters A to E stand for the ids 1 to 5. `cluster 3 example` selects the `ExampleTrace` output.
  */
@@ -74,6 +75,7 @@ class Script {
     else if (name === 'cut') {
       const [from = '', to = ''] = (words[0] ?? '').split('->');
       world.links.block(Number(from), Number(to));
+      if (words[1] === 'silently') return;
       world.members.get(Number(to))?.step((paxos) => paxos.disconnected(Number(from)));
     } else throw new Error(`unknown command: ${line}`);
   }

@@ -1,0 +1,89 @@
+import { expect, it } from 'vitest';
+import { EntryKind } from './entry.ts';
+import { Patience } from './patience.ts';
+import { IDS, running } from './trio.test-helper.ts';
+
+function roles() {
+  const trio = running();
+  const [id] = trio.leaders;
+  const [one, other] = IDS.filter((each) => each !== id);
+  return { trio, id, one, other, leader: trio.core(id), follower: trio.core(one) };
+}
+
+it('bytes keep a leader in place, but confirm no probe and decide nothing', () => {
+  const { id, one, leader, follower } = roles();
+  const probe = leader.confirm();
+  const slot = leader.propose(EntryKind.batch, new Uint8Array(1));
+  leader.drain();
+  for (let tick = 0; tick < 200; tick++) {
+    follower.receiveBytes(id);
+    follower.tick();
+    for (const { message } of follower.drain().sends) leader.receive(one, message);
+    leader.tick();
+  }
+  expect([leader.role, follower.leaderId]).toEqual(['leader', id]);
+  expect(leader.confirmedProbe).toBeLessThan(probe);
+  expect(leader.decidedSlot).toBeLessThan(slot);
+});
+
+it('bytes from another follower do not stand in for the leader', () => {
+  const { other, follower } = roles();
+  for (let tick = 0; tick < 200; tick++) {
+    follower.receiveBytes(other);
+    follower.tick();
+  }
+  expect(follower.leaderId).toBeNull();
+});
+
+it('a follower that stalls at every tick still starts an election', () => {
+  const { follower } = roles();
+  for (let tick = 0; tick < 200; tick++) {
+    follower.stalled();
+    follower.tick();
+  }
+  expect(follower.drain().sends.map(({ message }) => message.type)).toContain('preVote');
+});
+
+it('a long promise is sent once on each connection, however often the prepare is repeated', () => {
+  const { trio, other, leader, follower } = roles();
+  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = trio.core(other);
+  trio.down.add(other);
+  leader.propose(EntryKind.batch, new Uint8Array(100_000));
+  trio.exchange(4);
+  const ballot = { round: leader.ballot.round + 1, replica: other };
+  const prepare = { ballot, configurationId: configuration.id, accepted, last, decided };
+  follower.receive(other, { type: 'prepare', ...prepare });
+  trio.exchange(2);
+  const repliesToPrepare = (): string[] => {
+    follower.receive(other, { type: 'prepare', ...prepare });
+    return follower.drain().sends.map(({ message }) => message.type);
+  };
+  expect(repliesToPrepare()).toEqual([]);
+  follower.connected(other);
+  expect(repliesToPrepare()).toContain('promise');
+});
+
+it('short delays do not keep a timeout that long ones have raised', () => {
+  const patience = new Patience(40, 5, { syncTicks: 500, calmTicks: 1_500 });
+  const ballot = { round: 1, replica: 1 };
+  const heartbeat = {
+    type: 'heartbeat',
+    ballot,
+    configurationId: 1,
+    probe: 1,
+    decided: 0,
+  } as const;
+  const receiveAfter = (ticks: number, times: number): void => {
+    for (let tick = 1; tick <= ticks * times; tick++) {
+      patience.tick();
+      if (tick % ticks === 0) patience.onMessage(1, heartbeat, true);
+    }
+  };
+  receiveAfter(200, 8);
+  expect(patience.electionTicks).toBe(500);
+  for (let round = 0; round < 4; round++) {
+    receiveAfter(5, 200);
+    receiveAfter(25, 1);
+  }
+  expect(patience.electionTicks).toBe(125);
+});

@@ -1,0 +1,183 @@
+import type { Message } from './messages.ts';
+import { isCheck } from './promise-checks.ts';
+
+/** How far the timeouts may grow on a slow network. */
+export interface PatienceOptions {
+  /** ZooKeeper's `syncLimit`: the longest election timeout, and the time allowed for progress. */
+  readonly syncTicks: number;
+  /** The timeouts are normal again after this long without a sign of slowness. */
+  readonly calmTicks: number;
+}
+
+/** One late message may be a pause. This many from one peer in a short time are a pattern. */
+const LATE_MESSAGES_MIN = 3;
+/** A delay that ended a leader's term may have been a real failure, so a pattern needs more. */
+const OUTAGES_MIN = 6;
+/** The timeout grows towards this multiple of a late message's delay. */
+const MARGIN = 3;
+/** How far the time for progress grows if replacing the leader does not help. */
+const SYNC_FACTOR_MAX = 4;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+/** The traffic with one peer while one of the two leads the other. Times are in ticks. */
+interface Contact {
+  round: number;
+  messageAt: number;
+  bytesAt: number;
+  /** It has disconnected or asked for votes since, so it does not lead. */
+  hasQuit: boolean;
+  /** The latest delays: those that the ballot has outlasted, and all of them. */
+  readonly lateAt: number[];
+  readonly delayedAt: number[];
+}
+
+/**
+ * Adapts the timeouts of elections to what this replica has measured. They grow only on evidence
+ * that live peers are slow, so a failure on a healthy network is detected in the normal time.
+ * Without `PatienceOptions` they never change.
+ */
+export class Patience {
+  /** The current election timeout. */
+  electionTicks: number;
+  /** The current time for which arriving bytes stand in for progress. */
+  syncTicks: number;
+  private readonly normalTicks: number;
+  private readonly lateTicks: number;
+  private readonly limits: PatienceOptions;
+  private readonly contacts = new Map<number, Contact>();
+  private now = 0;
+  private slowAt = NEVER;
+  /** When a delay last called for more than half of the current election timeout. */
+  private neededAt = NEVER;
+  private failedElectionAt = NEVER;
+  private stuckAt = NEVER;
+
+  constructor(electionTicks: number, heartbeatTicks: number, limits?: PatienceOptions) {
+    this.electionTicks = this.normalTicks = electionTicks;
+    this.lateTicks = Math.max(electionTicks / 2, 2 * heartbeatTicks);
+    this.limits = limits ?? { syncTicks: Number.POSITIVE_INFINITY, calmTicks: 0 };
+    this.syncTicks = this.limits.syncTicks;
+  }
+
+  get isBackedOff(): boolean {
+    return this.electionTicks > this.normalTicks || this.syncTicks > this.limits.syncTicks;
+  }
+
+  tick(): void {
+    this.now++;
+    if (!this.isRecent(this.slowAt)) this.electionTicks = this.normalTicks;
+    else if (!this.isRecent(this.neededAt)) {
+      // Short delays must not keep a timeout that only long ones have justified.
+      this.electionTicks = Math.max(this.normalTicks, Math.ceil(this.electionTicks / 2));
+      this.neededAt = this.now;
+    }
+    if (!this.isRecent(this.stuckAt)) this.syncTicks = this.limits.syncTicks;
+  }
+
+  /** How much longer than normal to wait for a leader or a candidate. */
+  extraTicksFor(peer: number): number {
+    const extraTicks = this.electionTicks - this.normalTicks;
+    return extraTicks === 0 || this.contacts.get(peer)?.hasQuit === true ? 0 : extraTicks;
+  }
+
+  /** `isCurrent`: the message's ballot still leads, as far as this replica knows. */
+  onMessage(peer: number, { type, ballot }: Message, isCurrent: boolean): void {
+    if (type === 'preVote' && !isCheck(ballot)) this.quit(peer);
+    if (type === 'preVote' || type === 'preVoteReply' || type === 'nack') return;
+    const contact = this.contactWith(peer);
+    // During an election, the time between two messages says nothing about the network.
+    const round = type === 'prepare' || type === 'promise' ? NEVER : ballot.round;
+    if (round === contact.round) this.measure(contact, isCurrent);
+    contact.round = round;
+    contact.hasQuit = false;
+    contact.messageAt = contact.bytesAt = this.now;
+  }
+
+  /**
+   * A part of a message has arrived. Returns the ticks since the peer's last whole message, or null
+   * if bytes no longer show that it leads.
+   */
+  onBytes(peer: number): number | null {
+    const contact = this.contacts.get(peer);
+    if (contact === undefined || contact.hasQuit) return null;
+    this.measure(contact, true);
+    contact.bytesAt = this.now;
+    const ticks = this.now - contact.messageAt;
+    this.noteWait(ticks);
+    return ticks < this.syncTicks ? ticks : null;
+  }
+
+  /** The peer has disconnected, or does not lead. */
+  quit(peer: number): void {
+    const contact = this.contacts.get(peer);
+    if (contact === undefined || contact.hasQuit) return;
+    contact.hasQuit = true;
+    contact.round = NEVER;
+    if (contact.bytesAt - contact.messageAt >= (this.syncTicks * 3) / 4) this.leaderWasStuck();
+  }
+
+  /** An election, or the leader that it chose, timed out before anything was decided. */
+  electionFailed(): void {
+    if (this.isRecent(this.failedElectionAt)) this.raise(2 * this.electionTicks);
+    this.failedElectionAt = this.now;
+  }
+
+  /** Progress has taken `ticks` so far. A long wait keeps a raised `syncTicks` in force. */
+  noteWait(ticks: number): void {
+    const { syncTicks } = this.limits;
+    if (this.syncTicks > syncTicks && ticks >= syncTicks / 2) this.stuckAt = this.now;
+  }
+
+  /**
+   * A leader was given up although its bytes were arriving. If that happens again, all links are
+   * slow, and the pending write would end every leader's term unless it gets more time.
+   */
+  leaderWasStuck(): void {
+    const ticksMax = SYNC_FACTOR_MAX * this.limits.syncTicks;
+    if (this.isRecent(this.stuckAt)) this.syncTicks = Math.min(2 * this.syncTicks, ticksMax);
+    this.stuckAt = this.now;
+  }
+
+  private measure({ round, bytesAt, lateAt, delayedAt }: Contact, isCurrent: boolean): void {
+    const delayTicks = this.now - bytesAt;
+    if (delayTicks <= this.lateTicks || round === NEVER) return;
+    const { calmTicks } = this.limits;
+    const isOftenLate = isCurrent && this.recurs(lateAt, LATE_MESSAGES_MIN, calmTicks / 2);
+    const isPattern = this.recurs(delayedAt, OUTAGES_MIN, calmTicks) || isOftenLate;
+    const isStillSlow = isCurrent && this.electionTicks > this.normalTicks;
+    // It at most doubles, so that one long outage does not delay the next failover much.
+    if (isPattern || isStillSlow) this.raise(Math.min(MARGIN * delayTicks, 2 * this.electionTicks));
+  }
+
+  /** Adds the present to `times`. True if it is the last of `count` within `withinTicks`. */
+  private recurs(times: number[], count: number, withinTicks: number): boolean {
+    if (times.push(this.now) > count) times.shift();
+    return times.length === count && this.now - (times[0] as number) < withinTicks;
+  }
+
+  private raise(ticks: number): void {
+    this.electionTicks = Math.max(this.electionTicks, Math.min(ticks, this.limits.syncTicks));
+    this.slowAt = this.now;
+    if (2 * ticks > this.electionTicks) this.neededAt = this.now;
+  }
+
+  private isRecent(at: number): boolean {
+    return this.now - at < this.limits.calmTicks;
+  }
+
+  private contactWith(peer: number): Contact {
+    let contact = this.contacts.get(peer);
+    if (contact === undefined) {
+      contact = {
+        round: NEVER,
+        messageAt: 0,
+        bytesAt: 0,
+        hasQuit: false,
+        lateAt: [],
+        delayedAt: [],
+      };
+      this.contacts.set(peer, contact);
+    }
+    return contact;
+  }
+}
