@@ -1,0 +1,223 @@
+import { hexOf } from '../../base/bytes.ts';
+import { Writer } from '../../base/writer.ts';
+import type { PeerReport } from '../../cluster/admission/report.ts';
+import { compareBallots } from '../../paxos/ballot.ts';
+import { beginStopSign } from '../../paxos/configuration.ts';
+import type { Election } from '../../paxos/election.ts';
+import { EntryKind } from '../../paxos/entry.ts';
+import type { Message } from '../../paxos/messages.ts';
+import { configurationOf, ModelServer } from './server.test-helper.ts';
+
+const IDENTITY = new Uint8Array(16);
+const LOG = ['heartbeat', 'heartbeatReply', 'acceptSync', 'accept', 'decide', 'behind'];
+
+interface Packet {
+  readonly from: ModelServer;
+  readonly to: ModelServer;
+  readonly message: Message;
+}
+
+type Step = (a: ModelServer, ...others: ModelServer[]) => void;
+
+/**
+ * Takes the steps that a model in `spec/` has printed on the real code, and returns the properties
+ * that they violate. The model's server n has the id n + 1. A step delivers only its own messages
+ * and loses all others, and it does nothing if the code refuses it.
+ */
+export function replay(steps: string): string[] {
+  const run = new Replay();
+  for (const line of steps.trim().split('\n')) run.take(line);
+  return [...run.violated];
+}
+
+class Replay {
+  readonly violated = new Set<string>();
+  private readonly servers = [1, 2, 3, 4].map((id) => new ModelServer(id));
+  /** The hash of each slot's entry, as it was first decided anywhere. */
+  private readonly history: string[] = [];
+  private readonly lost: Packet[] = [];
+  private delayed: Packet[] = [];
+  private restoreVolume = (): void => {};
+  /** The peer for whose welcome the restored server waits. */
+  private awaited: ModelServer | null = null;
+  private proposals = 0;
+
+  private readonly steps: Record<string, Step> = {
+    begin: (leader) => {
+      const peers = this.servers.slice(0, 3).filter((one) => one !== leader);
+      this.elect(leader, peers);
+      this.propose(leader);
+      for (let i = 0; i < 2; i++) this.heartbeat(leader, peers, [...LOG, 'accepted']);
+    },
+    elect: (candidate, ...voters) => this.elect(candidate, voters),
+    propose: (leader) => this.propose(leader),
+    write: (leader) => {
+      leader.isDiskSlow = true;
+      this.propose(leader);
+    },
+    flush: (server) => {
+      server.isDiskSlow = false;
+    },
+    reconfigure: ({ paxos }) => {
+      const writer = new Writer();
+      beginStopSign(writer, configurationOf(2, [1, 2, 4]));
+      if (paxos.isOpen) paxos.propose(EntryKind.configuration, writer.written());
+    },
+    send: (leader, follower) => {
+      // One heartbeat finds the follower, and the next ones the entries that were lost.
+      for (let i = 0; i < 3; i++) this.heartbeat(leader, [follower], LOG);
+      const { paxos, startState } = follower;
+      if (paxos.leaderId === leader.id) startState.noteAccepted(paxos.accepted);
+    },
+    chunk: (leader, follower) => this.deliver(this.logFor(leader, follower).slice(0, 1)),
+    delay: (leader, follower) => {
+      this.delayed = this.logFor(leader, follower);
+    },
+    deliver: () => this.deliver(this.delayed),
+    ack: (leader, ...followers) => this.heartbeat(leader, followers, ['heartbeat', 'accepted']),
+    count: (leader, follower) => {
+      const isVote = ({ from, to, message }: Packet): boolean =>
+        from === leader && to === follower && message.type === 'accepted';
+      this.deliver(this.lost.filter(isVote));
+    },
+    fetch: (server, source) => server.fetch(source),
+    read: (leader, follower) => this.read(leader, follower),
+    restart: (server) => this.restart(server),
+    copy: (server) => {
+      this.restoreVolume = server.copyVolume();
+    },
+    report: ({ id, paxos }, peer) => {
+      peer.rollbacks.onReport(id, IDENTITY, { watermark: paxos.watermark } as PeerReport);
+    },
+    restore: (server, reachable) => {
+      this.restoreVolume();
+      this.awaited = reachable === server ? null : reachable;
+      this.restart(server);
+    },
+    welcome: (server, peer) => this.welcome(server, peer),
+  };
+
+  take(line: string): void {
+    const [name = '', ...words] = line.split(' ');
+    const [first, ...others] = words.map((word) => this.servers[Number(word)]);
+    if (name === 'corrupt') {
+      // The first leader's opening has a slot here, and none in the model.
+      first.storage.damage(Number(words[1]) + 1);
+      this.restart(first);
+    } else this.steps[name](first, ...others);
+    this.exchange(() => false);
+  }
+
+  private elect(candidate: ModelServer, voters: readonly ModelServer[]): void {
+    const insides = candidate.paxos as unknown as { election: Election; stepDown(): void };
+    const { election } = insides;
+    // A leader that has decided a stop-sign is already campaigning.
+    const { promised: own } = candidate.paxos;
+    const isOutbid = voters.some(({ paxos }) => compareBallots(paxos.promised, own) > 0);
+    if (election.phase !== 'preparing' || isOutbid) {
+      insides.stepDown();
+      election.start();
+      this.exchange(({ message }) => message.type === 'preVote');
+      // The voters still hear their leader. The model has no timers, so their refusal is ignored.
+      for (const { paxos } of voters) {
+        const { promised, configuration } = paxos;
+        const reply = { ballot: promised, configurationId: configuration.id, promised };
+        election.onPreVoteReply(0, {
+          type: 'preVoteReply',
+          ...reply,
+          granted: false,
+          behind: false,
+        });
+      }
+      election.campaign();
+    } else for (let i = 0; i < 5; i++) candidate.paxos.tick();
+    this.exchange(among(candidate, voters, ['prepare', 'promise']));
+  }
+
+  private propose({ paxos }: ModelServer): void {
+    const body = Uint8Array.of(++this.proposals);
+    if (paxos.wantsOpening) paxos.propose(EntryKind.opening, body);
+    else if (paxos.isOpen) paxos.propose(EntryKind.batch, body);
+  }
+
+  private read(leader: ModelServer, follower: ModelServer): void {
+    const { paxos } = leader;
+    if (!paxos.isOpen) return;
+    const isStale = paxos.readIndex < this.history.length;
+    const probe = paxos.confirm();
+    this.heartbeat(leader, [follower], ['heartbeat', 'heartbeatReply']);
+    if (isStale && paxos.confirmedProbe >= probe) this.violated.add('FRESH_READS');
+  }
+
+  /** The chunks of the leader's log, which are not delivered yet. */
+  private logFor(leader: ModelServer, follower: ModelServer): Packet[] {
+    const before = this.lost.length;
+    this.heartbeat(leader, [follower], ['heartbeat', 'heartbeatReply']);
+    return this.lost.slice(before).filter(among(leader, [follower], ['acceptSync']));
+  }
+
+  private restart(server: ModelServer): void {
+    server.start();
+    for (const peer of this.servers.filter((one) => one !== server)) {
+      peer.paxos.count(server.id, true);
+      // The welcome of a peer that remembers something is a step by itself.
+      server.paxos.count(peer.id, peer.rollbacks.rememberedOf(server.id, IDENTITY) === null);
+    }
+    this.holdWhileAwaiting(server);
+  }
+
+  /** What `Admission` does with a welcome. */
+  private welcome(server: ModelServer, peer: ModelServer): void {
+    const { paxos, rollbacks, startState } = server;
+    const remembered = peer.rollbacks.rememberedOf(server.id, IDENTITY);
+    const had = startState.stateFor(peer.id) ?? paxos.extent;
+    if (remembered !== null && rollbacks.isClaim(remembered, had))
+      rollbacks.believe(peer.id, remembered, had);
+    else void startState.confirm(peer.id);
+    paxos.count(peer.id, true);
+    if (this.awaited === peer) this.awaited = null;
+    this.holdWhileAwaiting(server);
+  }
+
+  private holdWhileAwaiting({ paxos }: ModelServer): void {
+    paxos.hold(this.awaited !== null);
+    paxos.abstain(this.awaited !== null);
+  }
+
+  private heartbeat(leader: ModelServer, peers: ModelServer[], types: readonly string[]): void {
+    leader.paxos.confirm();
+    this.exchange(among(leader, peers, types));
+  }
+
+  private deliver(packets: readonly Packet[]): void {
+    for (const { from, to, message } of packets) {
+      to.paxos.receive(from.id, message);
+      if (message.type === 'behind' && to.paxos.leaderId === from.id) to.fetch(from);
+    }
+  }
+
+  /** Delivers the wanted messages and those that answer them, and checks each decided entry. */
+  private exchange(isWanted: (packet: Packet) => boolean): void {
+    for (;;) {
+      const packets = this.servers.flatMap((from) =>
+        from.drain().flatMap(({ decided, sends }) => {
+          for (const { slot, hash } of decided) {
+            this.history[slot - 1] ??= hexOf(hash);
+            if (this.history[slot - 1] !== hexOf(hash)) this.violated.add('AGREEMENT');
+          }
+          return sends.map(({ to, message }) => ({ from, to: this.servers[to - 1], message }));
+        }),
+      );
+      this.lost.push(...packets.filter((packet) => !isWanted(packet)));
+      if (!packets.some(isWanted)) return;
+      this.deliver(packets.filter(isWanted));
+    }
+  }
+}
+
+/** Selects messages between `one` and its peers. A leader's own vote is a step by itself. */
+function among(one: ModelServer, peers: readonly ModelServer[], types: readonly string[]) {
+  return ({ from, to, message: { type } }: Packet): boolean =>
+    types.includes(type) &&
+    (from === one ? peers.includes(to) && type !== 'accepted' : to === one && peers.includes(from));
+}

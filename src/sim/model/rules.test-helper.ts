@@ -1,0 +1,76 @@
+import { vi } from 'vitest';
+import { Rollbacks } from '../../cluster/admission/rollbacks.ts';
+import { StartState } from '../../cluster/admission/start-state.ts';
+import { Acceptor } from '../../paxos/acceptor.ts';
+import { NO_BALLOT } from '../../paxos/ballot.ts';
+import { Core } from '../../paxos/core.ts';
+import { Election } from '../../paxos/election.ts';
+import { Leader } from '../../paxos/leader.ts';
+import { Paxos } from '../../paxos/paxos.ts';
+
+// biome-ignore lint/suspicious/noExplicitAny: the replacements reach private members
+type Any = any;
+
+/** Replaces a method until the mocks are restored. The new one gets the object and the old one. */
+function replace(type: Any, name: string, body: (self: Any, old: Any, ...args: Any[]) => unknown) {
+  const old = type.prototype[name];
+  vi.spyOn(type.prototype, name).mockImplementation(function (this: Any, ...args: Any[]) {
+    return body(this, old.bind(this), ...args);
+  });
+}
+
+function replaceGetter(type: Any, name: string, get: (self: Any) => unknown) {
+  vi.spyOn(type.prototype, name, 'get').mockImplementation(function (this: Any) {
+    return get(this);
+  });
+}
+
+/** Switches each rule of the models off in the real code. */
+export const SWITCH_OFF: Record<string, () => void> = {
+  BEST_LOG: () => {
+    replace(Acceptor, 'isAheadOf', ({ core }, _, { last }) => core.slots.lastSlot > last);
+    replace(Election, 'onPromise', ({ core }, old, from, promise) =>
+      old(from, { ...promise, accepted: core.accepted }),
+    );
+  },
+  WHOLE_LOG: () =>
+    replace(Acceptor, 'onAcceptSync', (_, old, from, chunk) =>
+      old(from, { ...chunk, isLast: true }),
+    ),
+  DURABLE_VOTE: () => replace(Leader, 'ownVote', ({ core }) => core.slots.lastSlot),
+  READ_INDEX: () => replaceGetter(Leader, 'readIndex', ({ core }) => core.decided),
+  STOP_SIGN_IS_LAST: () => {
+    replaceGetter(Core, 'openStopSign', () => null);
+    replace(Core, 'mayEnter', () => true);
+  },
+  RESET_BALLOT: () =>
+    replace(Core, 'setConfiguration', (core, old, configuration) => {
+      old(configuration);
+      core.accepted = core.promised;
+    }),
+  CORRUPT_HAS_NO_VOTE: () => replaceGetter(Core, 'isLogVoid', () => false),
+  NEW_BALLOT_REPAIRS: () =>
+    replace(Acceptor, 'onAcceptSync', ({ core }, old, ...args) => {
+      if (core.damaged) core.accepted = NO_BALLOT;
+      old(...args);
+    }),
+  WATERMARK: () => replace(Rollbacks, 'believe', () => {}),
+  MARKED_PROMISE: () =>
+    replace(Election, 'elects', ({ core }, _, answered) => core.quorums.isElectionQuorum(answered)),
+  FRESH_BALLOT: () => replace(Core, 'distrusts', () => false),
+  MARKED_REPLY: () =>
+    replace(Leader, 'onHeartbeatReply', (_, old, from, reply) =>
+      old(from, { ...reply, isRolledBack: false }),
+    ),
+  ABSTAIN: () => replace(Paxos, 'abstain', () => {}),
+  START_STATE: () => replace(StartState, 'stateFor', () => null),
+  SAVED_START_STATE: () => replace(StartState, 'saveFor', () => true),
+  SAVED_MARK: () => replace(Core, 'hardState', (_, old) => ({ ...old(), rolledBackIn: undefined })),
+  MARK_OUTLASTS_STOP_SIGN: () =>
+    replace(Core, 'setConfiguration', (core, old, configuration) => {
+      if (core.rolledBackIn < configuration.id) core.rolledBackIn = 0;
+      old(configuration);
+    }),
+  STOP_SIGN_REPAIRS_NOTHING: () =>
+    replace(Core, 'isRepairedBy', (_, old, ballot) => old(ballot, 0, [])),
+};

@@ -1,0 +1,103 @@
+import { initialNotes } from '../../cluster/admission/initial-notes.ts';
+import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import { Rollbacks } from '../../cluster/admission/rollbacks.ts';
+import { StartState } from '../../cluster/admission/start-state.ts';
+import { silentLogger as logger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { SimDisk } from '../../io/memory/disk.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import type { Configuration } from '../../paxos/configuration.ts';
+import type { Anchor } from '../../paxos/entry.ts';
+import type { Output } from '../../paxos/output.ts';
+import { Paxos } from '../../paxos/paxos.ts';
+import { testChain } from '../../paxos/testing/chain.ts';
+import { loneOptions } from '../../paxos/testing/lone.ts';
+import { StableStorage } from '../../paxos/testing/stable-storage.ts';
+
+export function configurationOf(id: number, ids: readonly number[]): Configuration {
+  const voters = ids.map((voter) => ({ id: voter, weight: 1, group: 0 }));
+  const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
+  return { id, quorums, observers: [] };
+}
+
+/** A server's Paxos core and rollback detection, on a disk that a test controls. */
+export class ModelServer {
+  readonly id: number;
+  storage = new StableStorage(configurationOf(1, [1, 2, 3]));
+  memory = emptyMemory();
+  /** Writes stay in flight while this is set. */
+  isDiskSlow = false;
+  paxos!: Paxos;
+  startState!: StartState;
+  rollbacks!: Rollbacks;
+  private writesDurable = 0;
+
+  constructor(id: number) {
+    this.id = id;
+    this.start();
+  }
+
+  /** Starts a process on what the disk has, without the writes that were in flight. */
+  start(): void {
+    const { id, storage, memory } = this;
+    const { state, entries, isDamaged: damaged } = storage;
+    storage.queue.length = this.writesDurable = 0;
+    this.isDiskSlow = false;
+    // Each entry travels in a chunk of its own.
+    const sizes = { retainBytes: 1_000_000, chunkBytes: 1 };
+    const stored = { state, entries: [...entries], damaged };
+    const paxos = new Paxos({ ...loneOptions(testChain), id, ...sizes, ...stored });
+    const decided = storage.at(storage.decidedHint) as Anchor;
+    paxos.learn(decided, [], decided.hash);
+    for (const learner of [3, 4]) paxos.addLearner(learner);
+    this.paxos = paxos;
+    this.rollbacks = new Rollbacks({ paxos, memory, logger, forceSync: true });
+    this.startState = new StartState(() => memory);
+    this.startState.begin(paxos.extent);
+  }
+
+  /** Copies the volume. The result puts the copy back. */
+  copyVolume(): () => void {
+    const entries = [...this.storage.entries];
+    const copy = Object.assign(Object.create(StableStorage.prototype), this.storage, { entries });
+    return () => {
+      this.storage = copy;
+      this.memory = emptyMemory();
+    };
+  }
+
+  /** Takes the core's output, and performs its writes, until it has no more. */
+  drain(): Output[] {
+    const { paxos, storage } = this;
+    const outputs: Output[] = [];
+    for (;;) {
+      const output = paxos.drain();
+      outputs.push(output);
+      storage.queue.push(...output.writes);
+      storage.decidedHint = paxos.storedSlot;
+      if (this.isDiskSlow || storage.queue.length === 0) return outputs;
+      while (storage.queue.length > 0) {
+        storage.complete();
+        paxos.written(++this.writesDurable);
+      }
+    }
+  }
+
+  fetch(source: ModelServer): void {
+    const after = this.paxos.learnFrom;
+    const count = Math.max(0, source.paxos.storedSlot - after.slot);
+    const entries = source.storage.behind(after.slot, count);
+    this.startState.saveFor([1, 2, 3, 4].filter((id) => id !== this.id));
+    this.paxos.learn(after, entries, (entries.at(-1) ?? after).hash);
+  }
+}
+
+function emptyMemory(): PeerMemory {
+  const checksums = new NodeChecksums();
+  const notes = initialNotes(null, checksums, {
+    ...{ clusterId: new Uint8Array(16), serverId: 1, files: [], logged: [] },
+    ...{ isEmpty: true, hasSameLines: false, wasReconfigured: false },
+  });
+  const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
+  return new PeerMemory({ ...place, clock: new SimClock(), logger }, notes);
+}
