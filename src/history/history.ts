@@ -39,7 +39,7 @@ const FIRST_BYTES = 4 * 1024 * 1024;
 const PREFETCH_BYTES = 16_384;
 
 /** The address of the first record after a position. */
-interface Mark extends Position {
+export interface Mark extends Position {
   readonly at: number;
 }
 
@@ -94,6 +94,12 @@ export class History implements Effects, Position {
   /** Every transaction after this position is kept. */
   get oldest(): Position {
     return this.marks[0] as Mark;
+  }
+
+  /** The oldest position after which the records take at most `bytes`. */
+  oldestWithin(bytes: number): Mark {
+    const { end, zxid, check } = this;
+    return this.marks.find(({ at }) => end - at <= bytes) ?? { at: end, zxid, check };
   }
 
   /** The addresses that split the records into parts of whole transactions, oldest first. */
@@ -198,9 +204,9 @@ export class History implements Effects, Position {
   }
 
   /** The records without the gap between laps, as views of the ring. `load` takes them back. */
-  save(): Uint8Array[] {
+  save(start: number = this.start): Uint8Array[] {
     const { bytes, at } = this.ring;
-    const from = this.start - this.lapAt;
+    const from = start - this.lapAt;
     if (from >= 0) return [bytes.subarray(from, at)];
     let to = from + this.capacity;
     for (let size = 1; size > 0; to += size) size = this.ring.view.getInt32(to);

@@ -60,10 +60,10 @@ export function parsePosition(text: string): Position | null {
 /** What a user should know about a position that the server has refused. */
 export function describePositionError(code: number, oldestZxid: number): string {
   if (code === PositionErr.foreign) {
-    return 'the position is not in the history of this ensemble, which may be a restored or copied one';
+    return 'the position is not in the log of this ensemble, which may be a restored or copied one';
   }
   const oldest = formatPosition({ zxid: oldestZxid, check: NO_CHECK });
-  return `the position is too old: the server's history starts after zxid ${oldest}`;
+  return `the position is too old: the server's change buffer starts after zxid ${oldest}`;
 }
 
 export interface SubscribeRequest {

@@ -1,6 +1,7 @@
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Perm } from './constants.ts';
+import type { EnsembleUse, UseDetail } from './use.ts';
 
 /** The tenant of every connection that no other tenant lists. */
 export const DEFAULT_TENANT = 'default';
@@ -24,6 +25,8 @@ export interface PathEntry {
   readonly protect?: boolean;
   readonly znodes?: number;
   readonly bytes?: number;
+  /** The share of `znodes` and `bytes` beyond which growth is delayed. Feature level 5. */
+  readonly slowFrom?: number;
   readonly dryRun?: boolean;
 }
 
@@ -36,6 +39,7 @@ export interface PolicyDocument {
 export const TENANT_LIMITS = ['sessions', 'watches', 'readsPerSecond', 'writesPerSecond'] as const;
 export const TENANT_FLAGS = ['oldClients', 'dryRun'] as const;
 export const PATH_LIMITS = ['znodes', 'bytes'] as const;
+export const PATH_NUMBERS = ['znodes', 'bytes', 'slowFrom'] as const;
 export const PATH_FLAGS = ['protect', 'dryRun'] as const;
 
 /** Apply checks these limits, so changing one needs a new feature level. */
@@ -49,9 +53,10 @@ export const POLICY_DEPTH_MAX = 32;
  * Requests of the super user and the local user. `Op.setPolicy` is the write.
  *
  * ```
- * get    request := (empty)          reply := json:ustring    a `PolicyStatus`
+ * get    request := detail:ustring?  reply := json:ustring    a `PolicyStatus`
  * check  request := policy:buffer    reply := json:ustring    a `PolicySurvey`
  * ```
+ * With a `UseDetail`, the status has the ensemble's record of use. Version 0.3.0 ignores it.
  */
 export const OP_GET_POLICY = 621;
 export const OP_CHECK_POLICY = 622;
@@ -67,6 +72,26 @@ export interface SubtreeRules {
   readonly protectedBy: string | null;
   /** The first entries at or below the path that the caller may see. */
   readonly entries: readonly string[];
+  /** Absent before 0.4.0. */
+  readonly writes?: WriteRules;
+}
+
+/** What a caller needs to check a plan of many writes before it sends the first. */
+export interface WriteRules {
+  /** The `Perm` bits that the caller has at every path of the subtree, existing or not. */
+  readonly permsThroughout: number;
+  /** An entry protects some part of the subtree, whether or not that has znodes yet. */
+  readonly protects: boolean;
+  /** The caller is the super user or the local user. */
+  readonly bypassesLimits: boolean;
+  /** The enforced limits that count a visible place here, if the caller may read or fill them. */
+  readonly limits: readonly SubtreeLimit[];
+}
+
+/** Null is no limit. */
+export interface SubtreeLimit extends PathUsage {
+  readonly znodesMax: number | null;
+  readonly bytesMax: number | null;
 }
 
 /** A path entry, and what its subtree holds. */
@@ -92,7 +117,16 @@ export interface PolicyStatus {
   readonly document: PolicyDocument | null;
   readonly paths: readonly PathUsage[];
   readonly tenants: readonly TenantUsage[];
+  /** What the current policy has replaced, or null for no policy. Absent if that is not known. */
+  readonly previous?: PolicyDocument | null;
+  /** The ensemble's feature level. Version 0.3.0 omits it. */
+  readonly level?: number;
+  readonly use?: EnsembleUse;
+  /** With the detail `all`: what the subtrees in `use` hold. */
+  readonly sizes?: readonly PathUsage[];
 }
+
+export const USE_DETAILS: readonly UseDetail[] = ['current', 'restrictions', 'all'];
 
 /** Connections to one server that have the same identities, and would lose access. */
 export interface AffectedClients {
@@ -138,6 +172,16 @@ export interface PolicySurvey {
 const FORMAT = 1;
 const LETTERS = { c: Perm.create, d: Perm.delete, r: Perm.read, w: Perm.write, a: Perm.admin };
 
+/** Names an entry by its position, for readers who may not see it. No entry has such a name. */
+export function aliasOf(kind: 'path' | 'tenant', index: number): string {
+  return `${kind}#${index + 1}`;
+}
+
+/** The first feature level at which every server can decode the policy. */
+export function levelOfPolicy({ paths }: PolicyDocument): number {
+  return Object.values(paths).some(({ slowFrom }) => slowFrom !== undefined) ? 5 : 4;
+}
+
 /** -1 if the text has a letter outside `cdrwa`. */
 export function permsOfLetters(letters: string): number {
   let perms = 0;
@@ -178,7 +222,7 @@ export function encodePolicy({ tenants, paths }: PolicyDocument): Uint8Array {
       writer.ustring(tenant);
       writer.u8(permsOfLetters(letters));
     }
-    encodeFields(writer, entry, PATH_FLAGS, PATH_LIMITS);
+    encodeFields(writer, entry, PATH_FLAGS, PATH_NUMBERS);
   }
   return writer.written();
 }
@@ -198,7 +242,7 @@ export function decodePolicy(bytes: Uint8Array): PolicyDocument {
     const count = reader.i32();
     const grant = (): [string, string] => [text(reader), lettersOfPerms(reader.u8())];
     const access = count === -1 ? {} : { access: recordOf(repeat(count, grant)) };
-    return [path, { ...access, ...decodeFields(reader, PATH_FLAGS, PATH_LIMITS) }];
+    return [path, { ...access, ...decodeFields(reader, PATH_FLAGS, PATH_NUMBERS) }];
   });
   if (reader.remaining > 0) throw new DecodeError('policy has trailing bytes');
   return { tenants, paths: recordOf(paths) };

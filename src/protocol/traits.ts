@@ -168,6 +168,11 @@ export function isWriteAt(opcode: number, level: number): boolean {
   return (LEVELS[opcode] ?? NEVER) <= level;
 }
 
+/** Whether it is one of the `NodeWriteName`s, whose request begins with a path. */
+export function isNodeWrite(opcode: number): boolean {
+  return opcode === Op.setACL || (MULTI_LEVELS[opcode] ?? NEVER) !== NEVER;
+}
+
 /** Whether the operation may stand in a multi at this feature level. */
 export function isMultiPartAt(opcode: number, level: number): boolean {
   return (MULTI_LEVELS[opcode] ?? NEVER) <= level;

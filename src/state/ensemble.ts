@@ -6,7 +6,7 @@ import { encodeMembership, type Membership } from './membership.ts';
  * The highest feature level that this version supports. Any change to an outcome needs the next
  * level and must check `level`, so that every version applies a log in the same way.
  */
-export const LEVEL_SUPPORTED = 4;
+export const LEVEL_SUPPORTED = 5;
 
 /** The first level that has each feature. */
 export const Level = {
@@ -34,6 +34,10 @@ export const Level = {
   closeAfterMove: 4,
   /** A member at this level announces its uploads to the archive, and accepts that frame. */
   archiveProgress: 4,
+  /** A data or ACL version that has wrapped goes from -2 to 0. */
+  skipsAnyVersion: 5,
+  /** The state keeps the tenant policy that the current one has replaced. */
+  previousPolicy: 5,
 } as const;
 
 /** The log needs a feature level or an operation that this version does not support. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../protocol/constants.ts';
-import { ERR_GUARDED, GuardAction } from '../protocol/exact.ts';
+import { ERR_GUARDED, GuardAction, NO_VERSION } from '../protocol/exact.ts';
 import { CommandKind } from './command.ts';
 import { Level } from './ensemble.ts';
 import { Identities } from './identities.ts';
@@ -142,5 +142,25 @@ describe('a guard', () => {
     expect(other.send({ opcode: Op.setPolicy, policy }).error).toBe(Err.ok);
     const addresses = ['10.1.0.1', '10.1.0.2', '10.1.0.3', '10.2.0.1'];
     expect(addresses.map((address) => hoard(harness, address))).toEqual([64, 64, 0, 64]);
+  });
+});
+
+describe.each([
+  [Level.skipsAnyVersion - 1, -1],
+  [Level.skipsAnyVersion, 0],
+])('at feature level %i, the version after -2 is %i', (level, next) => {
+  const path = '/a';
+  const setData = { opcode: Op.setData, path, version: -2 };
+  const setExact = { ...setData, opcode: Op.setExact, hasData: true, newVersion: NO_VERSION };
+  it.each([
+    ['setData', 'version', setData],
+    ['a multi', 'version', { opcode: Op.multi, ops: [setData] }],
+    ['setExact', 'version', setExact],
+    ['setACL', 'aversion', { ...setData, opcode: Op.setACL, acl: ALICE }],
+  ] as const)('for %s', (_name, field, write) => {
+    const { harness, holder } = start(level);
+    holder.send({ opcode: Op.createExact, path, newVersion: -2, aversion: -2 });
+    expect(holder.send(write).error).toBe(Err.ok);
+    expect(harness.stat(path)?.[field]).toBe(next);
   });
 });

@@ -5,7 +5,7 @@ import { isValidPath } from '../protocol/paths.ts';
 import type { Context } from './context.ts';
 import { create } from './create.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
-import { checkSetData, matchesVersion, noteDataChange } from './node-writes.ts';
+import { checkSetData, matchesVersion, nextVersion, noteDataChange } from './node-writes.ts';
 import { isReservedPath } from './system-nodes.ts';
 
 const MODES: readonly number[] = [
@@ -33,7 +33,7 @@ export function setExact(c: Context): number {
   const current = tree.version(row);
   if (!matchesVersion(request.version, current)) return Err.badVersion;
 
-  const version = Math.max(hasData ? (current + 1) | 0 : current, request.newVersion);
+  const version = Math.max(hasData ? nextVersion(c, current) : current, request.newVersion);
   const isModified = hasData || version !== current;
   const [aversion, counter] = [tree.aversion(row), tree.cversion(row)];
   if (!isModified && request.aversion <= aversion && request.counter <= counter) {

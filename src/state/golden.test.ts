@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { CommandHeader, CommandKind } from './command.ts';
-import { LEVEL_SUPPORTED } from './ensemble.ts';
+import { LEVEL_SUPPORTED, Level } from './ensemble.ts';
 import { fromHex, goldenCommands, goldenLine } from './testing/golden.ts';
 import { Harness } from './testing/harness.ts';
 
@@ -48,5 +48,8 @@ describe.each(LEVELS)('the golden log of level %i', (level) => {
       expect(goldenLine(harness, bytes), `command ${i + 1}`).toBe(lines[i]);
     });
     expect(harness.data('/zookeeper/config')).toContain('server.5=zk5');
+    if (level >= Level.skipsAnyVersion) {
+      expect(harness.stat('/wrap')).toMatchObject({ version: 0, aversion: 0 });
+    }
   });
 });

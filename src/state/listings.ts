@@ -144,7 +144,7 @@ export class Listings {
       }
       if (this.isOverLimit) return Err.marshallingError;
     }
-    return this.writeList(parent, rows, out);
+    return this.writeList(parent, rows.reverse(), out);
   }
 
   private writeList(parent: Row, rows: Row[], out: Writer): Row[] {
@@ -170,8 +170,9 @@ export class Listings {
     if (tenant !== null && this.place === null) return Err.noAuth;
     if (this.state.query.isGuarded(path, 0, path.length)) return ERR_GUARDED;
     const row = this.state.find(path, 0, path.length);
-    if (row === 0) return Err.noNode;
-    return this.aclAllows(row) ? row : Err.noAuth;
+    if (row !== 0 && !this.aclAllows(row)) return Err.noAuth;
+    this.asker.use?.read(Perm.read, this.state.tree, row, path, 0, path.length);
+    return row === 0 ? Err.noNode : row;
   }
 
   private placeOf(parent: Place | null, row: Row): Place | null {

@@ -159,7 +159,7 @@ describe('apply against the model', () => {
     expect([...seen]).toEqual(expect.arrayContaining([Err.systemError, Err.quotaExceeded]));
   });
 
-  it.each([1, 2, 3])('agrees at feature level %i, which lacks some of the writes', (level) => {
+  it.each([1, 2, 3, 4])('agrees at the earlier feature level %i', (level) => {
     fc.assert(
       fc.property(intents, (sequence) => {
         const pair = new Pair(level);

@@ -15,7 +15,11 @@ import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
  * Each operation is decoded when its turn comes, so a multi that succeeds is decoded once. A
  * malformed one is rolled back, and MarshallingError takes precedence over an earlier failure.
  */
-export function multi(c: Context, body: Reader): number {
+export function multi(
+  c: Context,
+  body: Reader,
+  onSuccess: 'commit' | 'rollBack' = 'commit',
+): number {
   const { outcome, request } = c;
   const from = body.at;
   if (c.hasFlag(CommandFlag.enforceQuota)) {
@@ -26,7 +30,8 @@ export function multi(c: Context, body: Reader): number {
   c.acls.begin();
   const failure = executeAll(c, body);
   c.multiIndex = -1;
-  if (failure === Err.ok) {
+  if (failure === Err.ok && onSuccess === 'rollBack') rollBack(c);
+  else if (failure === Err.ok) {
     c.tree.commit();
     c.acls.commit();
   } else {

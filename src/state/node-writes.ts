@@ -3,6 +3,7 @@ import { hasNul, isValidPath, lastSlash } from '../protocol/paths.ts';
 import type { Acl } from './acl.ts';
 import { CommandFlag } from './command.ts';
 import type { Context } from './context.ts';
+import { Level } from './ensemble.ts';
 import { removeNode } from './nodes.ts';
 import { ChangeKind } from './outcome.ts';
 import { checkSize } from './policy/writes.ts';
@@ -15,6 +16,15 @@ const LENGTH_BYTES = 4;
 
 export function matchesVersion(wanted: number, current: number): boolean {
   return wanted === ANY_VERSION || wanted === current;
+}
+
+/**
+ * The version after a write. It skips -1, as in ZooKeeper 3.10: a client that read -1 and wrote
+ * with it would make an unconditional write.
+ */
+export function nextVersion(c: Context, current: number): number {
+  const next = (current + 1) | 0;
+  return next === ANY_VERSION && c.ensemble.level >= Level.skipsAnyVersion ? 0 : next;
 }
 
 /**
@@ -57,7 +67,7 @@ export function setData(c: Context): number {
   if (!matchesVersion(version, current)) return Err.badVersion;
 
   tree.setData(row, bytes, request.dataFrom, dataLength);
-  tree.setModified(row, (current + 1) | 0, c.zxid, c.timeMs);
+  tree.setModified(row, nextVersion(c, current), c.zxid, c.timeMs);
   const acl = c.aclOf(row);
   tree.writeStat(row, c.outcome.body);
   const end = request.dataFrom + Math.max(dataLength, 0);
@@ -107,7 +117,7 @@ export function setACL(c: Context): number {
 
   const before = tree.acl(row);
   tree.setAcl(row, c.acls.use(acl));
-  tree.setAversion(row, (current + 1) | 0);
+  tree.setAversion(row, nextVersion(c, current));
   c.effects?.aclChanged(row, bytes, from, to, acl, c.acls.get(before));
   c.acls.release(before);
   tree.writeStat(row, c.outcome.body);

@@ -19,9 +19,9 @@ import type { Identities } from './identities.ts';
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts';
 import { kindOf, NodeKind, ttlMsOf } from './node-kind.ts';
 import { visibleChildren, writeNames } from './policy/children.ts';
-import { type Place, SEE } from './policy/place.ts';
+import { type Place, SEE, TRAVERSE } from './policy/place.ts';
 import type { Tenant } from './policy/policy.ts';
-import { admit, type RefusalSink } from './policy/refusal.ts';
+import { admit, type RefusalSink, type UseSink } from './policy/refusal.ts';
 import type { Row } from './tree/layout.ts';
 
 const BLANK_MAX = 0x20;
@@ -42,6 +42,7 @@ export interface Asker extends RefusalSink {
   readonly flags: number;
   /** Counts what a client reads. */
   readonly readTraffic?: NamespaceTraffic | undefined;
+  readonly use?: UseSink | null;
 }
 
 /** Writes the parts of a reply that can be large. It is called after the ACL check. */
@@ -310,7 +311,7 @@ export class Query {
   private access(bytes: Uint8Array, from: number, to: number, perm: number, asker: Asker): Row {
     if (!this.admits(bytes, from, to, perm, asker)) return Err.noAuth;
     if (this.isGuarded(bytes, from, to)) return ERR_GUARDED;
-    return this.authorize(bytes, from, to, perm & Perm.all, asker);
+    return this.authorize(bytes, from, to, perm, asker);
   }
 
   /** The policy comes first, so that no other error reveals a forbidden znode. Sets `place`. */
@@ -324,9 +325,10 @@ export class Query {
   private authorize(bytes: Uint8Array, from: number, to: number, perm: number, asker: Asker): Row {
     const { context } = this;
     const row = context.tree.find(bytes, from, to);
-    if (row === 0) return Err.noNode;
-    const acl = context.aclOf(row);
-    return permits(acl, perm, asker.identities, asker.flags) ? row : Err.noAuth;
+    if (row !== 0 && !permits(context.aclOf(row), perm & Perm.all, asker.identities, asker.flags))
+      return Err.noAuth;
+    asker.use?.read(perm === SEE ? TRAVERSE : Perm.read, context.tree, row, bytes, from, to);
+    return row === 0 ? Err.noNode : row;
   }
 }
 

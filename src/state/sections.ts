@@ -4,7 +4,12 @@ import { Writer } from '../base/writer.ts';
 import { BehaviourLevelError } from './ensemble.ts';
 import { decodeGuards, encodeGuards, type Guard } from './guards.ts';
 import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
-import { decodePolicySection, encodePolicySection, type Policy } from './policy/policy.ts';
+import {
+  decodePolicySection,
+  encodePolicySection,
+  type Policy,
+  type PreviousPolicy,
+} from './policy/policy.ts';
 
 /** A section is one slice of a snapshot, so the command that fills it must keep it below this. */
 export const SECTION_BYTES_MAX = 1_048_576;
@@ -88,6 +93,10 @@ export class Sections {
   readonly guards: Section<readonly Guard[]> = this.add(2, {
     encode: encodeGuards,
     decode: decodeGuards,
+  });
+  readonly previousPolicy: Section<PreviousPolicy> = this.add<PreviousPolicy>(3, {
+    encode: (writer, { encoded }) => writer.buffer(encoded),
+    decode: (reader) => ({ encoded: reader.buffer() }),
   });
 
   /** The slices of the sections that have a value. */

@@ -14,7 +14,7 @@ import type { Identities } from './identities.ts';
 import { StateImage } from './image.ts';
 import type { Membership } from './membership.ts';
 import type { Outcome } from './outcome.ts';
-import type { Policy } from './policy/policy.ts';
+import type { Policy, PreviousPolicy } from './policy/policy.ts';
 import { Query } from './query.ts';
 import { forEachReapable, type ReapVisitor } from './reap.ts';
 import type { ReconfigPlan } from './reconfig.ts';
@@ -22,6 +22,7 @@ import { Sessions } from './sessions.ts';
 import { plantSystemNodes } from './system-nodes.ts';
 import type { Row } from './tree/layout.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
+import { type Failure, failureOf, type TrialWrite } from './trial.ts';
 
 export { wellFormedWrite } from './write-request.ts';
 
@@ -90,6 +91,11 @@ export class State {
   /** The tenant policy, or null. */
   get policy(): Policy | null {
     return this.context.sections.policy.value;
+  }
+
+  /** Null if the policy has not changed since feature level 5. */
+  get previousPolicy(): PreviousPolicy | null {
+    return this.context.sections.previousPolicy.value;
   }
 
   /** `abandoned`: a guard has outlived its session. */
@@ -164,6 +170,11 @@ export class State {
    */
   planReconfig(command: Reader): ReconfigPlan | number {
     return planReconfig(this.context, command);
+  }
+
+  /** How a write would fail if it were applied next, or null. It changes nothing. */
+  failureOf(write: TrialWrite): Failure | null {
+    return failureOf(this.context, write);
   }
 
   /** Converts the state to a standalone server's. */

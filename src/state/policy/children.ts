@@ -14,16 +14,18 @@ function namedChildren(tree: Tree, place: Place, tenant: Tenant, isSeen: boolean
     .filter((row) => row !== 0);
 }
 
-/** The children of `parent`, whose place is given, that the tenant may see. */
+/** The children of `parent`, whose place is given, that the tenant may see, oldest first. */
 export function visibleChildren(tree: Tree, parent: Row, place: Place, tenant: Tenant): Row[] {
   // The parent may have millions of children that the reply will not pay for.
-  if (!place.below.allows(tenant, Perm.read)) return namedChildren(tree, place, tenant, true);
+  if (!place.below.allows(tenant, Perm.read)) {
+    return namedChildren(tree, place, tenant, true).sort((a, b) => tree.czxid(a) - tree.czxid(b));
+  }
   const hidden = new Set(namedChildren(tree, place, tenant, false));
   const rows: Row[] = [];
   for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
     if (!hidden.has(row)) rows.push(row);
   }
-  return rows;
+  return rows.reverse();
 }
 
 export function visibleCount(tree: Tree, parent: Row, place: Place, tenant: Tenant): number {

@@ -136,3 +136,8 @@ export function encodePolicySection(writer: Writer, { version, encoded }: Policy
 export function decodePolicySection(reader: Reader): Policy {
   return new Policy(reader.f64(), reader.buffer() ?? new Uint8Array(0));
 }
+
+/** The policy that the current one has replaced. `encoded` is null if there was none. */
+export interface PreviousPolicy {
+  readonly encoded: Uint8Array | null;
+}

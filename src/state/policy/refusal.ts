@@ -1,4 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
+import type { RefusalReason } from '../../protocol/use.ts';
+import type { Row } from '../tree/layout.ts';
+import type { Znodes } from '../tree/znodes.ts';
 import type { Place } from './place.ts';
 import type { Tenant } from './policy.ts';
 
@@ -9,10 +12,18 @@ export interface Refusal {
   readonly tenant: string;
   /** The entry that decided: a path, or the tenant's name for its own limits. */
   readonly entry: string;
-  readonly reason: 'access' | 'protect' | 'znodes' | 'bytes' | 'sessions' | 'watches';
+  readonly reason: RefusalReason;
   readonly isDryRun: boolean;
   /** The start of the request's path. */
   readonly path: string;
+  /** For `access`: any of these would have allowed the request. */
+  readonly perms?: number;
+}
+
+/** Receives the reads that neither the policy nor an ACL has refused. */
+export interface UseSink {
+  /** `row` is that of the path, or 0 if it is missing. */
+  read(perms: number, tree: Znodes, row: Row, bytes: Uint8Array, from: number, to: number): void;
 }
 
 export interface RefusalSink {
@@ -47,7 +58,14 @@ export function admit(
   const deciding = isAllowed ? (dryRunPlaces?.at(bytes, from, to) ?? place) : place;
   if (!deciding.allows(tenant, perms)) {
     const [entry, path] = [accessEntry(deciding), pathText(bytes, from, to)];
-    sink.refused({ tenant: tenant.name, entry, reason: 'access', isDryRun: isAllowed, path });
+    sink.refused({
+      tenant: tenant.name,
+      entry,
+      reason: 'access',
+      isDryRun: isAllowed,
+      path,
+      perms,
+    });
   }
   return isAllowed ? place : null;
 }

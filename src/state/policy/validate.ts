@@ -31,7 +31,7 @@ const DIGEST_ID =
   /^[^:]+:(?=.{28,}$)(?:[A-Za-z0-9+/]{4})+(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 const URI = /^[A-Za-z][A-Za-z0-9+.-]*:[!-)+-~]+$/;
 
-/** The first reason to refuse a policy, or null. Apply uses it, so it is part of level 4. */
+/** The first reason to refuse a policy, or null. Apply uses it, so changes need a new level. */
 export function findMistake({ tenants, paths }: PolicyDocument): Mistake | null {
   const entries = Object.entries(paths);
   if (tenants.length > POLICY_TENANTS_MAX) {
@@ -120,7 +120,15 @@ function pathMistake(path: string, entry: PathEntry, names: ReadonlySet<string>)
     const message = grantMistake(path, tenant, permsOfLetters(letters), names);
     if (message !== null) return { at: ['access', tenant], message };
   }
-  return limitMistake(entry, PATH_LIMITS, () => 0);
+  return limitMistake(entry, PATH_LIMITS, () => 0) ?? slowFromMistake(entry);
+}
+
+function slowFromMistake({ slowFrom, znodes, bytes }: PathEntry): Mistake | null {
+  if (slowFrom === undefined) return null;
+  const at = ['slowFrom'];
+  if (!(slowFrom > 0 && slowFrom < 1))
+    return { at, message: 'expected a share above 0 and below 1, such as 0.8' };
+  return (znodes ?? bytes) === undefined ? { at, message: 'it needs znodes or bytes' } : null;
 }
 
 function grantMistake(

@@ -1,8 +1,11 @@
+import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { lastSlash, writeSequence } from '../../protocol/paths.ts';
+import { levelOfPolicy } from '../../protocol/policy.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
 import type { Context } from '../context.ts';
+import { Level } from '../ensemble.ts';
 import type { Row } from '../tree/layout.ts';
 import { type Place, SEE } from './place.ts';
 import type { Places } from './places.ts';
@@ -18,21 +21,34 @@ export function setPolicy(c: Context, body: Reader): number {
   const version = body.i64();
   const { isSuper, isLocal } = c.identities();
   if (!isSuper && !isLocal) return Err.noAuth;
-  const { policy } = c.sections;
+  const { policy, previousPolicy } = c.sections;
+  const { level } = c.ensemble;
+  const before = policy.value?.encoded ?? null;
   if (version !== ANY_VERSION && version !== (policy.value?.version ?? 0)) return Err.badVersion;
   try {
-    policy.set(encoded === null ? null : new Policy(c.zxid, Uint8Array.from(encoded)));
+    const next = encoded === null ? null : new Policy(c.zxid, Uint8Array.from(encoded));
+    // An earlier version cannot decode it, and gives the same error.
+    if (next !== null && levelOfPolicy(next.document) > level) return Err.badArguments;
+    policy.set(next);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return Err.badArguments;
   }
+  // Applying the same file twice must not lose the way back.
+  if (level >= Level.previousPolicy && !isSame(before, encoded))
+    previousPolicy.set({ encoded: before });
   // Its entries would keep earlier policies in memory.
   c.identitiesCache.clear();
   return Err.ok;
 }
 
+function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
+  if (a === null || b === null) return a === b;
+  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
+}
+
 /** Any one of the returned permissions allows the write. */
-function neededBy(opcode: NodeWriteOpcode): number {
+export function neededBy(opcode: NodeWriteOpcode): number {
   switch (opcode) {
     case Op.create:
     case Op.create2:
@@ -182,5 +198,6 @@ function report(
 ): void {
   const path = pathText(c.bytes, c.request.pathFrom, c.request.pathTo);
   const isDryRun = places !== policy.places;
-  c.outcome.refused({ tenant: c.tenant(policy).name, entry, reason, isDryRun, path });
+  const perms = reason === 'access' ? neededBy(c.request.opcode as NodeWriteOpcode) : 0;
+  c.outcome.refused({ tenant: c.tenant(policy).name, entry, reason, isDryRun, path, perms });
 }

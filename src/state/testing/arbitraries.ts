@@ -166,8 +166,8 @@ const keeperWrite: fc.Arbitrary<PlainWrite> = fc.oneof(
 );
 
 const raised = {
-  newVersion: fc.constantFrom(0, 1, 2, 9, -1, 2 ** 31 - 1, -(2 ** 31)),
-  aversion: fc.constantFrom(0, 0, 2, -1),
+  newVersion: fc.constantFrom(0, 1, 2, 9, -1, -2, 2 ** 31 - 1, -(2 ** 31)),
+  aversion: fc.constantFrom(0, 0, 2, -1, -2),
   counter: fc.constantFrom(0, 0, 0, 1, 3, 100_001, 2 ** 31 - 1, -1),
   mtime: fc.constantFrom(-1, -1, -1, 0, 5, 5, 2 ** 41, 2 ** 50),
 };

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { Op } from '../../protocol/constants.ts';
+import { NO_VERSION } from '../../protocol/exact.ts';
 import { CommandFlag, CommandKind } from '../command.ts';
 import { LEVEL_SUPPORTED } from '../ensemble.ts';
 import { withIdentities } from '../ensemble-commands.ts';
@@ -9,7 +10,15 @@ import { hashBytes, LANE_LOW } from '../hash.ts';
 import { Identities } from '../identities.ts';
 import { encodeMembership, type Membership } from '../membership.ts';
 import { commandOf, encodePlain, type Intent, intent } from './arbitraries.ts';
-import { encodeCommand, identityOf, openEpochBody, openingBody } from './commands.ts';
+import {
+  encodeCommand,
+  encodeWrite,
+  identityOf,
+  OPEN_ENTRIES,
+  openEpochBody,
+  openingBody,
+  type Write,
+} from './commands.ts';
 import { Harness, type Result } from './harness.ts';
 import { Model } from './model.ts';
 
@@ -39,7 +48,39 @@ export function goldenCommands(): Uint8Array[] {
       model.zxid += commands.length;
     }
   }
+  log.push(...wrapCommands(model.zxid + 1));
   return [...log, setMembershipAfter(log)];
+}
+
+/** Takes each kind of write across version -1, which seeded commands rarely reach. */
+function wrapCommands(zxid: number): Uint8Array[] {
+  const session = sessionAt(zxid);
+  const writes: Write[] = [
+    { opcode: Op.createExact, path: '/wrap', newVersion: -2, aversion: -2 },
+    { opcode: Op.setData, path: '/wrap', data: 'x', version: -2 },
+    { opcode: Op.setACL, path: '/wrap', acl: OPEN_ENTRIES, version: -2 },
+    { opcode: Op.createExact, path: '/wrap/exact', newVersion: -2 },
+    { opcode: Op.setExact, path: '/wrap/exact', hasData: true, data: 'x', newVersion: NO_VERSION },
+  ];
+  const header = { kind: CommandKind.write, ...session, generation: 1, flags: CommandFlag.skipACL };
+  const opening = openingBody(10_000, utf8Encode('hash'));
+  const identities = new Identities([{ scheme: 'super', id: '' }]);
+  return [
+    encodeCommand({ kind: CommandKind.openSession, ...session, body: opening }),
+    ...writes.map((write, i) =>
+      encodeCommand({
+        ...header,
+        identities,
+        opcode: write.opcode,
+        sequence: i + 1,
+        body: encodeWrite(write),
+      }),
+    ),
+  ];
+}
+
+function sessionAt(zxid: number): { high: number; low: number } {
+  return { high: 0x0100_0000 | Math.floor(zxid / 2 ** 32), low: zxid | 0 };
 }
 
 /** Gives every member a new identity. */
@@ -58,7 +99,7 @@ function setMembershipAfter(log: readonly Uint8Array[]): Uint8Array {
 
 /** These use their own session, so that the others' sequence numbers still match the model. */
 function membershipCommands(zxid: number): Uint8Array[] {
-  const session = { high: 0x0100_0000 | Math.floor(zxid / 2 ** 32), low: zxid | 0 };
+  const session = sessionAt(zxid);
   const opening = openingBody(10_000, utf8Encode('hash'));
   const change = reconfigBody('server.5=zk5:2888:3888;2181', '4', 5);
   const replace = reconfigBody('replace.3', null, 3);

@@ -1,4 +1,5 @@
 import { Op } from '../../protocol/constants.ts';
+import { Level } from '../ensemble.ts';
 import type { Identity } from '../identities.ts';
 import type { Entry, Write } from './commands.ts';
 
@@ -128,4 +129,8 @@ export function freshNode(
 
 export function copyOf(node: ModelNode): ModelNode {
   return { ...node, children: new Set(node.children) };
+}
+
+export function versionAfter(version: number, level: number): number {
+  return version === -2 && level >= Level.skipsAnyVersion ? 0 : (version + 1) | 0;
 }

@@ -29,6 +29,7 @@ import {
   STATS,
   sizeOf,
   TTL,
+  versionAfter,
 } from './model-parts.ts';
 import { ModelPolicy } from './model-policy.ts';
 import {
@@ -594,7 +595,7 @@ export class Model {
     this.rules?.checkSize(path, 0, growth, this.nodes);
     ensure(version === -1 || version === node.version, Err.badVersion);
     node.data = data;
-    node.version = (node.version + 1) | 0;
+    node.version = versionAfter(node.version, this.level);
     node.mzxid = this.zxid;
     node.mtime = this.timeMs;
     this.changes.push(`changed ${path}`);
@@ -610,7 +611,7 @@ export class Model {
     this.require(node, Perm.admin);
     ensure(version === -1 || version === node.aversion, Err.badVersion);
     node.acl = acl;
-    node.aversion = (node.aversion + 1) | 0;
+    node.aversion = versionAfter(node.aversion, this.level);
     encodeRecord(this.out, 'SetACLResponse', { stat: this.stat(path) });
   }
 

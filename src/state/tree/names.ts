@@ -1,7 +1,15 @@
-import { copyBytes } from '../../base/bytes.ts';
+import { copyBytes, copyWords } from '../../base/bytes.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Arena } from './arena.ts';
-import { BLOB, BLOB_CHUNK, DATA_LENGTH, OFFSET_MASK, PARENT, type Row } from './layout.ts';
+import {
+  BLOB,
+  BLOB_CHUNK,
+  DATA_LENGTH,
+  NEXT_SIBLING,
+  OFFSET_MASK,
+  PARENT,
+  type Row,
+} from './layout.ts';
 import type { Rows } from './rows.ts';
 
 const SLASH = 0x2f;
@@ -31,6 +39,33 @@ export class Names {
   writeName(row: Row, writer: Writer): void {
     const from = this.offset(row);
     writer.copy(this.view(row), from, from + this.rows.nameLength(row));
+  }
+
+  /**
+   * The names of `first` and its next siblings as jute strings, in reverse order. They are written
+   * downwards from the end of the writer's buffer and then moved, because a second pass over the
+   * rows would cost more than that copy.
+   */
+  writeSiblingsReversed(first: Row, writer: Writer): void {
+    const { rows } = this;
+    let { bytes, view } = writer;
+    let top = bytes.length;
+    for (let row = first; row !== 0; row = rows.int(row, NEXT_SIBLING)) {
+      const length = rows.nameLength(row);
+      if (top - length - 4 < writer.at) {
+        const written = bytes.subarray(top);
+        writer.reserve(written.length + length + 4);
+        ({ bytes, view } = writer);
+        top = bytes.length - written.length;
+        bytes.set(written, top);
+      }
+      top -= length + 4;
+      view.setInt32(top, length);
+      const from = this.offset(row);
+      copyWords(this.view(row), from, from + length, bytes, view, top + 4);
+    }
+    bytes.copyWithin(writer.at, top);
+    writer.at += bytes.length - top;
   }
 
   writeData(row: Row, writer: Writer): void {

@@ -248,3 +248,19 @@ function makeTreeWithA(): Tree {
   add(tree, tree.root, 'a');
   return tree;
 }
+
+test.each([0, 1, 3, 500])('lists %i children oldest first, while the writer grows', (count) => {
+  const tree = makeTree();
+  const names = Array.from({ length: count }, (_, i) => `${i}${'x'.repeat((i * 37) % 300)}`);
+  const expected = new Writer();
+  expected.ustring('before');
+  expected.i32(count);
+  for (const name of names) {
+    add(tree, tree.root, name);
+    expected.ustring(name);
+  }
+  const writer = new Writer(16);
+  writer.ustring('before');
+  tree.writeChildren(tree.root, writer);
+  expect(writer.written()).toEqual(expected.written());
+});

@@ -21,6 +21,7 @@ import {
   OWNER_HIGH,
   OWNER_LOW,
   PARENT,
+  PATH_HASH,
   PZXID,
   ROW_FLOATS,
   ROW_IN_CHUNK,
@@ -88,6 +89,11 @@ export abstract class Znodes {
 
   descendantNameBytes(row: Row): number {
     return this.rows.sizes.getLong(row, DESCENDANT_NAME_BYTES);
+  }
+
+  /** Its key is random, so it differs between servers. */
+  pathHash(row: Row): number {
+    return this.rows.int(row, PATH_HASH);
   }
 
   czxid(row: Row): number {
@@ -179,13 +185,10 @@ export abstract class Znodes {
     return this.arena.share(this.rows.int(row, BLOB_CHUNK), from, from + length);
   }
 
-  /** The children's names, as a jute vector of strings. */
+  /** The children's names, oldest first, as a jute vector of strings. */
   writeChildren(row: Row, writer: Writer): void {
     writer.i32(this.childCount(row));
-    for (let child = this.firstChild(row); child !== 0; child = this.nextSibling(child)) {
-      writer.i32(this.nameLength(child));
-      this.writeName(child, writer);
-    }
+    this.names.writeSiblingsReversed(this.firstChild(row), writer);
   }
 
   pathString(row: Row): string {
