@@ -13,6 +13,7 @@ import { checkServers } from './ensemble-checks.ts';
 import type { OwnServer } from './own-server.ts';
 import type { Source } from './problem.ts';
 import type { EnsembleConfig, EnsembleManners } from './server-config.ts';
+import { deriveTimeouts } from './timeouts.ts';
 
 interface EnsembleDerived {
   readonly ensemble: EnsembleConfig | null;
@@ -92,6 +93,13 @@ function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): 
 }
 
 export function deriveManners(d: Derivation): EnsembleManners {
+  const times = {
+    ...timing(d),
+    initLimitTicks: ticks(d, 'initLimit'),
+    syncLimitTicks: ticks(d, 'syncLimit'),
+  };
+  const tickTimeMs = d.settings.number('tickTime');
+  const cnxTimeoutMs = d.settings.number('cnxTimeout');
   return {
     quorumListenOnAllIPs: d.settings.boolean('quorumListenOnAllIPs'),
     readOnlyMode: d.settings.boolean('readonlymode.enabled'),
@@ -100,10 +108,9 @@ export function deriveManners(d: Derivation): EnsembleManners {
     standaloneEnabled: d.settings.boolean('standaloneEnabled'),
     autoReplace: d.settings.boolean('quoll.autoReplace'),
     applyServerLines: applyServerLines(d),
-    ...timing(d),
     linearizableReads: d.settings.boolean('quoll.linearizableReads'),
-    initLimitTicks: ticks(d, 'initLimit'),
-    syncLimitTicks: ticks(d, 'syncLimit'),
+    ...times,
+    timeouts: deriveTimeouts({ ...times, tickTimeMs, cnxTimeoutMs }),
   };
 }
 

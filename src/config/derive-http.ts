@@ -2,7 +2,7 @@ import { isLoopbackHost } from '../protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { withoutBrackets } from './derive-network.ts';
 import { deriveMetricsTls, deriveTls } from './derive-tls.ts';
-import type { AdminConfig, HttpConfig, HttpsConfig } from './http-config.ts';
+import type { AdminConfig, HttpConfig, HttpsConfig, JmxExporterConfig } from './http-config.ts';
 import { DEFAULT_METRICS, PROMETHEUS_METRICS } from './keys/http.ts';
 import type { Problem } from './problem.ts';
 
@@ -10,10 +10,11 @@ const [ENABLE, ADDRESS, PORT] = ['admin.enableServer', 'admin.serverAddress', 'a
 const DEFAULT_PORT = 2180;
 const ZOOKEEPER_PORT = 8080;
 
-export function deriveHttp(d: Derivation): HttpConfig {
+export function deriveHttp(d: Derivation, jmxExporter: JmxExporterConfig | null): HttpConfig {
   return {
     admin: d.settings.boolean(ENABLE) ? deriveAdmin(d) : null,
     ...deriveMetrics(d),
+    jmxExporter: d.settings.boolean('quoll.metrics.jmxExporter') ? jmxExporter : null,
     revealsNames: d.settings.boolean('quoll.metrics.revealNames'),
     idleTimeoutMs: d.settings.number('admin.idleTimeout'),
   };

@@ -11,6 +11,7 @@ type ClientPort = Pick<
   ServerConfig,
   | 'clientPort'
   | 'clientPortAddress'
+  | 'prefersIpv4Stack'
   | 'listenBacklog'
   | 'ioThreads'
   | 'fourLetterWhitelist'
@@ -35,6 +36,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
   return {
     clientPort,
     clientPortAddress,
+    prefersIpv4Stack: d.settings.boolean('java.net.preferIPv4Stack'),
     listenBacklog: backlog <= 0 ? undefined : backlog,
     ioThreads: d.settings.number('quoll.ioThreads'),
     fourLetterWhitelist: whitelist(d),

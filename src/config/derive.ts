@@ -10,6 +10,7 @@ import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
 import { deriveClientTls } from './derive-tls.ts';
+import type { HttpConfig } from './http-config.ts';
 import type { Problem } from './problem.ts';
 import { ignoredSecurityKeys } from './security-keys.ts';
 import type { LogFormat, LogLevel, ServerConfig } from './server-config.ts';
@@ -26,7 +27,8 @@ const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 /** Turns settings into a `ServerConfig`, and reports contradictions. */
 export function deriveConfig(
   settings: Settings,
-  machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'>,
+  machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
+    Pick<HttpConfig, 'jmxExporter'>,
   problems: Problem[],
 ): Derived {
   const { memoryBytes, readFile, properties } = machine;
@@ -52,8 +54,9 @@ export function deriveConfig(
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),
     clientTls,
-    http: deriveHttp(d),
+    http: deriveHttp(d, machine.jmxExporter),
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
+    timeouts: manners.timeouts,
     ...deriveLimits(d),
     ...deriveStorage(d),
     archive: deriveArchive(d),

@@ -26,12 +26,21 @@ export interface AdminConfig extends HttpAddress {
   readonly configText: string;
 }
 
+/** From the `-javaagent` option of Prometheus's JMX exporter. */
+export interface JmxExporterConfig extends HttpAddress {
+  /** The path of its rules. */
+  readonly file: string;
+  /** Version 1 of the exporter changed the names of some series. */
+  readonly dialect: '0.x' | '1.x';
+}
+
 export interface HttpConfig {
   readonly admin: AdminConfig | null;
   /** A second port that serves only `/metrics`. */
   readonly metrics: HttpAddress | null;
   /** The same with TLS. */
   readonly secureMetrics: (HttpAddress & { readonly tls: HttpsConfig }) | null;
+  readonly jmxExporter: JmxExporterConfig | null;
   /** `/metrics` names what the tenant policy hides from the scraper. */
   readonly revealsNames: boolean;
   /** 0: no timeout. */

@@ -1,6 +1,7 @@
 import { errorOf } from '../base/error-of.ts';
 import type { Entry } from './collect.ts';
-import { parseJvmFlags } from './jvm-flags.ts';
+import { isExporterOption, JMX_PORT_VARIABLES, type JvmVariable } from './jmx.ts';
+import { parseJvmFlags, splitWords } from './jvm-flags.ts';
 import type { Problem, Source } from './problem.ts';
 import { type Environment, readShellVariables, UNKNOWN } from './shell-variables.ts';
 
@@ -39,6 +40,32 @@ export function entriesBelowFile(sources: JvmSources, problems: Problem[]): Entr
 /** System properties that override zoo.cfg, in rising precedence. */
 export function entriesAboveFile(sources: JvmSources, problems: Problem[]): Entry[] {
   return ABOVE_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems));
+}
+
+/**
+ * The variables that may configure JMX. The environment wins over a script, because a start script
+ * that has sourced the file has evaluated all of it.
+ */
+export function jvmVariables(sources: JvmSources): JvmVariable[] {
+  const scripted = scriptVariables(sources, []);
+  const names = [
+    ...ABOVE_FILE,
+    ...BELOW_FILE,
+    'KAFKA_JMX_OPTS',
+    'EXTRA_ARGS',
+    ...JMX_PORT_VARIABLES,
+  ];
+  return names.flatMap((name) => {
+    const [given, script] = [sources.environment[name], scripted.get(name)];
+    const texts = new Map<string, string>();
+    if (given) texts.set(name, given);
+    if (script && script.value !== given) texts.set(`${script.where}: ${name}`, script.value);
+    return [...texts].map(([variable, text]) => ({
+      name,
+      source: { kind: 'environment', variable },
+      words: splitWords(text) ?? text.trim().split(/\s+/),
+    }));
+  });
 }
 
 interface ScriptVariable {
@@ -95,7 +122,7 @@ function entriesOf(variable: string, text: string | undefined, problems: Problem
   }
   // An agent's arguments may hold a password, and a stray word may be the rest of an unquoted one.
   const ignored = flags.ignored
-    .filter((option) => !option.includes(UNKNOWN))
+    .filter((option) => !option.includes(UNKNOWN) && !isExporterOption(option))
     .map((option) => (option.startsWith('-') ? option.replace(/=.*/s, '=...') : '...'));
   if (ignored.length > 0) {
     const message = `JVM options ignored: ${ignored.join(' ')}`;

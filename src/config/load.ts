@@ -2,8 +2,9 @@ import { parseProperties } from '../base/properties.ts';
 import { collect, type Entry } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
 import { type Derived, deriveConfig } from './derive.ts';
+import { findJmxExporter } from './jmx.ts';
 import { splitDefine } from './jvm-flags.ts';
-import { entriesAboveFile, entriesBelowFile } from './jvm-sources.ts';
+import { entriesAboveFile, entriesBelowFile, jvmVariables } from './jvm-sources.ts';
 import type { Problem, Source } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
@@ -56,7 +57,12 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   ];
   const settings = collect(entries, problems);
   const properties = systemProperties(sources, entries);
-  const derived: Derived = deriveConfig(settings, { ...sources, properties }, problems);
+  const jmxExporter = findJmxExporter(jvmVariables(sources), problems);
+  const derived: Derived = deriveConfig(
+    settings,
+    { ...sources, properties, jmxExporter },
+    problems,
+  );
   const failed = problems.some((problem) => problem.severity === 'error');
   return {
     config: failed ? null : derived.config,

@@ -7,6 +7,7 @@ import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
 import type { ArchiveConfig } from './archive-location.ts';
 import type { HttpConfig } from './http-config.ts';
+import type { Timeouts } from './timeouts.ts';
 
 /**
  * A server's validated configuration, with all defaults filled in and units in the field names. No
@@ -36,6 +37,8 @@ export interface ServerConfig {
   readonly clientPort: number;
   /** An address of this host; undefined listens on all of them. */
   readonly clientPortAddress: string | undefined;
+  /** Listening on all addresses means those of IPv4, for every port. */
+  readonly prefersIpv4Stack: boolean;
   /** Connections that wait to be accepted; undefined leaves it to the operating system. */
   readonly listenBacklog: number | undefined;
   /** Threads for the sockets and TLS of clients; with 0 the main thread does that work. */
@@ -56,6 +59,7 @@ export interface ServerConfig {
   readonly ignoresDigest: boolean;
 
   readonly tickTimeMs: number;
+  readonly timeouts: Timeouts;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   /** A connection that has not opened a session after this long is closed. */
@@ -178,9 +182,10 @@ export interface EnsembleManners {
   readonly heartbeatIntervalMs: number;
   /** Every read waits until all that was decided at its arrival has been applied here. */
   readonly linearizableReads: boolean;
-  /** Reported by `conf`, without effect; 0: not set. */
+  /** 0: not set. */
   readonly initLimitTicks: number;
   readonly syncLimitTicks: number;
+  readonly timeouts: Timeouts;
 }
 
 /** How a server takes part in gossip. */

@@ -8,6 +8,8 @@ export interface ServerKeys {
    * no configuration file.
    */
   readonly clientPortAddress?: string;
+  /** Every port of this process that listens on all addresses uses only IPv4. Default: false. */
+  readonly 'java.net.preferIPv4Stack'?: boolean;
   /**
    * Listen backlog of the client port; -1 means 511, capped by the operating system. Default: -1.
    */
@@ -369,7 +371,8 @@ export interface ServerKeys {
    */
   readonly 'quoll.bootstrap'?: 'all' | 'majority';
   /**
-   * Time without a message from the leader after which followers start an election. Default: 800.
+   * Time without data from the leader after which followers start an election. Raising it lengthens
+   * the other timeouts for peers and disks by the same amount. Default: 800.
    */
   readonly 'quoll.electionTimeoutMs'?: number;
   /** Interval between heartbeats of an idle leader. Default: 100. */
@@ -391,6 +394,17 @@ export interface ServerKeys {
    */
   readonly 'quoll.linearizableReads'?: boolean;
   /**
+   * Longest wait for a handshake or a silent catch-up source, once such waits keep timing out. It
+   * is at least 20 seconds.
+   */
+  readonly initLimit?: number;
+  /**
+   * Time for which a leader on a slow link may make no progress before it is replaced, and the most
+   * that the election timeout grows to. It is 5 if unset, and never shorter than
+   * quoll.electionTimeoutMs.
+   */
+  readonly syncLimit?: number;
+  /**
    * Accepts authenticated and encrypted connections from peers, with the JAAS credentials. Default:
    * false.
    */
@@ -408,6 +422,11 @@ export interface ServerKeys {
    * zkquorum/localhost.
    */
   readonly 'quorum.auth.kerberos.servicePrincipal'?: string;
+  /**
+   * Longest wait for a TCP connection to another server, once attempts keep timing out. The first
+   * attempts wait 2 seconds. Default: 5000.
+   */
+  readonly cnxTimeout?: number;
   /**
    * Runs this server as a dynamic observer, which needs no server line. Lists `host[:port]` quorum
    * addresses of members (default port 2888). The first start requires an empty data directory; the
@@ -586,6 +605,11 @@ export interface ServerKeys {
   readonly 'metricsProvider.ssl.enabledProtocols'?: string | readonly string[];
   /** Metrics port: Cipher suites allowed, by IANA name. */
   readonly 'metricsProvider.ssl.ciphersuites'?: string | readonly string[];
+  /**
+   * Opens the port that a -javaagent option for Prometheus's JMX exporter names, and serves the
+   * series of its rules file. Default: true.
+   */
+  readonly 'quoll.metrics.jmxExporter'?: boolean;
   /**
    * Lets /metrics name the tenants and paths that the tenant policy hides from the scraper's
    * address. Default: false.

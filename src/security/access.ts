@@ -66,11 +66,13 @@ export const ACCESS: AccessTable = {
     'GET /api/v1/whoami': 'session',
     'GET /api/v1/sessions': 'session',
     'GET /api/v1/session': 'session',
+    'DELETE /api/v1/session': 'admin',
     'GET /api/v1/locks': 'session',
     'GET /api/v1/busiest': 'session',
     'GET /api/v1/top': 'session',
     'GET /api/v1/tenants': 'session',
     'GET /api/v1/rights': 'session',
+    'GET /api/v1/restrictions': 'session',
   },
   command: {
     dirs: 'open',

@@ -14,6 +14,7 @@ import { quorumTls } from './peers/quorum-tls.ts';
 import { rehearseQuorumAuth, rehearseQuorumTls } from './peers/rehearsal.ts';
 import { reviewClientTls } from './tls/client-rehearsal.ts';
 import type { ClientTlsConfig } from './tls/config.ts';
+import { HANDSHAKE_MS_MAX } from './tls/handshakes.ts';
 import { TlsContext, type TlsIo } from './tls/tls-context.ts';
 import { type IoThreads, TlsService } from './tls/tls-service.ts';
 
@@ -24,6 +25,8 @@ interface Config {
   readonly clientTls: ClientTlsConfig | null;
   readonly quorumTls: QuorumTlsConfig | null;
   readonly quorumAuth: QuorumAuthConfig | null;
+  /** The quorum port has an adaptive limit of its own, which a TLS handshake must not undercut. */
+  readonly timeouts?: { readonly hello: { readonly maxMs: number } };
 }
 
 type SecurityIo = TlsIo & { readonly gssapi: Gssapi; readonly threads?: IoThreads | null };
@@ -64,12 +67,21 @@ class NodeTransportSecurity implements TransportSecurity {
     this.clients = service.clientNetworks(io.threads ?? null);
   }
 
-  async loadQuorum({ quorumTls: tls, quorumAuth }: Config, io: SecurityIo): Promise<void> {
+  async loadQuorum(
+    { quorumTls: tls, quorumAuth, timeouts }: Config,
+    io: SecurityIo,
+  ): Promise<void> {
     const memberHosts = (): readonly string[] => this.memberHosts();
     if (tls !== null) {
       const service = new TlsService(await TlsContext.open(tls, io), io, QUORUM_HANDSHAKES_MAX);
       this.services.set('quorum', service);
-      this.quorumTls = quorumTls(tls, service, io.logger, memberHosts);
+      this.quorumTls = quorumTls(
+        tls,
+        service,
+        io.logger,
+        memberHosts,
+        timeouts?.hello.maxMs ?? HANDSHAKE_MS_MAX,
+      );
     }
     if (quorumAuth === null) return;
     const { credentials } = quorumAuth;

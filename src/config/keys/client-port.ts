@@ -7,6 +7,7 @@ import {
   fraction,
   honoured,
   int,
+  jvmKey,
   type KeySection,
   list,
   long,
@@ -33,6 +34,13 @@ export const clientPort: KeySection = {
       property: null,
       defaultNote: 'all addresses; 127.0.0.1 when there is no configuration file',
     }),
+    honoured(
+      'java.net.preferIPv4Stack',
+      boolean,
+      'false',
+      'Every port of this process that listens on all addresses uses only IPv4.',
+      jvmKey('java.net.preferIPv4Stack'),
+    ),
     honoured(
       'clientPortListenBacklog',
       int(-1),

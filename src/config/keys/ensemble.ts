@@ -119,7 +119,7 @@ export const ensemble: KeySection = {
       'quoll.electionTimeoutMs',
       int(50, 'ms'),
       '800',
-      'Time without a message from the leader after which followers start an election.',
+      'Time without data from the leader after which followers start an election. Raising it lengthens the other timeouts for peers and disks by the same amount.',
       { property: 'quoll.electionTimeoutMs' },
     ),
     honoured(
@@ -150,20 +150,18 @@ export const ensemble: KeySection = {
       '`true` makes every read on this server linearizable, like a read after sync. This requires a leader and costs one round trip between servers, shared by all reads of an event loop turn.',
       { property: 'quoll.linearizableReads' },
     ),
-    accepted(
+    honoured(
       'initLimit',
       int(1, 'ticks'),
       null,
-      "Timeout for a follower's initial sync.",
-      OWN_TIMING,
+      'Longest wait for a handshake or a silent catch-up source, once such waits keep timing out. It is at least 20 seconds.',
       fileKey,
     ),
-    accepted(
+    honoured(
       'syncLimit',
       int(1, 'ticks'),
       null,
-      'Timeout for an unresponsive peer.',
-      OWN_TIMING,
+      'Time for which a leader on a slow link may make no progress before it is replaced, and the most that the election timeout grows to. It is 5 if unset, and never shorter than quoll.electionTimeoutMs.',
       fileKey,
     ),
     accepted(
@@ -300,12 +298,11 @@ export const ensemble: KeySection = {
       property: 'follower.nodelay',
       jvmOnly: true,
     }),
-    accepted(
+    honoured(
       'cnxTimeout',
       int(1, 'ms'),
       '5000',
-      'Connect timeout of election connections.',
-      OWN_ELECTION,
+      'Longest wait for a TCP connection to another server, once attempts keep timing out. The first attempts wait 2 seconds.',
     ),
     accepted(
       'quorumCnxnTimeoutMs',

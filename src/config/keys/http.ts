@@ -133,6 +133,12 @@ export const admin: KeySection = {
     ),
     ...metricsTls,
     honoured(
+      'quoll.metrics.jmxExporter',
+      boolean,
+      'true',
+      "Opens the port that a -javaagent option for Prometheus's JMX exporter names, and serves the series of its rules file.",
+    ),
+    honoured(
       'quoll.metrics.revealNames',
       boolean,
       'false',

@@ -37,7 +37,12 @@ export async function kerberosMechanism(
     initiate: (channel, bindings, host) =>
       withContext(initiator.context(servicePrincipalOf(credentials, host)), async (context) => {
         channel.send((await context.step(new Uint8Array(0))).token);
-        const { peer } = await context.step(await channel.receive());
+        const reply = await channel.receive().catch((error: unknown) => {
+          // A server that cannot read the ticket closes the connection.
+          context.refused?.();
+          throw error;
+        });
+        const { peer } = await context.step(reply);
         if (peer === null) throw new Error('the server did not authenticate');
         channel.send(await context.wrap(bindings.learner, false));
         checkProof(await context.unwrap(await channel.receive()), bindings.server);

@@ -21,6 +21,7 @@ export function quorumTls(
   service: TlsService,
   logger: Logger,
   memberHosts: () => readonly string[],
+  handshakeMsMax: number,
 ): QuorumTls {
   const own = service.context.material.certificate;
   const { outgoing } = service.context;
@@ -35,6 +36,7 @@ export function quorumTls(
   const verifiesCallers = verifiesHosts && config.verifiesCallerHost;
   const network = service.network({
     acceptsPlaintext: !config.isRequired,
+    handshakeMsMax,
     verifiesServerHost: verifiesHosts,
     verifyCaller: async (certificate, address) => {
       // This keeps out clients whose certificates come from the same CA, unless peers have such.

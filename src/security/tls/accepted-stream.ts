@@ -14,6 +14,8 @@ import { matchesHost, subjectOf, urisOf } from './names.ts';
 const TLS_HANDSHAKE = 0x16;
 /** Far more than a ClientHello, after which the caller must wait for the server. */
 const EARLY_BYTES_MAX = 65_536;
+/** A caller that rejects a certificate hangs up well within this time. */
+const SLOW_HANDSHAKE_MS = 1_000;
 const NO_BYTES = Buffer.alloc(0);
 
 export interface AcceptPolicy {
@@ -23,6 +25,8 @@ export interface AcceptPolicy {
   };
   readonly clock: Clock;
   readonly handshakes: Handshakes;
+  /** Absent: `HANDSHAKE_MS_MAX`. */
+  readonly handshakeMsMax?: number;
   readonly acceptsPlaintext: boolean;
   /** Host name verification of a trusted certificate. */
   readonly verifyCaller: (certificate: X509Certificate, address: string) => Promise<boolean>;
@@ -60,12 +64,13 @@ export class AcceptedStream implements Stream {
   attach(handler: StreamHandler): void {
     const { socket, policy } = this;
     this.handler = handler;
-    this.cancelTimeout = policy.clock.after(HANDSHAKE_MS_MAX, () => this.fail('timeout'));
+    this.cancelTimeout = policy.clock.after(policy.handshakeMsMax ?? HANDSHAKE_MS_MAX, () =>
+      this.fail('timeout'),
+    );
+    const acceptedMs = policy.clock.monotonicMs();
     socket.once('close', () => {
       if (this.stream !== null) return;
-      this.fail(
-        'the caller closed the connection; it may not trust the certificate of this server',
-      );
+      this.fail(reasonOfClose(policy.clock.monotonicMs() - acceptedMs));
       handler.onClose();
     });
     socket.on('data', this.receiveEarly);
@@ -196,6 +201,12 @@ export class AcceptedStream implements Stream {
     this.release = null;
     this.isAttempt = false;
   }
+}
+
+function reasonOfClose(afterMs: number): string {
+  return afterMs < SLOW_HANDSHAKE_MS
+    ? 'the caller closed the connection; it has timed out or rejected this server, see its log'
+    : `the caller gave up after ${Math.round(afterMs)} ms; check for a slow network or a starved CPU`;
 }
 
 export function deliver(socket: Socket, stream: SocketStream, handler: StreamHandler): void {

@@ -49,6 +49,7 @@ export class TlsNetwork implements Network {
     { host, port }: Peer,
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
+    reached?: () => void,
   ): () => void {
     const socket = process.getBuiltinModule('node:tls').connect({
       ...{ host, port, lookup: peerLookup },
@@ -79,7 +80,9 @@ export class TlsNetwork implements Network {
     socket.on('error', fail).once('close', () => fail(new Error('connection closed')));
     socket.once('connect', () => {
       socket.setNoDelay(true);
-      if (phase === 'connecting') phase = 'handshake';
+      if (phase !== 'connecting') return;
+      phase = 'handshake';
+      reached?.();
     });
     socket.once('secureConnect', () => void this.verifyServer(socket, host).then(verified, fail));
     return abandon;

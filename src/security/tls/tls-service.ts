@@ -14,7 +14,10 @@ const PORT_NAMES = { ssl: 'client', 'ssl.quorum': 'quorum', 'metricsProvider.ssl
 export type { IoThreads };
 
 type ClientNetworks = NonNullable<TransportSecurity['clients']>;
-type Policy = Pick<TlsNetworkOptions, 'acceptsPlaintext' | 'verifiesServerHost' | 'verifyCaller'>;
+type Policy = Pick<
+  TlsNetworkOptions,
+  'acceptsPlaintext' | 'verifiesServerHost' | 'verifyCaller' | 'handshakeMsMax'
+>;
 
 /** What the ports that share a key store have in common: limits, counters and logging. */
 export class TlsService {

@@ -1,0 +1,151 @@
+/** The settings from which all timeouts follow. */
+export interface TimingSettings {
+  readonly tickTimeMs: number;
+  readonly electionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  /** 0: not set. */
+  readonly syncLimitTicks: number;
+  /** 0: not set. */
+  readonly initLimitTicks: number;
+  readonly cnxTimeoutMs: number;
+}
+
+/** A limit that grows from `normalMs` to `maxMs` while it keeps expiring. */
+export interface AdaptiveLimit {
+  readonly normalMs: number;
+  readonly maxMs: number;
+}
+
+/** The limits on connections between servers. `cluster/transport/peer-timeouts.ts` adapts them. */
+export interface ConnectionLimits {
+  /** Resolving a peer's name and opening a TCP connection. */
+  readonly connect: AdaptiveLimit;
+  /** The TLS and SASL handshakes, for the server that dials. */
+  readonly handshake: AdaptiveLimit;
+  /** From accepting a connection to its hello. */
+  readonly hello: AdaptiveLimit;
+  /** From a member's hello to the answer. */
+  readonly welcome: AdaptiveLimit;
+  /** Silence on a connection between members, or from a dynamic observer. */
+  readonly linkSilence: AdaptiveLimit;
+  /** A question with a connection of its own, from the dial to the reply. */
+  readonly question: AdaptiveLimit;
+  /** The same for the bootstrap note, which includes the first log entry. */
+  readonly longQuestion: AdaptiveLimit;
+  /** From a dynamic observer's dial to its welcome. A stopped process never answers. */
+  readonly upstreamWelcome: AdaptiveLimit;
+  /** Silence from an observer's voter. It is short, because switching voters is cheap. */
+  readonly upstreamSilence: AdaptiveLimit;
+  /** Silence from the source of a catch-up, after which the next peer is tried. */
+  readonly fetchSilence: AdaptiveLimit;
+  /** Silence from a source of gossip keys, including the time to connect. */
+  readonly keySilence: AdaptiveLimit;
+}
+
+/** Every timeout after which a server gives up on a peer or on its own disk. */
+export interface Timeouts extends ConnectionLimits {
+  readonly heartbeatMs: number;
+  /** Silence from the leader, or for the leader from its quorum. The maximum is `syncLimit`. */
+  readonly election: AdaptiveLimit;
+  /** How long arriving bytes keep a leader that makes no progress. */
+  readonly syncLimitMs: number;
+  /** A process that has sent something within this time is not displaced by one with its id. */
+  readonly callerAliveMs: number;
+  /** After a power failure, peers take this long to drop the previous process's connections. */
+  readonly duplicateGraceMs: number;
+  /** Members of an existing ensemble dial a missing voter at least once in this time. */
+  readonly contactMs: number;
+  /**
+   * How long a member keeps its clients and observers while it cannot send to the leader. If the
+   * first of the leader's two addresses is dead, reaching the second takes one `connect` timeout.
+   */
+  readonly leaderUnreachableMs: number;
+  /**
+   * A peer that requests or reads nothing for this long is disconnected, because a snapshot
+   * transfer keeps the log from being trimmed. A link of 40 kB per second is fast enough.
+   */
+  readonly fetchIdleMs: number;
+  /** Time for an observer to notice that its member is gone, and to connect to another. */
+  readonly observerReconnectMs: number;
+  /** How long a voter must be disconnected to count as stopped rather than restarting. */
+  readonly voterStoppedMs: number;
+  /** A replaced voter that takes longer than these no longer delays the next replacement. */
+  readonly replacedConnectMs: number;
+  readonly replacedCatchUpMs: number;
+  /** A disk write that takes this long, while the peers make progress, may never complete. */
+  readonly diskStallMs: number;
+  /** A disk on which three writes in a row take this long is reported as slow. */
+  readonly diskSlowMs: number;
+  /** A server on which no waiting write completes for this long is not ready. */
+  readonly writeDelayMs: number;
+}
+
+export const DEFAULT_TIMING: TimingSettings = {
+  tickTimeMs: 3_000,
+  electionTimeoutMs: 800,
+  heartbeatIntervalMs: 100,
+  syncLimitTicks: 0,
+  initLimitTicks: 0,
+  cnxTimeoutMs: 5_000,
+};
+
+/** A raised limit is normal again after this long without a timeout or a slow success. */
+export const CALM_MS = 30_000;
+/** As in ZooKeeper's sample configuration. */
+const SYNC_LIMIT_TICKS = 5;
+const INIT_LIMIT_MS_MIN = 20_000;
+/** The longest delay that a Node.js timer can have. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/**
+ * The figures below apply up to the default election timeout. A longer one is added to them, so
+ * that no other timeout ends what the operator has chosen to wait for. A shorter one leaves them as
+ * they are, because keepalives and handshakes get no faster.
+ */
+export function deriveTimeouts(settings: TimingSettings): Timeouts {
+  const { tickTimeMs, electionTimeoutMs, syncLimitTicks, initLimitTicks } = settings;
+  const extraMs = Math.max(0, electionTimeoutMs - DEFAULT_TIMING.electionTimeoutMs);
+  const stretched = (ms: number): number => Math.min(ms + extraMs, TIMER_MS_MAX);
+  const limit = (normalMs: number, maxMs: number): AdaptiveLimit => ({
+    normalMs,
+    maxMs: Math.min(Math.max(normalMs, maxMs), TIMER_MS_MAX),
+  });
+  const syncLimitMs = Math.max(
+    (syncLimitTicks || SYNC_LIMIT_TICKS) * tickTimeMs,
+    electionTimeoutMs,
+  );
+  const initLimitMs = Math.max(initLimitTicks * tickTimeMs, INIT_LIMIT_MS_MIN);
+  // The kernel of a paused peer still accepts connections, so this one is not stretched.
+  const connect = limit(2_000, Math.max(settings.cnxTimeoutMs, electionTimeoutMs));
+  return {
+    heartbeatMs: settings.heartbeatIntervalMs,
+    election: limit(electionTimeoutMs, syncLimitMs),
+    syncLimitMs,
+    connect,
+    handshake: limit(stretched(2_000), initLimitMs),
+    hello: limit(stretched(5_000), initLimitMs),
+    welcome: limit(stretched(2_500), initLimitMs),
+    linkSilence: limit(stretched(2_500), syncLimitMs),
+    question: limit(stretched(2_000), initLimitMs),
+    longQuestion: limit(stretched(5_000), initLimitMs),
+    upstreamWelcome: limit(stretched(1_000), initLimitMs),
+    upstreamSilence: limit(stretched(1_500), syncLimitMs),
+    fetchSilence: limit(stretched(5_000), initLimitMs),
+    keySilence: limit(stretched(10_000), 2 * initLimitMs),
+    callerAliveMs: stretched(1_000),
+    duplicateGraceMs: stretched(4_000),
+    // The kernel repeats a connection request at doubling intervals.
+    contactMs: Math.max(stretched(3_000), connect.maxMs / 2 + 500),
+    leaderUnreachableMs: stretched(3_000),
+    fetchIdleMs: Math.min(Math.max(stretched(120_000), initLimitMs), TIMER_MS_MAX),
+    observerReconnectMs: stretched(5_000),
+    voterStoppedMs: stretched(10_000),
+    replacedConnectMs: stretched(2_000),
+    replacedCatchUpMs: Math.max(stretched(60_000), initLimitMs),
+    diskStallMs: stretched(1_000),
+    diskSlowMs: stretched(400),
+    writeDelayMs: stretched(5_000),
+  };
+}
+
+export const DEFAULT_TIMEOUTS: Timeouts = deriveTimeouts(DEFAULT_TIMING);
