@@ -53,6 +53,8 @@ export interface DiskFile {
   /** Everything written so far is on the device. A failure is final: never call it again. */
   sync(): Promise<void>;
   size(): Promise<number>;
+  /** False once `path` has been removed, or leads to another file than this open one. */
+  isAtPath(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -87,6 +89,8 @@ export interface Disk {
   syncDirectory(directory: string): Promise<void>;
   /** Never fails: sizes that the file system does not report are Infinity. */
   space(directory: string): Promise<DiskSpace>;
+  /** Tells a file or directory from another one at the same path. Null if there is none. */
+  idOf(path: string): Promise<string | null>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

@@ -19,6 +19,11 @@ export interface GssContext {
   step(token: Uint8Array): Promise<GssStep>;
   wrap(message: Uint8Array, encrypt: boolean): Promise<Uint8Array>;
   unwrap(token: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Reports that the acceptor did not take an initiator's ticket, as after a change of its key.
+   * With a keytab, the next context for that service requests a new ticket.
+   */
+  refused?(): void;
   /** Frees native memory and cancels queued calls. Safe at any time, and more than once. */
   dispose(): void;
 }

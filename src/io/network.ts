@@ -6,8 +6,8 @@ export interface StreamHandler {
   onDrain(): void;
   /** The other side sends no more. Absent: the stream then ends its own output too. */
   onEnd?(): void;
-  /** Called exactly once, whichever side closed the stream. */
-  onClose(): void;
+  /** Called exactly once, whichever side closed the stream. `error` is the socket's, if known. */
+  onClose(error?: Error): void;
 }
 
 /** What a secure handshake established about the caller. Empty if it sent no certificate. */
@@ -46,8 +46,11 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+/** As in Java, listening on this address includes IPv6. */
+export const ALL_ADDRESSES = '0.0.0.0';
+
 export interface ListenOptions {
-  /** An address of this host; undefined listens on all of them. */
+  /** An address of this host; undefined or `ALL_ADDRESSES` listens on all of them. */
   readonly host: string | undefined;
   /** 0 picks a free port. */
   readonly port: number;
@@ -71,11 +74,13 @@ export interface Network {
    * Dials a peer. Either `open` is called with the stream and returns its handler, or `failed` is
    * called, but never before `connect` has returned. The returned function cancels the dial, after
    * which neither is called. Small writes leave at once (no Nagle). The caller must set a timeout.
+   * A network that shakes hands before `open` calls `reached` when the TCP connection is up.
    */
   connect(
     peer: Peer,
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
+    reached?: () => void,
   ): () => void;
   /**
    * Resolves when output waits only for peers that do not read. Absent: a write passes on all that

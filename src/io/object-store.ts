@@ -18,6 +18,30 @@ export interface ObjectStore {
   list(directory: string, after?: string): AsyncIterable<readonly string[]>;
   /** Cancels the requests in flight. */
   close(): void;
+  /** Absent if this kind of store never keeps deleted objects. */
+  readonly firstVersions?: FirstVersions | undefined;
+}
+
+/** The objects that a versioned bucket keeps after they were deleted or overwritten. */
+export interface FirstVersions {
+  /** One page for everything below a directory. Null if the store does not implement versions. */
+  list(directory: string, from: VersionPosition | null): Promise<VersionPage | null>;
+  /** Null if there is no such version. */
+  get(key: string, id: string): Promise<Uint8Array | null>;
+}
+
+export interface VersionPage {
+  /** By key, and for each key from the newest version to the oldest. */
+  readonly versions: readonly { readonly key: string; readonly id: string }[];
+  readonly hasMarkers: boolean;
+  /** Null on the last page. */
+  readonly next: VersionPosition | null;
+}
+
+/** Where the next page begins. Only the store interprets it. */
+export interface VersionPosition {
+  readonly key: string;
+  readonly id: string | undefined;
 }
 
 export interface S3Location {
@@ -39,9 +63,12 @@ export class ObjectStoreError extends Error {
   override readonly name = 'ObjectStoreError';
   /** A permission or a lock forbids the request, so an immediate retry would fail too. */
   readonly isForbidden: boolean;
+  /** A connection has failed or the store is overloaded, so a retry may succeed. */
+  readonly isTransient: boolean;
 
-  constructor(message: string, isForbidden = false) {
+  constructor(message: string, isForbidden = false, isTransient = false) {
     super(message);
+    this.isTransient = isTransient;
     this.isForbidden = isForbidden;
   }
 }

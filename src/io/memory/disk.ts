@@ -43,6 +43,9 @@ export class SimDisk implements Disk {
   /** Changes whose sync has failed. They become durable only if a later process syncs again. */
   private readonly refusedChanges = new Set<EntryChange>();
   private readonly locked = new Set<string>();
+  /** Numbers the files by inode, and the directories by path. */
+  private readonly ids = new Map<SimInode | string, number>();
+  private lastId = 0;
   /** Schedules the completion of each operation. */
   schedule: Schedule;
   /** Operations that were begun. */
@@ -256,6 +259,17 @@ export class SimDisk implements Disk {
     return Promise.resolve({ device: 0, totalBytes, freeBytes });
   }
 
+  idOf(path: string): Promise<string | null> {
+    const key = this.directories.has(path) ? path : this.entries.get(path);
+    if (key === undefined) return Promise.resolve(null);
+    if (!this.ids.has(key)) this.ids.set(key, ++this.lastId);
+    return Promise.resolve(`${this.ids.get(key)}`);
+  }
+
+  isAt(path: string, inode: SimInode): boolean {
+    return this.entries.get(path) === inode;
+  }
+
   usedBytes(): number {
     let bytes = 0;
     for (const inode of this.entries.values()) bytes += inode.size;
@@ -346,6 +360,22 @@ export class SimDisk implements Disk {
     this.durableEntries.delete(path);
   }
 
+  /** The directory is gone with all that it holds. The result moves it back. */
+  loseDirectory(directory: string): () => void {
+    const isInside = (path: string): boolean => `${path}/`.startsWith(`${directory}/`);
+    const files = [...this.entries].filter(([path]) => isInside(path));
+    const directories = [...this.directories].filter(isInside);
+    const ids = [...this.ids].filter(([key]) => typeof key === 'string' && isInside(key));
+    for (const [path] of files) this.loseEntry(path);
+    for (const path of directories) this.directories.delete(path);
+    for (const [key] of ids) this.ids.delete(key);
+    return () => {
+      for (const entries of [this.entries, this.durableEntries]) applyChange(entries, files);
+      for (const path of directories) this.directories.add(path);
+      for (const [key, id] of ids) this.ids.set(key, id);
+    };
+  }
+
   private inodeOf(path: string): SimInode {
     const inode = this.entries.get(path);
     if (inode === undefined) throw failure('ENOENT', 'stat', path);
@@ -433,6 +463,10 @@ class SimFile implements DiskFile {
 
   size(): Promise<number> {
     return this.disk.perform('size', this.path, () => this.inode.size);
+  }
+
+  isAtPath(): Promise<boolean> {
+    return Promise.resolve(this.disk.isAt(this.path, this.inode));
   }
 
   /** Twice is an error: by then the system may have given the descriptor to another file. */

@@ -8,6 +8,14 @@ export interface Link {
   /** Share of packets that have to be sent again. */
   loss: number;
   bytesPerMs: number;
+  /** If set, streams are sent in segments through this interface, and `bytesPerMs` is unused. */
+  uplink: Uplink | null;
+}
+
+/** A host's network interface. Its connections take turns, one segment each. */
+export interface Uplink {
+  readonly bytesPerMs: number;
+  busyUntilUs: number;
 }
 
 /** A healthy link: half a millisecond of round-trip time, and 1 GB/s. */
@@ -17,6 +25,7 @@ const GOOD: Link = {
   jitterUs: 50,
   loss: 0,
   bytesPerMs: 1_000_000,
+  uplink: null,
 };
 
 /** All links between hosts, by name; each direction is one of its own. */

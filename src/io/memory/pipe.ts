@@ -15,6 +15,10 @@ const RETRY_US_MAX = 1_000_000;
  * sent at 1 byte/ms would otherwise delay their receiver for 5 s after the link has recovered.
  */
 const WIRE_US_MAX = 1_000_000;
+/** A full TLS record, of which a receiver sees nothing before its last byte. */
+const SEGMENT_BYTES = 16_384;
+const PACKET_BYTES = 1_448;
+const RETRANSMISSIONS_MAX = 3;
 
 type Content = Uint8Array | 'end';
 
@@ -37,6 +41,8 @@ export class Pipe {
   /** Taken and not acknowledged. */
   private unacknowledgedBytes = 0;
   private readonly unsent: Content[] = [];
+  /** What waits for its turn at the uplink. */
+  private readonly queued: Content[] = [];
   private stalledSinceUs = -1;
   private retryUs = RETRY_US;
   private lastArrivalUs = 0;
@@ -115,11 +121,49 @@ export class Pipe {
   }
 
   private send(content: Content): void {
-    const { link } = this;
+    if (this.link.uplink === null && this.queued.length === 0) this.sendWhole(content);
+    else if (this.queued.push(content) === 1) this.sendSegment();
+  }
+
+  private sendSegment(): void {
+    const { link, queued } = this;
     const { world, prng } = this.sender.host.network;
+    const [first] = queued;
+    if (first === undefined) return;
+    const segment = first === 'end' ? first : first.subarray(0, SEGMENT_BYTES);
+    const uplink = link.uplink ?? { bytesPerMs: link.bytesPerMs, busyUntilUs: 0 };
+    const wireUs = (segment.length * 1_000) / uplink.bytesPerMs;
+    uplink.busyUntilUs = Math.ceil(Math.max(uplink.busyUntilUs, world.nowUs) + wireUs);
+    world.schedule(uplink.busyUntilUs - world.nowUs, () => {
+      // A closed receiver answers with a reset, which discards the backlog.
+      if (this.receiver.isClosed) queued.length = 0;
+      else if (first === 'end' || first.length === segment.length) queued.shift();
+      else queued[0] = first.subarray(SEGMENT_BYTES);
+      this.travel(segment, link.latencyUs + prng.exponential(link.jitterUs) + this.lostUs(segment));
+      this.sendSegment();
+    });
+  }
+
+  /** A lost packet is sent again after a round trip and a timeout, which doubles for each loss. */
+  private lostUs({ length }: Content): number {
+    const { link, linkBack } = this;
+    const { prng } = this.sender.host.network;
+    if (!prng.chance(1 - (1 - link.loss) ** Math.ceil(length / PACKET_BYTES))) return 0;
+    let losses = 1;
+    while (losses < RETRANSMISSIONS_MAX && prng.chance(link.loss)) losses++;
+    return (2 ** losses - 1) * (RETRY_US + link.latencyUs + linkBack.latencyUs);
+  }
+
+  private sendWhole(content: Content): void {
+    const { link } = this;
+    const { prng } = this.sender.host.network;
     const lostUs = prng.chance(link.loss) ? RETRY_US : 0;
     const wireUs = Math.min((content.length * 1_000) / link.bytesPerMs, WIRE_US_MAX);
-    const travelUs = link.latencyUs + prng.exponential(link.jitterUs) + wireUs + lostUs;
+    this.travel(content, link.latencyUs + prng.exponential(link.jitterUs) + wireUs + lostUs);
+  }
+
+  private travel(content: Content, travelUs: number): void {
+    const { world } = this.sender.host.network;
     this.lastArrivalUs = Math.max(this.lastArrivalUs + 1, Math.ceil(world.nowUs + travelUs));
     world.schedule(this.lastArrivalUs - world.nowUs, () => this.arrive(content));
   }

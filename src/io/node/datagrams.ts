@@ -1,10 +1,12 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
+import type { LookupAddress } from 'node:dns';
 import { isIP, isIPv4 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
-import type { Peer } from '../network.ts';
+import { ALL_ADDRESSES, type Peer } from '../network.ts';
 import { addressOf, peerLookup } from './lookups.ts';
 import { Names } from './names.ts';
 import { sourceAddress } from './source-address.ts';
+import { hostToBind } from './wildcard.ts';
 
 /** A burst waits in the kernel while the loop is busy; what the default holds is soon lost. */
 const KERNEL_BYTES = 1_048_576;
@@ -17,17 +19,20 @@ export class NodeDatagrams implements Datagrams {
     return plainAddress(await sourceAddress(await addressOf('dial', host), port));
   }
 
-  async open({ host, port }: DatagramOptions, receive: Receive): Promise<DatagramSocket> {
+  async open(options: DatagramOptions, receive: Receive): Promise<DatagramSocket> {
+    const { port } = options;
+    const host = hostToBind(options.host);
     if (host !== undefined) {
       const address = await addressOf('bind', host);
       return bind(isIP(address) === 6 ? 'udp6' : 'udp4', address, port, receive);
     }
     try {
-      return await bind('udp6', '::', port, receive);
+      // Peers with the same line may listen on IPv4 only, as all do before version 0.4.0.
+      return await bind('udp6', '::', port, receive, options.host === ALL_ADDRESSES);
     } catch (error) {
       // A machine without IPv6.
       if (!/EAFNOSUPPORT|EADDRNOTAVAIL/.test(String(error))) throw error;
-      return bind('udp4', '0.0.0.0', port, receive);
+      return bind('udp4', ALL_ADDRESSES, port, receive);
     }
   }
 }
@@ -37,6 +42,7 @@ async function bind(
   address: string,
   port: number,
   receive: Receive,
+  prefersIpv4 = false,
 ): Promise<DatagramSocket> {
   // Addresses only are given to it, so that it never looks anything up by itself.
   const socket = createSocket({ type, lookup: (host, _options, done) => done(null, host, 0) });
@@ -47,7 +53,7 @@ async function bind(
       resolve();
     });
   });
-  return new UdpSocket(socket, type, receive);
+  return new UdpSocket(socket, type, receive, prefersIpv4);
 }
 
 class UdpSocket implements DatagramSocket {
@@ -58,7 +64,7 @@ class UdpSocket implements DatagramSocket {
   private readonly names: Names;
   private isClosed = false;
 
-  constructor(socket: Socket, type: SocketType, receive: Receive) {
+  constructor(socket: Socket, type: SocketType, receive: Receive, prefersIpv4: boolean) {
     this.socket = socket;
     this.isDual = type === 'udp6';
     const { address, port } = socket.address();
@@ -67,7 +73,11 @@ class UdpSocket implements DatagramSocket {
     const family = type === 'udp4' ? 4 : 0;
     this.names = new Names(
       (name, done) =>
-        peerLookup(name, { family }, (error, found) => done(error === null ? String(found) : null)),
+        peerLookup(name, { family, all: true }, (error, found) => {
+          const all = error === null ? (found as LookupAddress[]) : [];
+          const chosen = all.find((one) => prefersIpv4 && one.family === 4) ?? all[0];
+          done(chosen?.address ?? null);
+        }),
       () => performance.now(),
     );
     raiseBuffer(socket);

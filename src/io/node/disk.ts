@@ -119,6 +119,10 @@ export class NodeDisk implements Disk {
     }
   }
 
+  idOf(path: string): Promise<string | null> {
+    return idAt(path);
+  }
+
   lock(directory: string): Promise<DirectoryLock> {
     return lockDirectory(directory);
   }
@@ -131,6 +135,7 @@ class NodeFile implements DiskFile {
   private readonly fd: number;
   private readonly syncsEachWrite: boolean;
   private readonly lease: LockLease | undefined;
+  private id: string | undefined;
 
   constructor(path: string, fd: number, syncsEachWrite: boolean) {
     this.path = path;
@@ -218,9 +223,28 @@ class NodeFile implements DiskFile {
     return stats.size;
   }
 
+  async isAtPath(): Promise<boolean> {
+    this.id ??= idIn(await call<Stats>(this.path, 'stat', (done) => fs.fstat(this.fd, done)));
+    return (await idAt(this.path)) === this.id;
+  }
+
   async close(): Promise<void> {
     await run(this.path, 'close', (done) => fs.close(this.fd, done));
   }
+}
+
+async function idAt(path: string): Promise<string | null> {
+  try {
+    return idIn(await call<Stats>(path, 'stat', (done) => fs.stat(path, done)));
+  } catch (error) {
+    if (isDiskError(error, 'ENOENT')) return null;
+    throw error;
+  }
+}
+
+/** On Windows, `stat` and `fstat` may report different devices for one file. */
+function idIn({ dev, ino }: Stats): string {
+  return process.platform === 'win32' ? `${ino}` : `${dev}:${ino}`;
 }
 
 type Failure = NodeJS.ErrnoException | null;

@@ -1,3 +1,4 @@
+import { promisify } from 'node:util';
 import { errorOf } from '../../base/error-of.ts';
 import { GssError } from '../gssapi.ts';
 
@@ -56,7 +57,7 @@ export class GssLibrary {
     const { default: koffi } = await import('koffi').catch((error: unknown) => {
       const [reason] = errorOf(error).message.split('\n');
       throw new GssError(
-        `Kerberos needs the optional package koffi (${reason}); reinstall Quoll with optional dependencies`,
+        `Kerberos needs the optional native package of koffi (${reason}); reinstall Quoll with optional dependencies`,
       );
     });
     const library = openLibrary(koffi);
@@ -127,6 +128,18 @@ export class GssLibrary {
     library.func('void krb5_free_default_realm(void *, void *)')(context[0], realm[0]);
     library.func('void krb5_free_context(void *)')(context[0]);
     return name;
+  }
+
+  /** Deletes a ticket cache of the type MEMORY. Contexts that have used it are not affected. */
+  async destroyCache(name: string): Promise<void> {
+    const context: Handle = [null];
+    const cache: Handle = [null];
+    const run = (signature: string, ...args: unknown[]): Promise<unknown> =>
+      promisify(this.library.func(signature).async)(...args);
+    if ((await run('int krb5_init_context(_Out_ void **)', context)) !== 0) return;
+    await run('int krb5_cc_resolve(void *, str, _Inout_ void **)', context[0], name, cache);
+    if (cache[0]) await run('int krb5_cc_destroy(void *, void *)', context[0], cache[0]);
+    await run('void krb5_free_context(void *)', context[0]);
   }
 
   private copy({ length, value }: GssBuffer): Uint8Array {

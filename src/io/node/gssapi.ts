@@ -17,6 +17,41 @@ interface Target {
   readonly name: string;
   /** The OID of the name's form; null for a principal. */
   readonly type: object | null;
+  /** Null if the tickets come from the user's ticket cache. */
+  readonly tickets: Tickets | null;
+}
+
+/**
+ * The tickets that one keytab has obtained for one service. The library reuses a ticket until it
+ * expires, also after the service's key has been replaced. So a refused ticket is renewed, in a
+ * second cache: if the KDC is unreachable, the old ticket may still work on another server.
+ */
+class Tickets {
+  /** Counts the renewals, so that many refusals of one ticket cause only one. */
+  generation = 0;
+  private isRefused = false;
+  private readonly name: string;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  refused(generation: number): void {
+    if (generation === this.generation) this.isRefused = true;
+  }
+
+  /** Runs the first step of a context with the name of its cache. Calls must not overlap. */
+  async use<T>(gss: GssLibrary, step: (cache: string) => Promise<T>): Promise<T> {
+    const generation = this.generation + Number(this.isRefused);
+    const cache = `MEMORY:quoll ${generation % 2} ${this.name}`;
+    this.isRefused = false;
+    if (generation === this.generation) return step(cache);
+    await gss.destroyCache(cache);
+    const result = await step(cache);
+    this.generation = generation;
+    this.isRefused = false;
+    return result;
+  }
 }
 
 /** Runs one task at a time, so that Kerberos cannot take the threads that log writes need. */
@@ -46,6 +81,7 @@ export class NodeGssapi implements Gssapi {
   // An initiator may wait for the KDC, which must not delay acceptors.
   private readonly accepting = new SerialQueue();
   private readonly initiating = new SerialQueue();
+  private readonly tickets = new Map<string, Tickets>();
 
   constructor(krb5Config: string | null) {
     this.krb5Config = krb5Config;
@@ -63,13 +99,22 @@ export class NodeGssapi implements Gssapi {
     return {
       context: (name = '', form) => {
         const type = form === 'hostBased' ? gss.hostBasedName : null;
-        return new Context(gss, this.initiating, login, { name, type });
+        const tickets = this.ticketsOf(login, name);
+        return new Context(gss, this.initiating, login, { name, type, tickets });
       },
     };
   }
 
   async defaultRealm(): Promise<string | null> {
     return (await this.load()).defaultRealm();
+  }
+
+  private ticketsOf({ principal, keyTab }: KerberosLogin, service: string): Tickets | null {
+    if (keyTab === null) return null;
+    const name = JSON.stringify([principal, keyTab, service]);
+    const tickets = this.tickets.get(name) ?? new Tickets(name);
+    this.tickets.set(name, tickets);
+    return tickets;
   }
 
   private load(): Promise<GssLibrary> {
@@ -108,10 +153,9 @@ async function acquire(gss: GssLibrary, login: KerberosLogin, usage: number): Pr
 }
 
 function storeOf(login: KerberosLogin, usage: number): Record<string, string | null> {
-  const { keyTab, principal, ticketCache } = login;
+  const { keyTab, ticketCache } = login;
   if (usage === Usage.accept) return { keytab: keyTab };
-  if (keyTab === null) return { ccache: ticketCache };
-  return { client_keytab: keyTab, ccache: `MEMORY:quoll ${principal} ${keyTab}` };
+  return { client_keytab: keyTab, ccache: ticketCache };
 }
 
 /** Acquires its own credential, which renews expired tickets and follows keytab rotation. */
@@ -126,6 +170,8 @@ class Context implements GssContext {
   private credential: Handle = [null];
   private state: 'negotiating' | 'established' | 'closed' = 'negotiating';
   private isDisposed = false;
+  /** The generation of the tickets that an initiator has used. */
+  private generation = -1;
 
   constructor(gss: GssLibrary, queue: SerialQueue, login: KerberosLogin, target: Target | null) {
     this.gss = gss;
@@ -136,22 +182,21 @@ class Context implements GssContext {
 
   step(input: Uint8Array): Promise<GssStep> {
     return this.run('negotiating', async () => {
-      const { gss, target } = this;
-      if (!this.credential[0]) await this.prepare();
-      const flags: [number] = [0];
-      let status = 0;
-      const token = await gss.output(async (output) => {
-        status = await this.negotiate(input, [null, output, flags, null]);
-      });
-      if ((status & CONTINUE_NEEDED) !== 0) return { token, peer: null };
-      if ((flags[0] & Flag.anonymous) !== 0) throw new GssError('the ticket is anonymous');
-      if (target !== null && (flags[0] & Flag.mutual) === 0) {
-        throw new GssError('the acceptor did not authenticate');
-      }
-      const name = await gss.output((out) => gss.call('display_name', this.peerName[0], out, null));
-      this.state = 'established';
-      return { token, peer: Buffer.from(name).toString() };
+      if (this.credential[0]) return this.advance(input);
+      const start = async (ticketCache: string | null): Promise<GssStep> => {
+        await this.prepare({ ...this.login, ticketCache });
+        return this.advance(input);
+      };
+      const tickets = this.target?.tickets ?? null;
+      if (tickets === null) return start(this.login.ticketCache);
+      const step = await tickets.use(this.gss, start);
+      this.generation = tickets.generation;
+      return step;
     });
+  }
+
+  refused(): void {
+    this.target?.tickets?.refused(this.generation);
   }
 
   wrap(message: Uint8Array, encrypt: boolean): Promise<Uint8Array> {
@@ -182,8 +227,25 @@ class Context implements GssContext {
     this.queue.run(release, true).catch(() => {});
   }
 
-  private async prepare(): Promise<void> {
-    const { gss, login, target } = this;
+  private async advance(input: Uint8Array): Promise<GssStep> {
+    const { gss, target } = this;
+    const flags: [number] = [0];
+    let status = 0;
+    const token = await gss.output(async (output) => {
+      status = await this.negotiate(input, [null, output, flags, null]);
+    });
+    if ((status & CONTINUE_NEEDED) !== 0) return { token, peer: null };
+    if ((flags[0] & Flag.anonymous) !== 0) throw new GssError('the ticket is anonymous');
+    if (target !== null && (flags[0] & Flag.mutual) === 0) {
+      throw new GssError('the acceptor did not authenticate');
+    }
+    const name = await gss.output((out) => gss.call('display_name', this.peerName[0], out, null));
+    this.state = 'established';
+    return { token, peer: Buffer.from(name).toString() };
+  }
+
+  private async prepare(login: KerberosLogin): Promise<void> {
+    const { gss, target } = this;
     this.credential = await acquire(gss, login, target === null ? Usage.accept : Usage.initiate);
     if (target !== null)
       await gss.call('import_name', inputOf(target.name), target.type, this.peerName);

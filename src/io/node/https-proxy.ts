@@ -2,6 +2,7 @@ import type { ClientRequest } from 'node:http';
 import type { Agent, RequestOptions } from 'node:https';
 import { BlockList, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { BUSY_STATUSES } from './s3-errors.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 type OnConnection = (error: Error | null, socket: Duplex) => void;
@@ -31,14 +32,22 @@ export async function proxyAgent(env: Environment): Promise<Agent | null> {
         servername: isIP(host) === 0 ? host : '',
         headers: { host: target, ...proxy.headers },
       });
-      const fail = (what: string): void => reject(new Error(`proxy ${proxy.url.host}: ${what}`));
-      const timer = setTimeout(() => connect.destroy(new Error('timed out')), TUNNEL_TIMEOUT_MS);
+      // The code tells the caller whether another attempt may succeed.
+      const fail = (what: string, code?: string): void =>
+        reject(Object.assign(new Error(`proxy ${proxy.url.host}: ${what}`), { code }));
+      const timer = setTimeout(() => {
+        fail('timed out', 'ETIMEDOUT');
+        connect.destroy();
+      }, TUNNEL_TIMEOUT_MS);
       pending.add(connect);
-      connect.on('error', (error: NodeJS.ErrnoException) => fail(error.message || `${error.code}`));
+      connect.on('error', ({ message, code }: NodeJS.ErrnoException) =>
+        fail(message || `${code}`, code),
+      );
       connect.on('connect', ({ statusCode = 0 }, socket) => {
         if (statusCode >= 200 && statusCode < 300) return resolve(socket);
         socket.destroy();
-        fail(`CONNECT ${target} was refused (HTTP ${statusCode})`);
+        const code = BUSY_STATUSES.includes(statusCode) ? 'ECONNREFUSED' : undefined;
+        fail(`CONNECT ${target} was refused (HTTP ${statusCode})`, code);
       });
       connect.on('close', () => {
         clearTimeout(timer);

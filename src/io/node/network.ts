@@ -1,5 +1,13 @@
 import { connect, createServer, type Socket } from 'node:net';
-import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
+import {
+  ALL_ADDRESSES,
+  type Listener,
+  type ListenOptions,
+  type Network,
+  type Peer,
+  type Stream,
+  type StreamHandler,
+} from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import {
   type Accepted,
@@ -12,6 +20,7 @@ import {
 import { addressOf, peerLookup } from './lookups.ts';
 import { realTime } from './real-time.ts';
 import { SocketStream } from './socket-stream.ts';
+import { hostToBind } from './wildcard.ts';
 
 /** TCP by `node:net`. */
 export class NodeNetwork implements Network {
@@ -84,7 +93,9 @@ export async function listenTcp(
   adopt: (accepted: Socket) => Socket | null,
   adoptHandle?: (accepted: AcceptedHandle) => Socket | null,
 ): Promise<Listener> {
-  const where = options.host ? { host: await addressOf('bind', options.host) } : {};
+  const host = hostToBind(options.host);
+  // Without a host, Node listens on IPv6 and IPv4, or on IPv4 if the machine has no IPv6.
+  const where = host === undefined ? {} : { host: await addressOf('bind', host) };
   const sockets = new Set<Socket>();
   // Test servers must accept connections under fake timers too.
   const clock = { afterTurn: realTime.setImmediate, monotonicMs: realTime.monotonicMs };
@@ -118,7 +129,7 @@ export async function listenTcp(
   const bound = server.address();
   if (bound === null || typeof bound === 'string') throw new Error('listener has no TCP address');
   return {
-    address: bound.address,
+    address: options.host === ALL_ADDRESSES ? ALL_ADDRESSES : bound.address,
     port: bound.port,
     stopAccepting: () => void server.close(),
     close: async () => {

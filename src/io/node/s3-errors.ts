@@ -8,12 +8,24 @@ const SECRET_CHARS_MIN = 6;
 const SECRET_FIELD =
   /((?:signature|security-token|session-?token)["']?\s*[=:]\s*["']?)[^\s,&"']+/gi;
 const WEB_TOKEN = /eyJ[\w-]{8,}\.[\w.-]+/g;
+const NETWORK_CODES =
+  /^E(CONN(RESET|REFUSED|ABORTED)|PIPE|TIMEDOUT|(HOST|NET)(UNREACH|DOWN)|AI_AGAIN|NOTFOUND)$/;
+export const BUSY_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
 
 type SdkError = Error & { code?: string; $metadata?: { httpStatusCode?: number } };
 
 /** Undefined unless the store has answered. */
 export function statusOf(thrown: unknown): number | undefined {
   return (errorOf(thrown) as SdkError).$metadata?.httpStatusCode;
+}
+
+/** Whether a connection has failed, or the store or its proxy has asked for a later attempt. */
+export function isTransient(thrown: unknown): boolean {
+  const { name, code }: SdkError = errorOf(thrown);
+  const status = statusOf(thrown) ?? 0;
+  return (
+    name === 'TimeoutError' || NETWORK_CODES.test(code ?? '') || BUSY_STATUSES.includes(status)
+  );
 }
 
 /**

@@ -1,26 +1,44 @@
 import { createHash, getFips } from 'node:crypto';
 import type { PutObjectCommandInput, S3Client } from '@aws-sdk/client-s3';
 import { errorOf } from '../../base/error-of.ts';
-import { type ObjectStore, ObjectStoreError, type S3Location } from '../object-store.ts';
+import {
+  type FirstVersions,
+  type ObjectStore,
+  ObjectStoreError,
+  type S3Location,
+  type VersionPage,
+  type VersionPosition,
+} from '../object-store.ts';
 import { proxyAgent } from './https-proxy.ts';
-import { describeS3Error, statusOf } from './s3-errors.ts';
+import { Download } from './s3-download.ts';
+import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
 
 type Sdk = typeof import('@aws-sdk/client-s3');
 interface Request {
   readonly abortSignal: AbortSignal;
 }
+type Call<T> = (sdk: Sdk, client: S3Client, request: Request) => Promise<T>;
 
 const DEFAULT_REGION = 'us-east-1';
 const CONNECT_TIMEOUT_MS = 5_000;
 const SILENCE_TIMEOUT_MS = 15_000;
-/** For one call with its retries. An object of 4 MiB needs 35 KiB/s. */
+/** For one call with its retries. An upload of 4 MiB needs 35 KiB/s; a download resumes. */
 const CALL_TIMEOUT_MS = 120_000;
 /** Forbidden, and what stores answer for an object that is locked. */
 const REFUSALS = [403, 405, 409];
+/** What stores without versions answer to a listing of them. */
+const UNSUPPORTED = [400, 405, 501];
+const RANGE_NOT_SATISFIABLE = 416;
+/** A store that sends the same start again and again makes no progress. */
+const RESTARTS_MAX = 3;
 
 /** Amazon S3 or a compatible store. The SDK is loaded by the first request. */
 export class S3Store implements ObjectStore {
   readonly name: string;
+  readonly firstVersions: FirstVersions = {
+    list: (directory, from) => this.listVersions(directory, from),
+    get: (key, id) => this.download(key, id),
+  };
   private readonly location: S3Location;
   private readonly inFlight = new Set<AbortController>();
   private opened: Promise<{ sdk: Sdk; client: S3Client }> | null = null;
@@ -46,15 +64,7 @@ export class S3Store implements ObjectStore {
   }
 
   get(key: string): Promise<Uint8Array | null> {
-    return this.call('read', key, async (sdk, client, request) => {
-      try {
-        const { Body } = await client.send(new sdk.GetObjectCommand(this.address(key)), request);
-        return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
-      } catch (error) {
-        if (errorOf(error).name === 'NoSuchKey') return null;
-        throw error;
-      }
-    });
+    return this.download(key, undefined);
   }
 
   async remove(key: string): Promise<void> {
@@ -98,18 +108,72 @@ export class S3Store implements ObjectStore {
     );
   }
 
+  /** Resumes for as long as each attempt gets further than the one before. */
+  private async download(key: string, VersionId: string | undefined): Promise<Uint8Array | null> {
+    const download = new Download();
+    const attempt: Call<Uint8Array | null> = async (sdk, client, request) => {
+      for (let restarts = 0; restarts < RESTARTS_MAX; restarts++) {
+        try {
+          const input = { ...this.address(key), VersionId, Range: download.range };
+          const reply = await client.send(new sdk.GetObjectCommand(input), request);
+          const bytes = await download.receive(reply, request.abortSignal);
+          if (bytes !== null) return bytes;
+        } catch (error) {
+          if (/^NoSuch(Key|Version)$/.test(errorOf(error).name)) return null;
+          if (statusOf(error) !== RANGE_NOT_SATISFIABLE) throw error;
+          download.restart();
+        }
+      }
+      throw new Error('the store keeps sending another part than the requested one');
+    };
+    for (let reachedBytes = 0; ; reachedBytes = download.receivedBytes) {
+      try {
+        return await this.call('read', key, attempt);
+      } catch (error) {
+        const hasAdvanced = download.receivedBytes > reachedBytes;
+        if (!(error instanceof ObjectStoreError && error.isTransient && hasAdvanced)) throw error;
+      }
+    }
+  }
+
+  private listVersions(
+    directory: string,
+    from: VersionPosition | null,
+  ): Promise<VersionPage | null> {
+    const { Bucket, Key: Prefix } = this.address(`${directory}/`);
+    const input = { Bucket, Prefix, KeyMarker: from?.key, VersionIdMarker: from?.id };
+    return this.call('list the versions of', directory, async (sdk, client, request) => {
+      const output = await client
+        .send(new sdk.ListObjectVersionsCommand(input), request)
+        .catch((error: unknown) => {
+          if (from === null && UNSUPPORTED.includes(statusOf(error) ?? 0)) return null;
+          throw error;
+        });
+      if (output === null) return null;
+      const { IsTruncated, NextKeyMarker, NextVersionIdMarker, Versions = [] } = output;
+      if (IsTruncated && !NextKeyMarker)
+        throw new Error('the listing is incomplete, and does not say where it continues');
+      return {
+        versions: Versions.map(({ Key = '', VersionId = 'null' }) => ({
+          key: Key.slice(this.location.prefix.length),
+          id: VersionId,
+        })),
+        hasMarkers: (output.DeleteMarkers?.length ?? 0) > 0,
+        next: IsTruncated ? { key: NextKeyMarker as string, id: NextVersionIdMarker } : null,
+      };
+    });
+  }
+
   private address(key: string): { Bucket: string; Key: string } {
     return { Bucket: this.location.bucket, Key: this.location.prefix + key };
   }
 
-  private async call<T>(
-    verb: string,
-    key: string,
-    run: (sdk: Sdk, client: S3Client, request: Request) => Promise<T>,
-  ): Promise<T> {
+  private async call<T>(verb: string, key: string, run: Call<T>): Promise<T> {
     const controller = new AbortController();
     const { signal } = controller;
-    const timer = setTimeout(() => controller.abort(new Error('timed out')), CALL_TIMEOUT_MS);
+    const onTimeout = (): void =>
+      controller.abort(Object.assign(new Error('timed out'), { code: 'ETIMEDOUT' }));
+    const timer = setTimeout(onTimeout, CALL_TIMEOUT_MS);
     this.inFlight.add(controller);
     // The credential providers ignore the signal.
     const aborted = new Promise<never>((_resolve, reject) => {
@@ -128,7 +192,11 @@ export class S3Store implements ObjectStore {
       return await Promise.race([done, aborted]);
     } catch (error) {
       const message = `cannot ${verb} ${this.name}/${key}: ${describeS3Error(error, secrets)}`;
-      throw new ObjectStoreError(message, REFUSALS.includes(statusOf(error) ?? 0));
+      throw new ObjectStoreError(
+        message,
+        REFUSALS.includes(statusOf(error) ?? 0),
+        isTransient(error),
+      );
     } finally {
       clearTimeout(timer);
       this.inFlight.delete(controller);

@@ -30,9 +30,12 @@ export class SocketStream implements Stream {
   attach(handler: StreamHandler): void {
     const socket = this.socket;
     this.handler = handler;
-    // An error is always followed by 'close', which is all that the handler needs to know.
-    socket.on('error', () => {});
-    socket.on('close', () => handler.onClose());
+    // An error is always followed by 'close'.
+    let failure: Error | undefined;
+    socket.on('error', (error) => {
+      failure ??= error;
+    });
+    socket.on('close', () => handler.onClose(failure));
     if (handler.onEnd !== undefined) {
       socket.allowHalfOpen = true;
       socket.on('end', () => handler.onEnd?.());
