@@ -2,6 +2,7 @@ import type { LogPosition } from '../datadir/log/record.ts';
 import type { OnProgress } from '../datadir/progress.ts';
 import type { LogSource } from '../datadir/restore.ts';
 import { unusable } from '../datadir/unusable.ts';
+import type { ObjectStore } from '../io/object-store.ts';
 import { StorageError } from '../storage/errors.ts';
 import { ArchivedLog } from './archived-log.ts';
 import { Catalog } from './catalog.ts';
@@ -18,8 +19,16 @@ export class Archive {
   /** The one with the latest upload comes last. */
   readonly histories: readonly History[];
   readonly claims: readonly Claim[];
+  /** Histories that only an explicit id selects. */
+  readonly isWithdrawn: (history: History) => boolean;
 
-  private constructor(objects: Objects, histories: readonly History[], claims: readonly Claim[]) {
+  private constructor(
+    objects: Objects,
+    histories: readonly History[],
+    claims: readonly Claim[],
+    isWithdrawn: (history: History) => boolean = () => false,
+  ) {
+    this.isWithdrawn = isWithdrawn;
     this.claims = claims;
     this.objects = objects;
     this.histories = histories;
@@ -47,6 +56,16 @@ export class Archive {
     );
   }
 
+  /** The same archive, in which these histories are no candidates and replace no other. */
+  without(isWithdrawn: (history: History) => boolean): Archive {
+    return new Archive(this.objects, this.histories, this.claims, isWithdrawn);
+  }
+
+  /** The same listing, whose objects are read from another view of the store. */
+  over(store: ObjectStore): Archive {
+    return new Archive(this.objects.over(store), this.histories, this.claims, this.isWithdrawn);
+  }
+
   get name(): string {
     return this.objects.store.name;
   }
@@ -64,14 +83,16 @@ export class Archive {
 
   /** The histories that no other has replaced. */
   get candidates(): History[] {
-    return this.histories.filter((history) => this.successorOf(history) === undefined);
+    return this.histories.filter(
+      (one) => !this.isWithdrawn(one) && this.successorOf(one) === undefined,
+    );
   }
 
   successorOf(history: History): History | undefined {
     // An origin names only a cluster id, so it does not say which of two clones was restored.
     if (this.histories.some((other) => other !== history && other.cluster === history.cluster))
       return undefined;
-    return this.histories.find((other) => replaces(other, history));
+    return this.histories.find((other) => !this.isWithdrawn(other) && replaces(other, history));
   }
 
   /** Whether its ensemble seems to be running. This compares the clocks of two machines. */
@@ -89,7 +110,9 @@ export class Archive {
     const what =
       found.length > 0
         ? `the archive has several histories: ${ids}`
-        : `the archive has no history ${id}, only ${ids}`;
+        : id === undefined
+          ? `the archive has only removed histories: ${ids}`
+          : `the archive has no history ${id}, only ${ids}`;
     throw unusable(this.name, what, 'Compare them with "quoll archive list", and use --history');
   }
 

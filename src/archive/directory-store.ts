@@ -116,7 +116,11 @@ export class DirectoryStore implements ObjectStore {
         const reason = isDiskError(error, 'ENOENT')
           ? `directory ${this.name} does not exist; create or mount it`
           : errorOf(error).message;
-        throw new ObjectStoreError(`cannot ${verb} ${this.name}/${key}: ${reason}`);
+        // A network file system fails like this while its server is unreachable.
+        const isTransient =
+          /\b(ESTALE|ETIMEDOUT|EAGAIN)\b/.test(reason) || isDiskError(error, 'EIO');
+        const message = `cannot ${verb} ${this.name}/${key}: ${reason}`;
+        throw new ObjectStoreError(message, false, isTransient);
       }
     });
     this.queue = result.then(ignore, ignore);

@@ -45,6 +45,11 @@ export class Objects {
     this.io = io;
   }
 
+  /** The same keys for another view of the store. */
+  over(store: ObjectStore): Objects {
+    return new Objects(store, this.ring, this.io);
+  }
+
   /** Identifies the key that encrypts now. */
   get keyId(): string {
     return hexOf(this.idOf(this.ring.keys[0] as Uint8Array));

@@ -1,9 +1,11 @@
 import type { OnProgress } from '../datadir/progress.ts';
 import { unusable } from '../datadir/unusable.ts';
+import { ObjectStoreError } from '../io/object-store.ts';
 import type { Archive } from './archive.ts';
 import { claimKey } from './claim.ts';
 import type { History } from './history.ts';
 import { originKey, partKeys } from './names.ts';
+import { removalKey } from './removal.ts';
 import { SILENCE_MS } from './tuning.ts';
 
 /**
@@ -15,6 +17,7 @@ export async function removeHistory(
   history: History,
   nowMs: number,
   onProgress: OnProgress,
+  onWarning: (text: string) => void,
 ): Promise<number> {
   const { id, cluster, own, origins, hosts } = history;
   if (archive.isExtended(history, nowMs)) {
@@ -32,9 +35,21 @@ export async function removeHistory(
     ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
     ...archive.claims.filter(({ epoch }) => epoch <= history.highestEpoch).map(claimKey),
   ];
+  await recordRemoval(archive, history).catch((error: unknown) => {
+    if (!(error instanceof ObjectStoreError && error.isForbidden)) throw error;
+    onWarning(
+      `the removal is not recorded, so empty servers will wait if the bucket keeps versions: ${error.message}`,
+    );
+  });
   for (const [done, key] of keys.entries()) {
     onProgress({ step: `removing history ${id}`, done, total: keys.length });
     await archive.objects.store.remove(key);
   }
   return keys.length;
+}
+
+/** Lets empty servers tell this removal from a delete that no operator has asked for. */
+async function recordRemoval({ objects }: Archive, history: History): Promise<void> {
+  if (objects.store.firstVersions !== undefined)
+    await objects.put(removalKey(history), new Uint8Array(0));
 }

@@ -35,21 +35,26 @@ export interface SavedHistory {
   loadInto(history: History, applied: Anchor): void;
 }
 
-/** The state must stay at `applied` meanwhile. There is no fsync, since the file has a checksum. */
+/**
+ * Saves the newest records that fit in `bytesMax`. The state must stay at `applied` meanwhile. There
+ * is no fsync, since the file has a checksum.
+ */
 export async function saveHistory(
   place: HistoryPlace,
   history: History,
   applied: Anchor,
+  bytesMax: number,
 ): Promise<void> {
   const { disk, checksums, logger } = place;
+  const oldest = history.oldestWithin(bytesMax);
   const header = new Writer();
   header.i32(0);
   header.i32(VERSION);
   header.i64(applied.slot);
   header.buffer(identityOf(place, history, applied));
-  header.i64(history.oldest.zxid);
-  header.i32(history.oldest.check);
-  const records = history.save().filter((part) => part.length > 0);
+  header.i64(oldest.zxid);
+  header.i32(oldest.check);
+  const records = history.save(oldest.at).filter((part) => part.length > 0);
   let crc = checksums.crc32(header.bytes, CRC_BYTES, header.at, 0);
   for (const part of records) crc = checksums.crc32(part, 0, part.length, crc);
   header.patchI32(0, crc);
@@ -61,15 +66,20 @@ export async function saveHistory(
     await writeAll(file, [header.written(), ...records], 0).finally(() => file.close());
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    logger.warn({ reason: error.message }, 'cannot save the change history');
+    logger.warn({ reason: error.message }, 'cannot save the change buffer');
     await removeIfThere(disk, path).catch(() => {});
   }
+}
+
+/** Frees the file's space. A start reads it only if no snapshot is newer. */
+export function discardHistory(place: Pick<HistoryPlace, 'disk' | 'dataDir'>): Promise<void> {
+  return removeIfThere(place.disk, pathOf(place));
 }
 
 /** Null if there is no file that could be used. */
 export async function readHistory(place: HistoryPlace): Promise<SavedHistory | null> {
   const ignore = (reason: string): null => {
-    place.logger.info({ reason }, 'ignoring the saved change history');
+    place.logger.info({ reason }, 'ignoring the saved change buffer');
     return null;
   };
   let bytes: Uint8Array;
@@ -108,6 +118,6 @@ function identityOf({ clusterId }: HistoryPlace, history: History, { hash }: Anc
   return writer.written();
 }
 
-function pathOf({ dataDir }: HistoryPlace): string {
+function pathOf({ dataDir }: Pick<HistoryPlace, 'dataDir'>): string {
   return `${pathsOf(dataDir).own}/change-history`;
 }

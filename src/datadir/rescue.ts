@@ -72,7 +72,7 @@ export function loadStopped(
   io: OfflineIo,
   from: Directories,
   beforeUnlock?: (state: State) => Promise<void>,
-): Promise<Rescued & { state: State; parent: Omit<Ancestor, 'succession'> }> {
+): Promise<Rescued & { state: State; parent: Omit<Ancestor, 'hasFormed'> }> {
   return withStorage(io, from, null, async (source) => {
     const { state, end, decidedSlot, hardState } = await replayAll(source, io);
     const { isDamaged, identity } = source;

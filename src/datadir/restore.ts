@@ -47,6 +47,8 @@ export interface RestoreOptions extends OfflineIo {
   /** The highest epoch that clients may have seen, besides that of the source. */
   readonly above?: number | undefined;
   readonly onProgress?: OnProgress;
+  /** Gets the state while it still has its sessions and ephemeral znodes. */
+  readonly onLoaded?: (state: State) => Promise<void>;
 }
 
 export interface Restored extends SeedContent {
@@ -60,7 +62,7 @@ export interface Restored extends SeedContent {
   readonly warnings: readonly string[];
 }
 
-const OLD_POLICY =
+export const OLD_POLICY =
   'the tenant policy of that time is restored too, with any grant that was revoked since; review it with "quoll tenants show"';
 
 /** Makes a new data directory from a backup, an archive or another data directory. */
@@ -73,6 +75,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const load = async (): Promise<Restored> => {
     const { state, ancestors, warnings = [], endsEarly = false } = await loadSource(options);
     const { zxid, timeMs } = state;
+    await options.onLoaded?.(state);
     const expiredSessions = expireSessions(state);
     state.disband();
     raiseAbove(state, Math.max(options.above ?? 0, epochOf(zxid)), nameOf(from));

@@ -11,6 +11,7 @@ import {
   takeOldest,
 } from './log-cutting.ts';
 import { LogReader } from './log-reader.ts';
+import { rewriteSegment } from './loss.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import type { LogStart } from './superblock.ts';
@@ -299,6 +300,25 @@ export class Log {
   /** Whether the segment is part of the log and no longer written to. */
   isClosed(segment: Segment): boolean {
     return segment !== this.current && this.segments.includes(segment);
+  }
+
+  /** The segment that takes appends, then the empty ones after it. */
+  get openSegments(): OpenSegment[] {
+    return [{ segment: this.current, file: this.file }, ...this.supply.segments];
+  }
+
+  /** Recreates the open segments whose files were removed or replaced, from their descriptors. */
+  async restore(): Promise<void> {
+    assert(this.isIdle, 'a storage write is in progress');
+    for (const lost of this.openSegments) {
+      if (await lost.file.isAtPath()) continue;
+      await this.options.reserve.spend(() => rewriteSegment(this.options, lost));
+      const [next] = (await openSegments(this.options, [lost.segment])) as [OpenSegment];
+      if (lost.segment === this.current) this.file = next.file;
+      else this.supply.replace(next);
+      this.noteLess();
+      await lost.file.close();
+    }
   }
 
   get isIdle(): boolean {

@@ -1,6 +1,8 @@
+import type { DiskFile } from '../io/disk.ts';
 import { readAround } from './bad-sectors.ts';
 import { createWhole, listIfThere, withFile, writeAll, writeZeros } from './files.ts';
 import type { LogPlace } from './log-reading.ts';
+import type { Segment } from './segment.ts';
 
 const COPY_BYTES = 1_048_576;
 
@@ -31,6 +33,24 @@ export async function copyAside(
     }),
   );
   return `${place.directory}/${name}`;
+}
+
+/** Gives a segment its name back, by copying its open file. Another file there is set aside. */
+export async function rewriteSegment(
+  place: LogPlace,
+  { segment, file }: { readonly segment: Segment; readonly file: DiskFile },
+): Promise<void> {
+  const { disk, directory } = place;
+  const { path, end, bytes } = segment;
+  if ((await disk.idOf(path)) !== null) await setFileAside(place, path);
+  await createWhole(disk, directory, path.slice(directory.length + 1), async (target) => {
+    const block = new Uint8Array(Math.min(end, COPY_BYTES));
+    for (let at = 0; at < end; at += block.length) {
+      const part = block.subarray(0, Math.min(block.length, end - at));
+      await writeAll(target, [part.subarray(0, await file.read(part, at))], at);
+    }
+    await writeZeros(target, end, bytes);
+  });
 }
 
 /** Durably fills the range with zeros, which recovery expects after the last record. */

@@ -12,7 +12,6 @@ export class Reserve {
   private readonly disk: Disk;
   private readonly directories: ReadonlySet<string>;
   readonly bytes: number;
-  private held = false;
   private releases = 0;
   private change: Promise<void> = Promise.resolve();
 
@@ -29,11 +28,10 @@ export class Reserve {
   /** Creates the reserve if it is missing. Throws ENOSPC if the disk is too full. */
   hold(): Promise<void> {
     return this.inTurn(async () => {
-      if (this.held || this.bytes === 0) return;
+      if (this.bytes === 0) return;
       for (const directory of this.directories) {
         if (!(await this.existsIn(directory))) await this.create(directory);
       }
-      this.held = true;
     });
   }
 
@@ -41,10 +39,7 @@ export class Reserve {
   async release(): Promise<boolean> {
     let had = false;
     await this.inTurn(async () => {
-      this.held = false;
       for (const directory of this.directories) {
-        // Check the disk, not `held`: a start may need an earlier process's reserve before `hold`
-        // ran.
         if (!(await this.existsIn(directory))) continue;
         await this.disk.remove(`${directory}/${NAME}`);
         await this.disk.syncDirectory(directory);

@@ -1,4 +1,5 @@
 import type { Log } from './log.ts';
+import type { NeededFiles } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
 import { purge, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -14,11 +15,17 @@ export interface SpaceWatcher {
   readonly onFailure: (error: Error) => void;
 }
 
+interface Measurement {
+  readonly usage: Usage;
+  readonly spareBytes: number;
+}
+
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
 export class Retention {
   private readonly parts: StorageParts;
   private readonly snapshots: Snapshots;
   private readonly log: Log;
+  private readonly files: NeededFiles;
   private readonly wanted: number;
   private usage: Usage | null = null;
   /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
@@ -27,7 +34,8 @@ export class Retention {
   private queue: Promise<void> = Promise.resolve();
   private lowestReported: number;
 
-  constructor(parts: StorageParts, snapshots: Snapshots, log: Log) {
+  constructor(parts: StorageParts, snapshots: Snapshots, log: Log, files: NeededFiles) {
+    this.files = files;
     this.parts = parts;
     this.snapshots = snapshots;
     this.log = log;
@@ -74,10 +82,15 @@ export class Retention {
     return bytesOf(this.log.segments.slice(0, -1)) > SNAPSHOTS_KEPT_MIN * snapshotBytes;
   }
 
+  async measureSpare(): Promise<number> {
+    return (await this.measure()).spareBytes;
+  }
+
   private async purgeNow(): Promise<void> {
-    if (this.wanted === Number.POSITIVE_INFINITY) return;
+    // The files at these paths may be another server's by now.
+    if (this.wanted === Number.POSITIVE_INFINITY || this.files.isDetached) return;
     const { disk, paths, options } = this.parts;
-    const usage = await this.measure();
+    const { usage } = await this.update();
     const count = this.snapshots.list().length;
     let kept = Math.min(this.wanted, count);
     while (kept > SNAPSHOTS_KEPT_MIN && !this.canKeep(usage, kept)) kept--;
@@ -86,7 +99,7 @@ export class Retention {
       options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
     await purge(disk, paths.snapshots, this.snapshots, this.log, kept);
-    await this.measure();
+    await this.update();
   }
 
   private canKeep(usage: Usage, count: number): boolean {
@@ -99,21 +112,27 @@ export class Retention {
     return fits(usage, { snapshots: bytesOf(kept) + nextBytes, log });
   }
 
-  private async measure(): Promise<Usage> {
+  private async update(): Promise<Measurement> {
+    const measured = await this.measure();
+    this.usage = measured.usage;
+    this.spareBytes = measured.spareBytes;
+    return measured;
+  }
+
+  private async measure(): Promise<Measurement> {
     const { disk, paths, reserve } = this.parts;
     const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
     // A full quota does not show in the free space of the file system.
     const { hasRoom } = this.log;
-    this.spareBytes = data.freeBytes - missingBytes;
-    if (isShared && !hasRoom) this.spareBytes = Math.min(this.spareBytes, 0);
-    this.usage = {
+    const spareBytes = data.freeBytes - missingBytes;
+    const usage = {
       used: { snapshots: bytesOf(this.snapshots.list()), log: bytesOf(this.log.segments) },
       free: { snapshots: data.freeBytes, log: hasRoom ? log.freeBytes : 0 },
       isShared,
     };
-    return this.usage;
+    return { usage, spareBytes: isShared && !hasRoom ? Math.min(spareBytes, 0) : spareBytes };
   }
 }
 

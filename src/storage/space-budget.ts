@@ -7,6 +7,8 @@ const SEGMENT_SHARE_OF_FREE = 1 / 32;
 const RETAINED_SHARE = 5 / 8;
 /** Of the budget: log growth between two snapshots. Less free space than that counts as low. */
 const INTERVAL_SHARE = 1 / 8;
+/** Of the free space at shutdown. The file stays until the next process writes a snapshot. */
+const HISTORY_SHARE_OF_SPARE = 1 / 8;
 /** Two retained snapshots, and the one being written. */
 const SNAPSHOTS_AT_PEAK = 3;
 
@@ -30,6 +32,10 @@ export function reserveBytesFor(totalBytes: number): number {
 
 export function segmentBytesFor(freeBytes: number): number {
   return freeBytes * SEGMENT_SHARE_OF_FREE;
+}
+
+export function historyBytesFor(spareBytes: number): number {
+  return Math.max(0, spareBytes) * HISTORY_SHARE_OF_SPARE;
 }
 
 /** Space that other programs do not use on the log's volume. */

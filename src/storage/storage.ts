@@ -11,6 +11,7 @@ import type { Log } from './log.ts';
 import { moveLogIfNeeded } from './log-location.ts';
 import { LogOpening, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
+import { type DirectoryIds, NeededFiles } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
 import { Reserve } from './reserve.ts';
 import { Retention, type SpaceWatcher } from './retention.ts';
@@ -134,6 +135,8 @@ export class Storage {
   private base: SnapshotInfo | null | undefined;
   private retention: Retention | null = null;
   private opened: Log | null = null;
+  private directoryIds: DirectoryIds = { own: null, log: null };
+  private needed: NeededFiles | null = null;
   /**
    * The highest slot that the snapshot and the records show to be decided. It grows while `entries`
    * is read, and does not follow later appends.
@@ -163,6 +166,9 @@ export class Storage {
 
   /** For `openStorage`. */
   async open(): Promise<void> {
+    const { disk, paths } = this;
+    const [own, log] = await Promise.all([disk.idOf(paths.own), disk.idOf(paths.log)]);
+    this.directoryIds = { own, log };
     await this.snapshots.open();
     const { adoption, installSlot } = this.superblock.current;
     await refuseForeignLog(this.logPlace());
@@ -301,7 +307,9 @@ export class Storage {
       if (step.done !== true) await entries.return(undefined as never);
     }
     this.opened = step.value;
-    this.retention = new Retention(this.parts, this.snapshots, this.opened);
+    const needed = new NeededFiles(this.parts, this.directoryIds, this.snapshots, this.opened);
+    this.needed = needed;
+    this.retention = new Retention(this.parts, this.snapshots, this.opened, needed);
     for (const warning of this.report.warnings) {
       this.options.logger.warn({ warning }, 'storage');
     }
@@ -335,6 +343,11 @@ export class Storage {
     return this.opened;
   }
 
+  get neededFiles(): NeededFiles {
+    assert(this.needed !== null, 'the log is not open until recovery has read it');
+    return this.needed;
+  }
+
   /** Log bytes since the last snapshot began, for scheduling the next one. */
   get bytesSinceSnapshot(): number {
     return this.log.bytesAppended - this.bytesAtSnapshot;
@@ -355,6 +368,11 @@ export class Storage {
   /** Whether the volume needs a snapshot of at most this size now, to trim the log. */
   isSnapshotDue(snapshotBytes: number): boolean {
     return this.retention?.isSnapshotDue(snapshotBytes, this.bytesSinceSnapshot) === true;
+  }
+
+  /** Measures the space that a new file in dataDir can take without touching the reserve. */
+  async spareBytes(): Promise<number> {
+    return (await this.retention?.measureSpare()) ?? 0;
   }
 
   /** See `Retention.watch`. It ends with `close`. */
@@ -468,6 +486,7 @@ export class Storage {
   }
 
   async close(): Promise<void> {
+    await this.needed?.close();
     await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();

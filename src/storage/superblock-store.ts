@@ -2,6 +2,7 @@ import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
 import type { Reserve } from './reserve.ts';
 import {
+  createSuperblocks,
   encodeSuperblock,
   SUPERBLOCK_COPIES,
   type Superblock,
@@ -23,7 +24,7 @@ export interface SuperblockPlace {
  */
 export class SuperblockStore {
   private readonly place: SuperblockPlace;
-  private readonly files: readonly DiskFile[];
+  private readonly files: DiskFile[];
   private block: Superblock;
   /**
    * The sequence number of the last attempted write. A failed write may have reached some copies,
@@ -32,7 +33,7 @@ export class SuperblockStore {
   private sequence: number;
   private turn: Promise<unknown> = Promise.resolve();
 
-  private constructor(place: SuperblockPlace, files: readonly DiskFile[], block: Superblock) {
+  private constructor(place: SuperblockPlace, files: DiskFile[], block: Superblock) {
     this.place = place;
     this.files = files;
     this.block = block;
@@ -58,6 +59,27 @@ export class SuperblockStore {
       const bytes = encodeSuperblock(this.place.checksums, this.block);
       for (const file of [...this.files].reverse()) {
         await this.place.reserve.write(file, [bytes], 0);
+      }
+    });
+  }
+
+  /** The paths of the copies that were removed or replaced. Updates no longer reach those. */
+  async missing(): Promise<string[]> {
+    const paths: string[] = [];
+    for (const file of [...this.files]) if (!(await file.isAtPath())) paths.push(file.path);
+    return paths;
+  }
+
+  /** Writes the missing copies again from memory. */
+  restore(): Promise<void> {
+    return this.inTurn(async () => {
+      const { disk, checksums, directory, reserve } = this.place;
+      for (const [copy, lost] of this.files.entries()) {
+        if (await lost.isAtPath()) continue;
+        const { block } = this;
+        await reserve.spend(() => createSuperblocks(disk, checksums, directory, block, [copy]));
+        this.files[copy] = await disk.open(lost.path, 'writeDurable');
+        await lost.close();
       }
     });
   }

@@ -271,6 +271,16 @@ export class SegmentSupply {
     this.ready.unshift(...emptied);
   }
 
+  /** The empty segments after the active one. */
+  get segments(): readonly OpenSegment[] {
+    return this.ready;
+  }
+
+  /** A ready segment has been given a new file. */
+  replace(next: OpenSegment): void {
+    this.ready[this.ready.findIndex(({ segment }) => segment === next.segment)] = next;
+  }
+
   /** Removes all ready segments and pauses preallocation until `refill`, for a log reset. */
   async drain(): Promise<Segment[]> {
     this.draining = true;

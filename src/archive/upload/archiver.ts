@@ -27,6 +27,8 @@ const UNANSWERED_MS = 10_000;
 const FAILURES_BEFORE_STANDBY = 3;
 const WARN_EVERY_MS = 60_000;
 const BEHIND_MS = 30_000;
+/** In periods of maintenance. The mark of an earlier uploader delays expiry by one. */
+const OVERDUE_PERIODS = 6;
 const FLUSH_MS = 2_000;
 const FLUSH_POLL_MS = 10;
 
@@ -45,6 +47,10 @@ export interface ArchiveStatus {
   readonly restoreObstacle: string | null;
   /** Obsolete objects that the store forbids the uploader to delete. */
   readonly undeleted: number;
+  /** For how long the uploader has had to keep objects beyond the retention. */
+  readonly overdueMs: number;
+  /** That has lasted longer than changes of the uploader explain. */
+  readonly isRetentionOverdue: boolean;
   readonly failures: number;
   readonly uploads: number;
   readonly uploadedBytes: number;
@@ -138,6 +144,14 @@ export class Archiver implements ArchiveStatus {
 
   get undeleted(): number {
     return this.isUploader ? this.upkeep.maintenance.undeleted : 0;
+  }
+
+  get overdueMs(): number {
+    return this.isUploader ? this.upkeep.maintenance.overdueMs : 0;
+  }
+
+  get isRetentionOverdue(): boolean {
+    return this.overdueMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
   }
 
   get uploads(): number {

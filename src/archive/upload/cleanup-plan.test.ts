@@ -47,13 +47,15 @@ function catalogWithout(removed: readonly string[], objects = OBJECTS): Promise<
   return Catalog.read({ store: { list } } as unknown as Objects, CLUSTER);
 }
 
-async function removalsAt(nowMs: number): Promise<readonly string[]> {
-  const catalog = await catalogWithout([]);
+async function planAt(nowMs: number, objects = OBJECTS) {
+  const catalog = await catalogWithout([], objects);
   const [chain] = catalog.chains();
   if (chain === undefined) throw new Error('no chain');
   const settings = { writer: WRITER, keyId: KEY_ID, retentionMs: RETENTION_MS, tuning: TUNING };
-  return planCleanup({ catalog, chain, nowMs, ...settings }).remove;
+  return planCleanup({ catalog, chain, nowMs, ...settings });
 }
+
+const removalsAt = async (nowMs: number) => (await planAt(nowMs)).remove;
 
 it('leaves one history without a loss, wherever the removal is interrupted', async () => {
   const remove = await removalsAt(3_600_000);
@@ -65,8 +67,50 @@ it('leaves one history without a loss, wherever the removal is interrupted', asy
   }
 });
 
-it("expires nothing after another writer's recent mark", async () => {
-  expect(await removalsAt(2 * RETENTION_MS)).toEqual([]);
+describe("beside another writer's recent mark", () => {
+  const HOUR_MS = 3_600_000;
+  const markAt = (slot: number, fields = {}) =>
+    indexObject(CLUSTER, { ...object('mark', slot, slot, EARLIER), writtenMs: HOUR_MS, ...fields });
+  const kept = async (objects: IndexObject[]) => {
+    const { remove } = await planAt(HOUR_MS, objects);
+    return objects.filter(({ key }) => !remove.includes(key));
+  };
+
+  it('the state at the mark stays restorable, and the delay is reported', async () => {
+    const plan = await planAt(2 * RETENTION_MS);
+    expect(plan.remove).toEqual([]);
+    expect(plan.overdueMs).toBe(RETENTION_MS - 30_000);
+  });
+
+  it('what neither writer needs expires', async () => {
+    const objects = [...OBJECTS, markAt(50)];
+    expect(await kept(objects)).toEqual(objects.slice(-3));
+    expect((await planAt(HOUR_MS, objects)).overdueMs).toBe(0);
+  });
+
+  it('the earliest mark decides', async () => {
+    const objects = [...OBJECTS, markAt(30), markAt(50)];
+    expect(await kept(objects)).toEqual(objects.slice(4));
+  });
+
+  it('a snapshot whose key that writer may lack replaces nothing', async () => {
+    const objects = [object('log', 0, 40), object('snapshot', 40, 40), markAt(40, { keyId: 'ab' })];
+    expect(await kept(objects)).toEqual(objects);
+  });
+
+  it('the logs before the mark are merged, and the mark stays the end of one', async () => {
+    const logs = [0, 10, 20, 30].map((from) => object('log', from, from + 10));
+    const { merge } = await planAt(HOUR_MS, [...logs, markAt(20)]);
+    expect(merge).toEqual([logs.slice(0, 2), logs.slice(2)]);
+  });
+
+  it('a log that continues beyond the mark does not replace the one that ends there', async () => {
+    const [own, longer] = [object('log', 0, 10, EARLIER), object('log', 0, 20)];
+    const objects = [own, longer, object('link', 10, 20), markAt(10)];
+    const catalog = await catalogWithout([], objects);
+    expect(catalog.heads).toHaveLength(1);
+    expect(await kept(objects)).toEqual(objects);
+  });
 });
 
 describe.each([

@@ -27,33 +27,30 @@ export interface CleanupPlan {
   readonly abandoned: readonly string[];
   /** Runs of consecutive log objects, each to be replaced by one. */
   readonly merge: readonly (readonly IndexObject[])[];
+  /** For how long an object that stays has been past the retention; 0 if there is none. */
+  readonly overdueMs: number;
 }
 
 /** Chooses only among objects that the hash chain assigns to this history and to no other. */
 export function planCleanup(input: CleanupInput): CleanupPlan {
   const { catalog, chain, nowMs, retentionMs, tuning } = input;
-  const mark = recentMarkOfAnother(input);
-  const shared = sharedObjects(input, mark);
-  const bases = rangesOf(catalog, chain).flatMap((range) => range.bases);
+  const marks = recentMarksOfOthers(input);
+  const shared = sharedObjects(input);
   // A copy of a stopped ensemble continues its history, and may have a shorter retention.
   const isHeld = (one: IndexObject): boolean =>
     one.retentionMs > retentionMs && nowMs - one.writtenMs < one.retentionMs;
-  const heldSlot = Math.min(
-    chain.objects.find(isHeld)?.to.slot ?? Number.POSITIVE_INFINITY,
-    // What precedes the mark stays, so removing later objects would look like a loss.
-    mark?.to.slot ?? Number.POSITIVE_INFINITY,
-  );
+  const heldSlot = chain.objects.find(isHeld)?.to.slot ?? Number.POSITIVE_INFINITY;
+  const expired = rangesOf(catalog, chain)
+    .flatMap((range) => range.bases.flatMap(({ snapshot }) => snapshot ?? []))
+    .filter((one) => one.from.slot < heldSlot && one.writtenMs <= nowMs - retentionMs);
   // The newest snapshot before the window restores all of it. Without one, nothing has expired.
-  const oldest = bases.findLast(
-    ({ slot, snapshot }) =>
-      snapshot !== null && slot < heldSlot && snapshot.writtenMs <= nowMs - retentionMs,
-  )?.snapshot;
-  const covered = coveredLogs(chain.objects);
+  const oldest = expired.findLast((one) => marks.every((mark) => restores(one, mark, input.keyId)));
+  const covered = coveredLogs(chain.objects, marks);
   const isObsolete = (object: IndexObject): boolean => {
     if (isHeld(object)) return false;
     if (object.kind === 'mark') return nowMs - object.writtenMs > tuning.maintenanceMs;
     if (covered.has(object)) return true;
-    if (oldest == null) return false;
+    if (oldest === undefined) return false;
     if (object.kind !== 'snapshot') return object.to.slot <= oldest.from.slot;
     return (object.from.slot - oldest.from.slot || object.writtenMs - oldest.writtenMs) < 0;
   };
@@ -65,7 +62,10 @@ export function planCleanup(input: CleanupInput): CleanupPlan {
       ...(one.kind === 'snapshot' ? partKeys(catalog.cluster, one) : []),
     ]);
   const kept = chain.objects.filter((one) => !obsolete.has(one));
+  const firstLog = kept.find((one) => one.kind === 'log' && !shared.has(one));
+  const due = expired.find(({ from }) => from.slot >= (firstLog?.to.slot ?? Infinity));
   return {
+    overdueMs: due === undefined ? 0 : nowMs - retentionMs - due.writtenMs,
     remove,
     abandoned: abandonedKeys(catalog, nowMs),
     merge: mergeRuns(input, kept, shared),
@@ -77,36 +77,44 @@ function removalRank({ kind, from, to }: IndexObject): number {
   return kind === 'snapshot' ? from.slot + 0.5 : to.slot;
 }
 
-/** Its writer may belong to an idle ensemble of which this one is a clone. */
-function recentMarkOfAnother({ chain, writer, nowMs, tuning }: CleanupInput): IndexObject | null {
-  const isRecent = ({ writtenMs }: IndexObject): boolean =>
-    nowMs - writtenMs <= tuning.maintenanceMs;
-  return (
-    chain.objects.findLast(
-      (one) => one.kind === 'mark' && one.writer !== writer && isRecent(one),
-    ) ?? null
+/**
+ * The writer of such a mark is usually an earlier uploader of this ensemble, but may belong to an
+ * idle ensemble of which this one is a clone. So the state at the mark must stay restorable.
+ */
+function recentMarksOfOthers({ chain, writer, nowMs, tuning }: CleanupInput): IndexObject[] {
+  return chain.objects.filter(
+    (one) =>
+      one.kind === 'mark' && one.writer !== writer && nowMs - one.writtenMs <= tuning.maintenanceMs,
   );
 }
 
-/** What another history needs: everything before a fork, and everything before the mark. */
-function sharedObjects(
-  { catalog, chain }: CleanupInput,
-  mark: IndexObject | null,
-): Set<IndexObject> {
+/** Whether the mark's writer can restore its state from the snapshot. It may lack our key. */
+function restores(snapshot: IndexObject, mark: IndexObject, ownKeyId: string): boolean {
+  return (
+    snapshot.to.slot <= mark.to.slot && (snapshot.keyId !== ownKeyId || mark.keyId === ownKeyId)
+  );
+}
+
+/** What another history needs: everything before a fork. */
+function sharedObjects({ catalog, chain }: CleanupInput): Set<IndexObject> {
   const others = catalog.chains().filter(({ head }) => !samePoint(head, chain.head));
-  const marked = mark === null ? [] : catalog.leadingTo(mark.to);
-  return new Set([...others.flatMap(({ objects }) => objects), ...marked]);
+  return new Set(others.flatMap(({ objects }) => objects));
 }
 
 /** Logs within another one. The order is total, so two servers never remove each other's copy. */
-function coveredLogs(objects: readonly IndexObject[]): Set<IndexObject> {
+function coveredLogs(
+  objects: readonly IndexObject[],
+  marks: readonly IndexObject[],
+): Set<IndexObject> {
   const logs = objects
     .filter(({ kind }) => kind === 'log')
     .sort((a, b) => a.from.slot - b.from.slot || b.to.slot - a.to.slot || (a.key < b.key ? -1 : 1));
   const covered = new Set<IndexObject>();
   let endSlot = 0;
   for (const log of logs) {
-    if (log.to.slot <= endSlot) covered.add(log);
+    // A log that continues beyond a mark may not belong to the history of the mark's writer.
+    const isNeeded = marks.some(({ to }) => log.to.slot <= to.slot && to.slot < endSlot);
+    if (log.to.slot <= endSlot && !isNeeded) covered.add(log);
     endSlot = Math.max(endSlot, log.to.slot);
   }
   return covered;

@@ -34,6 +34,8 @@ export class Maintenance {
   objectCount = 0;
   /** What the last run would have deleted, had the store allowed it. */
   undeleted = 0;
+  /** For how long the objects that the last run had to keep were past the retention. */
+  overdueMs = 0;
   readonly restoreCheck: RestoreCheck;
   private readonly options: UploadOptions;
   private readonly trail: Trail;
@@ -88,7 +90,8 @@ export class Maintenance {
     const { objects, clock, retentionMs, tuning, logger } = this.options;
     const { keyId } = objects;
     const settings = { writer: this.writer.id, keyId, nowMs: clock.wallMs(), retentionMs, tuning };
-    const { remove, abandoned, merge } = planCleanup({ catalog, chain, ...settings });
+    const { remove, abandoned, merge, overdueMs } = planCleanup({ catalog, chain, ...settings });
+    this.overdueMs = overdueMs;
     const removed = new Set(remove);
     const cut = chain.objects.filter(({ key }) => removed.has(key));
     this.cutPoints = new Set(cut.map(({ from }) => pointText(from)));

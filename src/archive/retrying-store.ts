@@ -1,0 +1,87 @@
+import { type Clock, sleep } from '../io/clock.ts';
+import { type FirstVersions, type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
+
+const FIRST_PAUSE_MS = 200;
+const PAUSE_MS_MAX = 5_000;
+/** For how long one request is repeated once the store has answered any. */
+export const PATIENCE_MS = 120_000;
+/** A store that has never answered probably has a wrong address, which should be reported soon. */
+const UNANSWERED_ATTEMPTS = 4;
+
+/** Repeats requests that fail for a reason that may pass, so that a long read survives them. */
+export class RetryingStore implements ObjectStore {
+  readonly name: string;
+  readonly firstVersions: FirstVersions | undefined;
+  private readonly store: ObjectStore;
+  private readonly clock: Clock;
+  private readonly onRetry: (error: ObjectStoreError) => void;
+  private hasAnswered = false;
+
+  constructor(store: ObjectStore, clock: Clock, onRetry: (error: ObjectStoreError) => void) {
+    this.name = store.name;
+    this.store = store;
+    this.clock = clock;
+    this.onRetry = onRetry;
+    const versions = store.firstVersions;
+    this.firstVersions = versions && {
+      list: (directory, from) => this.retry(() => versions.list(directory, from)),
+      get: (key, id) => this.retry(() => versions.get(key, id)),
+    };
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.retry(() => this.store.put(key, bytes));
+  }
+
+  get(key: string): Promise<Uint8Array | null> {
+    return this.retry(() => this.store.get(key));
+  }
+
+  remove(key: string): Promise<void> {
+    return this.retry(() => this.store.remove(key));
+  }
+
+  /** After a failure, the listing continues after the last name that it has returned. */
+  async *list(directory: string, after = ''): AsyncGenerator<readonly string[]> {
+    let last = after;
+    let pages: AsyncIterator<readonly string[]> | null = null;
+    let start = after;
+    const next = (): Promise<IteratorResult<readonly string[]>> => {
+      if (pages === null) start = last;
+      pages ??= this.store.list(directory, start)[Symbol.asyncIterator]();
+      return pages.next().catch((error: unknown) => {
+        pages = null;
+        throw error;
+      });
+    };
+    for (let page = await this.retry(next); !page.done; page = await this.retry(next)) {
+      // S3 names a directory again if the listing starts at it.
+      const names = page.value.filter((name) => name !== start);
+      last = names.reduce((highest, name) => (name > highest ? name : highest), last);
+      yield names;
+    }
+  }
+
+  close(): void {
+    this.store.close();
+  }
+
+  private async retry<T>(request: () => Promise<T>): Promise<T> {
+    let failingSinceMs: number | null = null;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const result = await request();
+        this.hasAnswered = true;
+        return result;
+      } catch (error) {
+        if (!(error instanceof ObjectStoreError && error.isTransient)) throw error;
+        failingSinceMs ??= this.clock.monotonicMs();
+        const failingMs = this.clock.monotonicMs() - failingSinceMs;
+        if (failingMs >= PATIENCE_MS || (!this.hasAnswered && attempt >= UNANSWERED_ATTEMPTS))
+          throw error;
+        if (this.hasAnswered && attempt === 1) this.onRetry(error);
+        await sleep(this.clock, Math.min(PAUSE_MS_MAX, FIRST_PAUSE_MS * 2 ** (attempt - 1)));
+      }
+    }
+  }
+}

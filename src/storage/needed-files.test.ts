@@ -1,0 +1,60 @@
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, it, onTestFinished } from 'vitest';
+import { NodeDisk } from '../io/node/disk.ts';
+import { append, recover } from './test-fixture.ts';
+
+const BODY = new Uint8Array(100).fill(7);
+const ACTIVE = '0000000000000000.qlog';
+
+/** Open storage with two entries, on the real file system. */
+async function opened() {
+  const top = mkdtempSync(`${tmpdir()}/quoll-needed-`);
+  onTestFinished(() => rmSync(top, { recursive: true, force: true }));
+  const dataDir = `${top}/data`;
+  const open = () => recover(new NodeDisk(), { dataDir });
+  const { storage } = await open();
+  await append(storage, [BODY, BODY]);
+  return { storage, files: storage.neededFiles, own: `${dataDir}/quoll`, open };
+}
+
+it('restores deleted superblocks, and later promises reach the new files', async () => {
+  const { storage, files, own, open } = await opened();
+  expect(await files.inspect()).toMatchObject({ paths: [], isLogBroken: false });
+  for (const copy of [0, 1, 2]) rmSync(`${own}/superblock.${copy}`);
+  await files.restore(await files.inspect());
+  await new Promise((resolve) => storage.saveState(Uint8Array.of(9), resolve));
+  await storage.close();
+  const next = await open();
+  expect([...next.storage.state]).toEqual([9]);
+  await next.storage.close();
+});
+
+it('sets a file aside that has replaced the active segment, and keeps all entries', async () => {
+  const { storage, files, own, open } = await opened();
+  writeFileSync(`${own}/other`, 'other');
+  renameSync(`${own}/other`, `${own}/log/${ACTIVE}`);
+  const losses = await files.inspect();
+  expect(losses).toMatchObject({ isLogBroken: true, needsSnapshot: true, isDetached: false });
+  await files.restore(losses);
+  await append(storage, [BODY]);
+  await storage.close();
+  expect(readdirSync(`${own}/log`)).toContain(`${ACTIVE}.lost`);
+  const next = await open();
+  expect(next.entries).toHaveLength(3);
+  await next.storage.close();
+});
+
+it('restores nothing into a copy that has replaced its directory', async () => {
+  const { storage, files, own } = await opened();
+  renameSync(own, `${own}.old`);
+  cpSync(`${own}.old/log`, `${own}/log`, { recursive: true });
+  const losses = await files.inspect();
+  expect(losses).toMatchObject({ isDetached: true, takesSnapshots: false });
+  await files.restore(losses);
+  expect(readdirSync(own)).toEqual(['log']);
+  rmSync(own, { recursive: true });
+  renameSync(`${own}.old`, own);
+  expect(await files.inspect()).toMatchObject({ paths: [], isDetached: false });
+  await storage.close();
+});

@@ -1,0 +1,151 @@
+import { listIfThere } from './files.ts';
+import type { Log } from './log.ts';
+import type { StorageParts } from './parts.ts';
+import type { Segment } from './segment.ts';
+import { SmallFiles } from './small-files.ts';
+import type { Snapshots } from './snapshots.ts';
+import { isFormatted, SUPERBLOCK_COPIES } from './superblock.ts';
+
+/** The ids of the directories when storage was opened (`Disk.idOf`). */
+export interface DirectoryIds {
+  readonly own: string | null;
+  readonly log: string | null;
+}
+
+/** What the next start would lack. */
+export interface Losses {
+  /** Files and directories that are gone or were replaced. */
+  readonly paths: readonly string[];
+  /**
+   * Nothing shows that the directories are still this server's. They may be unmounted, or an
+   * operator may be emptying them or putting other data there, so nothing is restored.
+   */
+  readonly isDetached: boolean;
+  /** False if a snapshot would have no directory, or would land among other data. */
+  readonly takesSnapshots: boolean;
+  /** The newest snapshot and the log after it no longer hold everything that was appended. */
+  readonly isLogBroken: boolean;
+  /** Entries were in the lost files. Otherwise those were empty, or can be written from memory. */
+  readonly needsSnapshot: boolean;
+}
+
+/**
+ * Finds out whether the files that a restart needs are still in place, and restores them. A running
+ * server writes through open descriptors, so no write fails when its files are deleted.
+ */
+export class NeededFiles {
+  /** The result of the last inspection. */
+  isDetached = false;
+  private readonly parts: StorageParts;
+  private readonly ids: DirectoryIds;
+  private readonly snapshots: Snapshots;
+  private readonly log: Log;
+  private readonly small: SmallFiles;
+  private restoring: Promise<void> = Promise.resolve();
+  private isClosed = false;
+
+  constructor(parts: StorageParts, ids: DirectoryIds, snapshots: Snapshots, log: Log) {
+    this.parts = parts;
+    this.ids = ids;
+    this.snapshots = snapshots;
+    this.log = log;
+    this.small = new SmallFiles(parts.disk, parts.paths);
+  }
+
+  /** While the log is being written, it may report a segment that has only been closed. */
+  async inspect(): Promise<Losses> {
+    const { disk, paths, superblock } = this.parts;
+    if ((await disk.idOf(paths.own)) !== this.ids.own) return this.detached([paths.own], false);
+    const hasSnapshotDirectory = (await disk.idOf(paths.snapshots)) !== null;
+    if (!hasSnapshotDirectory && this.snapshots.newestSlot > 0)
+      return this.detached([paths.snapshots], false);
+
+    const superblocks = await superblock.missing();
+    const { openSegments } = this.log;
+    const open: string[] = [];
+    for (const { file } of openSegments) if (!(await file.isAtPath())) open.push(file.path);
+    const isActiveLost = open.length > 0 && open[0] === openSegments[0]?.file.path;
+    const hasSuperblock = superblocks.length < SUPERBLOCK_COPIES;
+    const isLogElsewhere = (await disk.idOf(paths.log)) !== this.ids.log;
+    if (isLogElsewhere || (isActiveLost && !hasSuperblock)) {
+      const isOccupied = !hasSuperblock && (await isFormatted(disk, paths.own));
+      const lost = [...superblocks, ...(isLogElsewhere ? [paths.log] : open)];
+      return this.detached(lost, hasSnapshotDirectory && !isOccupied);
+    }
+
+    const snapshot = await this.forgetMissingSnapshots();
+    const closed = await this.missingClosedSegments();
+    const hasGap = closed.length > 0 || this.log.firstSlot > this.snapshots.newestSlot + 1;
+    const small = await this.small.missing();
+    const directory = hasSnapshotDirectory ? [] : [paths.snapshots];
+    this.isDetached = false;
+    return {
+      paths: [...superblocks, ...small, ...directory, ...snapshot, ...closed, ...open],
+      isDetached: false,
+      takesSnapshots: hasSnapshotDirectory,
+      isLogBroken: hasGap || open.length > 0,
+      needsSnapshot: hasGap || isActiveLost || snapshot.length > 0,
+    };
+  }
+
+  /**
+   * Restores all but snapshots and closed segments, which only a new snapshot can replace. If the
+   * log is broken, nothing may be written to it meanwhile.
+   */
+  restore({ isDetached, isLogBroken, takesSnapshots }: Losses): Promise<void> {
+    const { disk, paths, superblock, reserve } = this.parts;
+    const restore = async (): Promise<void> => {
+      if (isDetached || this.isClosed) return;
+      if (isLogBroken) await this.log.restore();
+      await superblock.restore();
+      await reserve.spend(() => this.small.restore());
+      // It was empty, and cleaners remove empty directories too.
+      if (!takesSnapshots) await disk.makeDirectory(paths.snapshots);
+    };
+    const restored = restore();
+    this.restoring = restored.catch(() => {});
+    return restored;
+  }
+
+  close(): Promise<void> {
+    this.isClosed = true;
+    return this.restoring;
+  }
+
+  private detached(paths: readonly string[], takesSnapshots: boolean): Losses {
+    this.isDetached = true;
+    return { paths, isDetached: true, takesSnapshots, isLogBroken: true, needsSnapshot: true };
+  }
+
+  /** Returns the newest one's path if that is gone. An operator may delete older ones. */
+  private async forgetMissingSnapshots(): Promise<string[]> {
+    const { snapshots } = this;
+    const paths: string[] = [];
+    for (const info of snapshots.list()) {
+      const isGone = (await this.parts.disk.idOf(info.file)) === null;
+      if (!isGone || !snapshots.list().includes(info)) continue;
+      if (info.slot === snapshots.newestSlot) paths.push(info.file);
+      snapshots.forget(info);
+    }
+    return paths;
+  }
+
+  private async missingClosedSegments(): Promise<string[]> {
+    const { disk, paths } = this.parts;
+    const before = this.neededClosedSegments();
+    if (before.length === 0) return [];
+    const names = await listIfThere(disk, paths.log);
+    const present = new Set(names.map((name) => `${paths.log}/${name}`));
+    // A snapshot may have trimmed the log meanwhile.
+    const needed = new Set(this.neededClosedSegments());
+    return before.flatMap((one) => (needed.has(one) && !present.has(one.path) ? one.path : []));
+  }
+
+  /** Recovery begins with the segment that has the entry after the newest snapshot. */
+  private neededClosedSegments(): Segment[] {
+    const { segments } = this.log;
+    const nextSlot = this.snapshots.newestSlot + 1;
+    const first = segments.findLastIndex(({ firstSlot }) => firstSlot > 0 && firstSlot <= nextSlot);
+    return segments.slice(Math.max(0, first), -1);
+  }
+}
