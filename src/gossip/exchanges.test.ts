@@ -15,10 +15,26 @@ describe('a joiner', () => {
     expect(lone.said('exchange')).toMatchObject([{ to: null, address: SEED, stream: true }]);
     lone.hears({ type: 'rumours', facts: [aliveFact(2)] }).ticks(3 * TUNING.joinTicks);
     expect(lone.said('exchange').length).toBe(3);
-    lone.hears({ type: 'exchange', wantsReply: false, facts: [aliveFact(3)] });
+    const seed = { ...aliveFact(3), meta: { ...metaOf(3, 'voter'), address: SEED } };
+    lone.hears({ type: 'exchange', wantsReply: false, facts: [seed] });
     lone.ticks(2 * TUNING.joinTicks);
     expect(lone.said('exchange').length).toBeLessThan(2);
     expect(lone.ticks(5 * TUNING.joinTicks).said('exchange')).toEqual([]);
+  });
+
+  it('asks a seed that the first reply did not list five more times, at growing intervals', () => {
+    const lone = new Lone({ ...QUIET, exchangeTicks: 640 });
+    lone
+      .acts((gossip) => gossip.join([SEED]))
+      .knows(1)
+      .said();
+    const asksInNextSecond = () =>
+      lone
+        .ticks(20)
+        .said('exchange')
+        .some(({ address }) => address === SEED);
+    const seconds = Array.from({ length: 31 }, (_, i) => i + 1);
+    expect(seconds.filter(asksInNextSecond)).toEqual([1, 3, 7, 15, 31]);
   });
 
   it('does not ask itself', () => {

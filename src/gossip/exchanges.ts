@@ -26,6 +26,9 @@ export class Exchanges {
   private nextAt: number;
   /** A join is still waiting for its first reply. */
   private isWaiting = false;
+  /** When the seeds without a live member are asked again, and the wait before that. */
+  private retryAt = Infinity;
+  private retryTicks = 0;
   private repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
   private wasBlocked = false;
 
@@ -63,6 +66,29 @@ export class Exchanges {
     const isNews = core.isBlocked && !this.wasBlocked;
     this.wasBlocked = core.isBlocked;
     if (isNews || core.now >= this.nextAt) this.turn();
+    if (core.now >= this.retryAt) this.retrySeeds();
+  }
+
+  /**
+   * The first reply may come from a member that has not found the others either. Members that start
+   * together would then form separate groups, which only a periodic exchange could join.
+   */
+  private retrySeeds(): void {
+    for (const address of this.vacant(this.seeds)) this.tellAll(null, address, true);
+    this.retryAfter(2 * this.retryTicks);
+  }
+
+  private retryAfter(ticks: number): void {
+    const { now, tuning } = this.core;
+    this.retryTicks = ticks;
+    this.retryAt = ticks < tuning.exchangeTicks ? now + ticks : Infinity;
+  }
+
+  /** The addresses at which no live member is known. */
+  private vacant(addresses: readonly string[]): Set<string> {
+    const vacant = new Set(addresses);
+    for (const { meta } of this.core.roster.members) vacant.delete(meta.address);
+    return vacant;
   }
 
   private turn(): void {
@@ -91,8 +117,7 @@ export class Exchanges {
     }
     // While joining, use only the seeds. Members that start together would all report an empty
     // view.
-    const seeds = new Set(this.isWaiting ? this.seeds : [...this.seeds, ...this.lasting]);
-    for (const { meta } of core.roster.members) seeds.delete(meta.address);
+    const seeds = this.vacant(this.isWaiting ? this.seeds : [...this.seeds, ...this.lasting]);
     for (const address of seeds) gone.push({ id: null, address });
     return gone[Math.floor(core.random() * gone.length)] ?? null;
   }
@@ -100,6 +125,7 @@ export class Exchanges {
   onExchange(from: MemberId, { wantsReply, facts }: Exchange): void {
     const { core } = this;
     if (!wantsReply) {
+      if (this.isWaiting) this.retryAfter(core.tuning.joinTicks);
       this.isWaiting = false;
       return;
     }

@@ -58,7 +58,7 @@ export class Tree implements LinkHooks {
     const before = tail.last;
     for (const entry of entries) {
       if (entry.slot <= tail.last) continue;
-      assert(tail.isNext(entry), 'the log that is announced has no gap and one history');
+      assert(tail.isNext(entry), 'the log that is announced has no gap and no conflict');
       tail.append(entry, 0);
     }
     if (tail.last > before) this.grew(null, tail.absorb(0));

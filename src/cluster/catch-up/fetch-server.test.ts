@@ -3,11 +3,13 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { Acceptance, PeerListener } from '../transport/listener.ts';
 import { type FetchSource, serveFetches } from './fetch-server.ts';
+import { takePeerHistory } from './fetcher.ts';
 
 const HASH = new Uint8Array(32);
 
@@ -31,6 +33,9 @@ class Bench {
   bufferedBytes = 0;
   isEnded = false;
   anchor: { slot: number; hash: Uint8Array } | null = null;
+  readonly ballots: BallotRange[] = [];
+  /** The payload of the latest `entries` frame. */
+  payload = new Writer();
   private readonly source: FetchSource;
   private accepts: Acceptance = () => '';
   private end: () => void = () => {};
@@ -40,6 +45,7 @@ class Bench {
     const bench = this;
     this.source = {
       clock: this.clock,
+      idleMs: 120_000,
       beginning: { slot: 0, hash: HASH },
       get decidedSlot() {
         return decidedSlot + bench.decidedLate;
@@ -57,6 +63,7 @@ class Bench {
       },
       writeSnapshot: () => void this.written++,
       anchorUpTo: () => this.anchor,
+      notes: { ballots: this.ballots, openingUpTo: () => null },
     };
     const listener = {
       serve: (_: number, accepts: Acceptance) => {
@@ -84,7 +91,9 @@ class Bench {
       },
       begin: (type: number) => {
         this.frames.push(type);
-        return new Writer();
+        if (type !== FrameType.entries) return new Writer();
+        this.payload = new Writer();
+        return this.payload;
       },
       end: () => {},
       finish: () => this.end(),
@@ -107,6 +116,26 @@ test('a receiver that gets no entries gets an anchor to compare its history with
   await behind.fetch(3);
   expect(ahead.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
   expect(behind.frames.slice(0, 2)).toEqual([FrameType.entries, FrameType.snapshot]);
+});
+
+test('a server that began with a snapshot and knows no anchor sends its ballot ranges', async () => {
+  const bench = new Bench([5], 4, 5);
+  bench.ballots.push({ first: 1, last: 5, round: 3, replica: 2 });
+  await bench.fetch(3);
+  expect(bench.frames.slice(0, 2)).toEqual([FrameType.entries, FrameType.snapshot]);
+  expect(takePeerHistory(new Reader(bench.payload.written()))).toEqual({
+    anchor: { slot: 0, hash: HASH },
+    ballots: bench.ballots,
+    opening: null,
+  });
+});
+
+test('only the latest 128 ballot ranges of a peer are read', async () => {
+  const bench = new Bench([5], 4, 5);
+  for (let i = 1; i <= 1_000; i++) bench.ballots.push({ first: i, last: i, round: i, replica: 2 });
+  await bench.fetch(3);
+  const { ballots, opening } = takePeerHistory(new Reader(bench.payload.written()));
+  expect([ballots, opening]).toEqual([bench.ballots.slice(-128), null]);
 });
 
 test('entries are sent as far as the log reaches back', async () => {

@@ -15,14 +15,11 @@ import type { PeerListener } from '../transport/listener.ts';
 const CHUNK_BYTES = 262_144;
 /** The most bytes buffered for a receiver before sending pauses. */
 const AHEAD_BYTES = 4_194_304;
-/**
- * A peer that requests or reads nothing for this long is disconnected, because a snapshot transfer
- * keeps the log from being trimmed. A link of 40 kB per second is fast enough.
- */
-const PATIENCE_MS = 120_000;
 
 /** The log and snapshots that peers can fetch. */
 export interface FetchSource {
+  /** `Timeouts.fetchIdleMs`. */
+  readonly idleMs: number;
   readonly clock: Clock;
   /** What slot 1 follows. */
   readonly beginning: Anchor;
@@ -173,10 +170,15 @@ class Fetch implements FrameHandler {
     return (await this.source.readLog(slot, 1))?.[0] ?? null;
   }
 
-  /** Without entries the receiver has nothing else to compare its history with. */
+  /**
+   * Without entries the receiver has nothing else to compare its history with. A server that began
+   * with a snapshot may know no hash that early, and then sends its ballot ranges after slot 0.
+   */
   private sendAnchor(slot: number): void {
-    const anchor = this.source.anchorUpTo(slot);
-    if (anchor !== null && anchor.slot > 0) this.sendEntries(anchor, [], anchor);
+    const { source } = this;
+    const anchor = source.anchorUpTo(slot) ?? source.beginning;
+    const hasRanges = slot > 0 && (source.notes?.ballots.length ?? 0) > 0;
+    if (anchor.slot > 0 || hasRanges) this.sendEntries(anchor, [], anchor);
   }
 
   private sendEntries(after: Anchor, entries: readonly Entry[], last: Anchor): void {
@@ -244,6 +246,6 @@ class Fetch implements FrameHandler {
   private resetTimeout(): void {
     this.stopWaiting();
     if (this.isClosed) return;
-    this.stopWaiting = this.source.clock.after(PATIENCE_MS, () => this.frames.destroy());
+    this.stopWaiting = this.source.clock.after(this.source.idleMs, () => this.frames.destroy());
   }
 }

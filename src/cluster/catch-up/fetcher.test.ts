@@ -7,6 +7,7 @@ import { Turn } from '../../replica/turn.ts';
 import { FrameType } from '../transport/frames.ts';
 import { decodeHello, Purpose } from '../transport/hello.ts';
 import { joined, NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { Fetcher, type SnapshotSink } from './fetcher.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
@@ -26,7 +27,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
       checksums: NO_CHECKSUMS,
       turn: new Turn(clock),
       logger: silentLogger,
-      nowMs: () => clock.monotonicMs(),
+      ...peerTime(() => clock.monotonicMs()),
     },
     clock,
     hello: { clusterId: IDENTITY, serverId: 1, identity: IDENTITY, line: '' },

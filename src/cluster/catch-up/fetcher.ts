@@ -13,8 +13,6 @@ import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
 const HASH_BYTES = 32;
-/** After this long without data, the next peer is tried. */
-const SILENCE_MS_MAX = 5_000;
 /**
  * The minimum time between rounds over all peers. A lagging replica is told to fetch ten times a
  * second, and may have no disk space for the data.
@@ -294,7 +292,8 @@ class Transfer implements FrameHandler {
     const nowMs = this.options.io.nowMs();
     // Do not count the time in which reading is paused for the local disk.
     if (this.tasksLeft > 0) frames.heardMs = nowMs;
-    if (nowMs - frames.heardMs > SILENCE_MS_MAX) this.end();
+    const { timeouts } = this.options.io;
+    if (timeouts.hasExpired('fetchSilence', this.peer.serverId, nowMs - frames.heardMs)) this.end();
   }
 
   private finish(): void {

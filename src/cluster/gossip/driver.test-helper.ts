@@ -14,6 +14,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { Turn } from '../../replica/turn.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { GossipDriver } from './driver.ts';
 
 const PORT = 3888;
@@ -106,7 +107,7 @@ export class Machine {
     const turn = new Turn(clock);
     const datagrams = new SimDatagrams(this.process, host);
     this.driver = new GossipDriver({
-      io: { network, checksums, turn, logger: silentLogger, nowMs },
+      io: { network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       clock,
       datagrams: {
         addressTowards: (peer) => datagrams.addressTowards(peer),

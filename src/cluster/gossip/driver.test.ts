@@ -82,6 +82,33 @@ describe('drivers', () => {
     await machines.until(() => everyoneKnows([a, b, c]));
   });
 
+  it('find each other soon if they have first formed two groups', async () => {
+    const machines = new Machines();
+    const [a, b] = (await machines.addMany(2)) as [Machine, Machine];
+    await machines.until(() => everyoneKnows([a, b]));
+    for (const one of [a, b]) one.host.isUp = false;
+    const [c, d] = (await machines.addMany(2)) as [Machine, Machine];
+    await machines.until(() => everyoneKnows([c, d]));
+    await machines.run(2_000);
+    for (const one of [a, b]) one.host.isUp = true;
+    expect(await machines.until(() => everyoneKnows([a, b, c, d]))).toBeLessThan(8_000);
+  });
+
+  it('keep probing while each of their timers is late', async () => {
+    const machines = new Machines();
+    const [a, b] = (await machines.addMany(2)) as [Machine, Machine];
+    await machines.until(() => everyoneKnows([a, b]));
+    b.kill();
+    const before = a.driver.packetsSent;
+    for (let pause = 0; pause < 10; pause++) {
+      a.process.pause();
+      await machines.run(299);
+      a.process.resume();
+      await machines.run(1);
+    }
+    expect(a.driver.packetsSent - before).toBeGreaterThanOrEqual(10);
+  });
+
   it('work without UDP', async () => {
     const machines = new Machines();
     const packets = machines.network;

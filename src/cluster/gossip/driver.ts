@@ -271,7 +271,11 @@ export class GossipDriver implements Flushable {
     if (this.isSaving) return;
     const missed = Math.round(this.missedMs / GOSSIP_TICK_MS);
     this.missedMs = 0;
-    this.step((gossip) => (missed === 0 ? gossip.tick() : gossip.stalled(missed + 1)));
+    this.step((gossip) => {
+      if (missed > 0) gossip.stalled(missed);
+      // Tick after a stall too: on a starved machine every timer is late.
+      gossip.tick();
+    });
   }
 
   private step(act: (gossip: Gossip) => void): void {

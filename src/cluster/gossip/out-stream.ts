@@ -11,7 +11,8 @@ import type { Frames } from './frames.ts';
 
 /** The size of the random challenge that the accepting side sends on each connection. */
 export const CHALLENGE_BYTES = 16;
-const DIAL_MS_MAX = 2_000;
+const LONG_PUSH_BYTES = 65_536;
+const LONG_PUSHES_MAX = 256;
 
 /**
  * The associated data for a stream's frame number `index`. A recorded frame therefore cannot be
@@ -44,6 +45,8 @@ export class OutStream implements FrameHandler {
   private index = 0;
   private queue: Message[] = [];
   private queuedBytes = 0;
+  /** When the latest long pushes were sent, by their slots, oldest first. */
+  private readonly longPushes = new Map<string, number>();
   private isClosed = false;
 
   constructor(options: OutStreamOptions) {
@@ -60,8 +63,11 @@ export class OutStream implements FrameHandler {
       () => this.onClose(),
     );
     // Also give up on a peer that accepts the connection but sends no challenge.
-    const stopWaiting = clock.after(DIAL_MS_MAX, () => {
-      if (this.challenge === null) this.close();
+    const limitMs = io.timeouts.limitMs('handshake', address);
+    const stopWaiting = clock.after(limitMs, () => {
+      if (this.challenge !== null) return;
+      io.timeouts.timedOut('handshake', address, limitMs);
+      this.close();
     });
     this.giveUp = () => {
       stopWaiting();
@@ -81,6 +87,7 @@ export class OutStream implements FrameHandler {
   send(message: Message): void {
     if (this.isClosed) return;
     this.usedMs = this.options.io.nowMs();
+    if (this.isInTransit(message)) return;
     // Disconnect a peer that does not read. It requests the missing entries when it recovers.
     if (this.waitingBytes > GOSSIP_STREAM_BYTES_MAX) this.close();
     else if (this.challenge === null) {
@@ -117,6 +124,26 @@ export class OutStream implements FrameHandler {
     this.queue = [];
     this.queuedBytes = 0;
     this.options.onClosed(this.challenge !== null);
+  }
+
+  /**
+   * A receiver repeats its request several times a second. On a slow link, a copy of a long entry
+   * for each request would leave no bandwidth for consensus.
+   */
+  private isInTransit(message: Message): boolean {
+    if (message.type !== 'push' || frameBytes(message) < LONG_PUSH_BYTES) return false;
+    const { longPushes, usedMs } = this;
+    const { syncLimitMs } = this.options.io.timeouts.configured;
+    for (const [slots, sentMs] of this.isIdle ? longPushes : []) {
+      if (usedMs - sentMs < syncLimitMs) break;
+      longPushes.delete(slots);
+    }
+    const slots = `${message.entries[0]?.slot} ${message.entries.length}`;
+    if (longPushes.has(slots)) return true;
+    const [oldest] = longPushes.keys();
+    if (oldest !== undefined && longPushes.size >= LONG_PUSHES_MAX) longPushes.delete(oldest);
+    longPushes.set(slots, usedMs);
+    return false;
   }
 
   private write(message: Message): void {

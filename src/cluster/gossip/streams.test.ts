@@ -12,6 +12,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Turn } from '../../replica/turn.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { Encryption } from './encryption.ts';
 import { Frames } from './frames.ts';
 import { Streams } from './streams.ts';
@@ -47,7 +48,7 @@ class End {
     const nowMs = () => clock.monotonicMs();
     const turn = new Turn(clock);
     this.streams = new Streams({
-      io: { network: this.network, checksums, turn, logger: silentLogger, nowMs },
+      io: { network: this.network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       ...{ clock, secrets, frames: this.frames },
       receive: ({ message }: Frame) => this.got.push(message),
     });
@@ -63,9 +64,9 @@ const rumours: Message = { type: 'rumours', facts: [] };
 const want = (slot: number): Message => ({ type: 'want', slot, feed: false });
 const run = (ms: number): Promise<void> => world.run(ms * 1_000);
 
-function push(bytes: number): Message {
+function push(bytes: number, slot = 1): Message {
   const hash = new Uint8Array(32);
-  const entries = [{ slot: 1, previous: hash, hash, body: new Uint8Array(bytes) }];
+  const entries = [{ slot, previous: hash, hash, body: new Uint8Array(bytes) }];
   return { type: 'push', round: 0, isFeed: true, entries };
 }
 
@@ -84,6 +85,18 @@ describe('streams', () => {
     await run(100);
     expect(b.got).toEqual([...said, want(3)]);
     expect([a.streams.count, b.streams.count]).toEqual([1, 1]);
+  });
+
+  it('carry a long entry once while it may be in transit, and again later', async () => {
+    const [a, b] = [await new End('a').open(), await new End('b').open()];
+    for (const slot of [1, 1, 2, 1]) a.streams.send(`b:${PORT}`, push(100_000, slot));
+    await run(14_000);
+    a.streams.send(`b:${PORT}`, push(100_000));
+    await run(2_000);
+    expect(b.got).toHaveLength(2);
+    a.streams.send(`b:${PORT}`, push(100_000));
+    await run(100);
+    expect(b.got).toHaveLength(3);
   });
 
   it('close when idle, and reopen on demand', async () => {
@@ -118,7 +131,7 @@ describe('streams', () => {
     network.links.split(['a'], ['b']);
     let sent = 0;
     for (; a.streams.count > 0 && sent < 100_000_000; sent += 1_000_000) {
-      a.streams.send(`b:${PORT}`, push(1_000_000));
+      a.streams.send(`b:${PORT}`, push(1_000_000, 1 + sent));
       await run(1);
     }
     expect(sent).toBeGreaterThan(GOSSIP_STREAM_BYTES_MAX);
@@ -137,7 +150,7 @@ describe('streams', () => {
     network.links.split(['a'], ['b']);
     Object.assign(network, { giveUpUs: Number.POSITIVE_INFINITY });
     for (let i = 0; i < 2; i++) {
-      a.streams.send(`b:${PORT}`, push(5_000_000));
+      a.streams.send(`b:${PORT}`, push(5_000_000, 1 + i));
       await run(1);
     }
     await run(50_000);

@@ -15,7 +15,6 @@ import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 const UNAUTHENTICATED_MAX = 64;
 const INCOMING_MAX = 1_024;
 const OUTGOING_MAX = 256;
-const GREETING_MS_MAX = 5_000;
 /** Idle connections are closed: reconnecting is quick, and each uses a descriptor on both sides. */
 const IDLE_MS_MAX = 15_000;
 const SILENT_MS_MAX = 60_000;
@@ -139,7 +138,8 @@ export class Streams {
       if (nowMs - stream.usedMs > quietMsMax) stream.close();
     }
     for (const stream of [...this.unauthenticated]) {
-      if (nowMs - stream.heardMs > GREETING_MS_MAX) stream.destroy();
+      if (nowMs - stream.heardMs > this.options.io.timeouts.configured.hello.normalMs)
+        stream.destroy();
     }
     for (const stream of [...this.known]) {
       if (nowMs - stream.heardMs > SILENT_MS_MAX) stream.destroy();

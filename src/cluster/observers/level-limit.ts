@@ -1,7 +1,5 @@
 import type { PeerIo } from '../transport/listener.ts';
 
-/** Time for an observer to notice that its member is gone, and to connect to another. */
-export const RECONNECT_MS_MAX = 5_000;
 const WARN_EVERY_MS = 60_000;
 
 /** Keeps the feature level from rising above what a member's dynamic observers support. */
@@ -23,7 +21,7 @@ export class LevelLimit {
   }
 
   hold(level: number): void {
-    this.untilMs.set(level, this.io.nowMs() + RECONNECT_MS_MAX);
+    this.untilMs.set(level, this.io.nowMs() + this.io.timeouts.configured.observerReconnectMs);
   }
 
   /** Call it repeatedly while an observer of an older version is connected. */

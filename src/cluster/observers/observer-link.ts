@@ -12,7 +12,7 @@ import { openingZxidOf } from '../../state/session-commands.ts';
 import { putBallot, putDigests, takeRest, takeTouches } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
-import { SILENCE_MS_MAX } from '../transport/out-link.ts';
+import type { PeerTimeouts } from '../transport/peer-timeouts.ts';
 import type { Tail } from './tail.ts';
 
 export interface ObserverLinkOptions {
@@ -21,6 +21,7 @@ export interface ObserverLinkOptions {
   readonly replica: Replica;
   readonly tail: Tail;
   readonly nowMs: () => number;
+  readonly timeouts: PeerTimeouts;
   readonly onClosed: () => void;
 }
 
@@ -42,6 +43,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   /** The observer receives the log by gossip, and is sent only the last decided slot. */
   private isResting = false;
   private announcedSlot = 0;
+  private pulledSlot = 0;
   private readonly pending: Pending[] = [];
   private pendingBytes = 0;
   private isPaused = false;
@@ -92,7 +94,9 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     if (this.isResting) this.sendProgress(this.options.tail.last.slot, false);
     // Silence means nothing after a local stall, or while reading is paused.
     if (wasStalled || this.isPaused) return;
-    if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
+    const { timeouts, hello } = this.options;
+    if (timeouts.hasExpired('linkSilence', hello.serverId, nowMs - frames.heardMs))
+      frames.destroy();
   }
 
   onFrame(type: number, payload: Reader): void {
@@ -192,10 +196,13 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   private sendOnce(from: number, to: number): void {
     const { frames, tail } = this.options;
     if (frames.bufferedBytes >= OBSERVER_AHEAD_BYTES) return;
-    const piece = tail.after(from, OBSERVER_AHEAD_BYTES);
+    // The answer to an earlier pull may still be in transit.
+    const piece = tail.after(Math.max(from, this.pulledSlot), OBSERVER_AHEAD_BYTES);
     const entries = piece?.entries.filter(({ slot }) => slot <= to) ?? [];
     const last = entries[entries.length - 1];
-    if (piece !== null && last !== undefined) this.sendEntries({ ...piece, entries }, last);
+    if (piece === null || last === undefined) return;
+    this.pulledSlot = last.slot;
+    this.sendEntries({ ...piece, entries }, last);
   }
 
   private takeChunk(relayEpoch: number, number: number, commands: Uint8Array): void {

@@ -2,7 +2,6 @@ import { hexOf } from '../../base/bytes.ts';
 import { OBSERVERS_MAX } from '../../base/limits.ts';
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
-import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';
@@ -15,8 +14,6 @@ const CHECK_EVERY_MS = 500;
 const DISK_HUNG = 'disk is hung; the observer must use another server';
 const LAGGING = 'server is catching up; the observer must use another server';
 const UNREACHED = 'leader is unreachable; the observer must use another server';
-/** A broken connection is reestablished within this many checks, even by a second address. */
-const UNREACHED_CHECKS = 6;
 
 export interface ObserversOptions {
   readonly io: PeerIo;
@@ -98,6 +95,7 @@ export class Observers {
       replica,
       tail,
       nowMs: io.nowMs,
+      timeouts: io.timeouts,
       onClosed: () => this.links.delete(origin),
     });
     this.links.set(origin, link);
@@ -142,10 +140,12 @@ export class Observers {
     if (level < state.levelSupported) this.levelLimit.holdFor(level, address);
   }
 
-  private refusalReason({ heldUpMs }: Replica): string | null {
+  private refusalReason({ heldUpMs, paxos }: Replica): string | null {
     this.unreachedChecks = this.options.reachesLeader() ? 0 : this.unreachedChecks + 1;
-    if (heldUpMs > HELD_UP_MS_MAX) return DISK_HUNG;
-    if (this.unreachedChecks >= UNREACHED_CHECKS) return UNREACHED;
+    const { diskStallMs, leaderUnreachableMs } = this.options.io.timeouts.configured;
+    if (heldUpMs > diskStallMs) return DISK_HUNG;
+    const isUnreachable = this.unreachedChecks * CHECK_EVERY_MS >= leaderUnreachableMs;
+    if (isUnreachable || paxos.isOverdue) return UNREACHED;
     return this.options.isCatchingUp() ? LAGGING : null;
   }
 }

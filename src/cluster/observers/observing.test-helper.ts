@@ -15,6 +15,7 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import { type PeerIo, PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { Observers } from './observers.ts';
 import { Upstream } from './upstream.ts';
@@ -42,6 +43,7 @@ export class TestVoter {
     readonly own: StateDigest[];
     readonly listeners: Set<(digest: StateDigest) => void>;
   } = { own: [], listeners: new Set() };
+  readonly paxos: { isOverdue: boolean } = { isOverdue: false };
   heldUpMs = 0;
   isCatchingUp = false;
   reachesLeader = true;
@@ -162,7 +164,7 @@ export class TestWorld {
         this.warnings.push(reason);
       },
     },
-    nowMs: () => this.clock.monotonicMs(),
+    ...peerTime(() => this.clock.monotonicMs()),
   };
   readonly voters: TestVoter[];
 

@@ -11,11 +11,6 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
-/**
- * The connection is presumed dead after this much silence. It is shorter than between members,
- * because switching voters is cheap, and clients get no answers meanwhile.
- */
-const SILENCE_MS_MAX = 1_500;
 /** The number of a report frame that the next frame continues. Its confirmation is ignored. */
 const NO_REPORT = -1;
 
@@ -33,6 +28,8 @@ export interface UpstreamListener {
 export class UpstreamLink implements FrameHandler {
   readonly member: PeerAddress;
   isWelcome = false;
+  /** The member is silent, and only a raised limit keeps the link open. */
+  isOverdue = false;
   /** The member is sending decided entries. */
   isFed = false;
   /** Sent with every request for the leader. 0 until the member has announced one. */
@@ -77,7 +74,11 @@ export class UpstreamLink implements FrameHandler {
   /** Closes the connection if the member has been silent for too long. */
   listen(nowMs: number): void {
     const { frames } = this;
-    if (frames !== null && nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
+    if (frames === null) return;
+    const { timeouts } = this.io;
+    const silentMs = nowMs - frames.heardMs;
+    this.isOverdue = silentMs > timeouts.configured.upstreamSilence.normalMs;
+    if (timeouts.hasExpired('upstreamSilence', this.member.serverId, silentMs)) frames.destroy();
   }
 
   /** Sends a keepalive. */

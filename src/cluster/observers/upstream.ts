@@ -27,10 +27,6 @@ const RETRY_MS_MAX = 1_000;
 const MOVE_CHECKS = 10;
 /** The tree usually delivers within this time. A slot that a client awaits is then pulled. */
 const PULL_AFTER_MS = 5;
-/** Checks to wait for a welcome. A stopped process accepts connections but never answers. */
-const WELCOME_CHECKS = 10;
-/** The wait grows after failures: with a key, a distant member needs three round trips. */
-const WELCOME_CHECKS_MAX = 30;
 /** Checks before leaving a member that has no leader, since others may have one. */
 const LEADERLESS_CHECKS = 5;
 
@@ -110,6 +106,11 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   isConnected(id: number): boolean {
     return this.current?.member.serverId === id;
+  }
+
+  /** The voter is silent, and only a raised limit keeps the link open. */
+  get isOverdue(): boolean {
+    return this.current?.isOverdue === true;
   }
 
   /** Subscribes to missing entries, unless gossip, the voter or a fetch already supplies them. */
@@ -325,10 +326,12 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private giveUpUnwelcome(): void {
-    const { candidate, failures } = this;
+    const { candidate } = this;
     this.checksUnwelcome = candidate === null ? 0 : this.checksUnwelcome + 1;
-    const patience = Math.min(WELCOME_CHECKS * (1 + failures), WELCOME_CHECKS_MAX);
-    if (candidate === null || this.checksUnwelcome < patience) return;
+    if (candidate === null) return;
+    const { timeouts } = this.options.io;
+    const waitedMs = this.checksUnwelcome * CHECK_EVERY_MS;
+    if (!timeouts.hasExpired('upstreamWelcome', candidate.member.serverId, waitedMs)) return;
     candidate.close();
     this.onGone(candidate);
   }

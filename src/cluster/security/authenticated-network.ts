@@ -26,12 +26,13 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
         stream.handler = accept(stream);
         return stream.handler === null ? null : stream;
       }),
-    connect: (peer, open, failed) => {
-      if (!options.isDialled) return network.connect(peer, open, failed);
+    connect: (peer, open, failed, reached) => {
+      if (!options.isDialled) return network.connect(peer, open, failed, reached);
       let pending: AuthenticatedStream | null = null;
       const begin = (raw: Stream): StreamHandler => {
         const stream = new AuthenticatedStream(raw, options);
         pending = stream;
+        reached?.();
         stream.initiate(peer.host, (error) => {
           if (pending === null) return;
           pending = null;
@@ -40,7 +41,7 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
         });
         return stream;
       };
-      const abandon = network.connect(peer, begin, failed);
+      const abandon = network.connect(peer, begin, failed, reached);
       return () => {
         abandon();
         pending?.destroy();

@@ -10,6 +10,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import { Turn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { KeyExchange } from './key-exchange.ts';
 import { KEY_LIFETIME_MS, KEY_OVERLAP_MS, KeyRing } from './key-ring.ts';
 
@@ -32,7 +33,7 @@ function cluster(isSecure = true) {
     checksums: new NodeChecksums(),
     turn: new Turn(clock),
     logger: silentLogger,
-    nowMs,
+    ...peerTime(nowMs),
   };
   const members = () => MEMBERS.map((serverId) => ({ serverId, host: `h${serverId}`, port: 1 }));
   const stops = new Map<number, () => void>();

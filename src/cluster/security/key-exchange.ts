@@ -11,7 +11,6 @@ import type { KeyRing } from './key-ring.ts';
 const TICK_MS = 1_000;
 /** Subscribers get the keys at every change, and this often as a keepalive. */
 const PUSH_TICKS = 3;
-const SILENCE_MS_MAX = 10_000;
 const SUBSCRIBERS_MAX = 4_096;
 
 export interface MemberAddress extends Peer {
@@ -32,6 +31,7 @@ export interface KeyExchangeOptions {
 
 interface Subscription {
   heardMs: number;
+  readonly member: MemberAddress;
   close: () => void;
 }
 
@@ -60,8 +60,10 @@ export class KeyExchange {
     const { members, serverId, isDynamic, clock } = this.options;
     const others = members().filter((member) => isDynamic || member.serverId !== serverId);
     const names = others.map(nameOf);
-    for (const [name, { heardMs, close }] of this.subscriptions) {
-      if (!names.includes(name) || clock.monotonicMs() - heardMs > SILENCE_MS_MAX) close();
+    for (const [name, { heardMs, member, close }] of this.subscriptions) {
+      const silentMs = clock.monotonicMs() - heardMs;
+      const { timeouts } = this.options.io;
+      if (!names.includes(name) || timeouts.hasExpired('keySilence', member, silentMs)) close();
     }
     if (isDynamic && this.subscriptions.size > 0) return;
     const next = Math.abs(serverId + this.ticks) % others.length;
@@ -90,7 +92,7 @@ export class KeyExchange {
       disconnect();
       onClose();
     };
-    const subscription = { heardMs: clock.monotonicMs(), close };
+    const subscription = { heardMs: clock.monotonicMs(), member, close };
     const onFrame = (type: number, payload: Reader): void => {
       if (type !== FrameType.gossipKeys) return;
       subscription.heardMs = clock.monotonicMs();
@@ -102,7 +104,9 @@ export class KeyExchange {
       ...{ clusterId: null, identity: new Uint8Array(ID_BYTES), line: '' },
     };
     this.subscriptions.set(name, subscription);
-    const disconnect = dial(io, clock, member, hello, () => ({ onFrame, onClose }), onClose, false);
+    const disconnect = dial(io, clock, member, hello, () => ({ onFrame, onClose }), onClose, {
+      isTrusted: false,
+    });
   }
 
   private accept(frames: FrameStream): FrameHandler | string {

@@ -6,15 +6,20 @@ import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
-const TIMEOUT_MS = 2_000;
-
 /** A request that consists of a hello and is answered with one frame. */
 export interface Question<T> {
   readonly hello: Hello;
   readonly replyType: number;
   /** A `DecodeError` makes the peer count as silent. */
   readonly decode: (payload: Reader) => T;
+  /** A fixed deadline, for a question whose answer a user waits for. Absent: `limit` applies. */
   readonly timeoutMs?: number;
+  readonly limit?: 'question' | 'longQuestion';
+  /**
+   * If set, the question counts as silent after the normal limit, so that a hung peer delays no
+   * decision for longer. A reply that arrives within a raised limit is passed here.
+   */
+  readonly onLateReply?: (reply: T) => void;
   /** Allows a reply of more than 64 KiB. */
   readonly isLong?: boolean;
   /** Sends a frame right after the hello. */
@@ -42,29 +47,41 @@ export class Asker {
 
   /** Never rejects. */
   ask<T>(address: Peer, question: Question<T>): Promise<Answer<T>> {
-    const {
-      hello,
-      replyType,
-      decode,
-      timeoutMs = TIMEOUT_MS,
-      isLong = false,
-      onWelcome,
-      request,
-    } = question;
+    const { hello, replyType, decode, timeoutMs, limit = 'question', isLong = false } = question;
+    const { onWelcome, request, onLateReply } = question;
+    const { timeouts, nowMs } = this.io;
+    const askedMs = nowMs();
+    const limitMs = timeoutMs ?? timeouts.limitMs(limit, address);
+    const { normalMs } = timeouts.configured[limit];
     return new Promise((resolve) => {
+      let isOverdue = false;
+      const overdue = (): void => {
+        isOverdue = true;
+        resolve({ kind: 'silent' });
+      };
+      const cancelOverdue =
+        onLateReply !== undefined && limitMs > normalMs
+          ? this.clock.after(normalMs, overdue)
+          : null;
       const finish = (): void => {
         if (!this.inFlight.delete(finish)) return;
         cancelTimeout();
+        cancelOverdue?.();
         close();
         resolve({ kind: 'silent' });
       };
       const onFrame = (type: number, payload: Reader): void => {
-        if (type === replyType) resolve({ kind: 'reply', reply: decode(payload) });
+        timeouts.waited(limit, address, nowMs() - askedMs);
+        if (type === replyType && isOverdue) onLateReply?.(decode(payload));
+        else if (type === replyType) resolve({ kind: 'reply', reply: decode(payload) });
         if (type === FrameType.refused)
           resolve({ kind: 'refused', reason: payload.ustring() ?? '' });
         finish();
       };
-      const cancelTimeout = this.clock.after(timeoutMs, finish);
+      const cancelTimeout = this.clock.after(limitMs, () => {
+        if (timeoutMs === undefined) timeouts.timedOut(limit, address, limitMs);
+        finish();
+      });
       const handler = (frames: FrameStream): FrameHandler => {
         // The hello is written when this callback returns.
         if (request) this.clock.afterTurn(() => this.inFlight.has(finish) && request(frames));
@@ -74,7 +91,9 @@ export class Asker {
           onClose: finish,
         };
       };
-      const close = dial(this.io, this.clock, address, hello, handler, finish, isLong);
+      const close = dial(this.io, this.clock, address, hello, handler, finish, {
+        isTrusted: isLong,
+      });
       this.inFlight.add(finish);
     });
   }

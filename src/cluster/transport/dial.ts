@@ -4,12 +4,16 @@ import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
-const DIAL_MS_MAX = 2_000;
+interface Manner {
+  /** An untrusted peer may send only short frames. */
+  readonly isTrusted?: boolean;
+  /** Waits for the TCP connection no longer than the normal limit, even if that is raised. */
+  readonly isBrief?: boolean;
+}
 
 /**
  * Opens one connection to a peer, for one purpose. Either `handler` gets the connection and its
- * close event, or `failed` is called. The returned function closes it. An untrusted peer may send
- * only short frames.
+ * close event, or `failed` is called. The returned function closes it.
  */
 export function dial(
   io: PeerIo,
@@ -18,13 +22,30 @@ export function dial(
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
   failed: () => void,
-  isTrusted = true,
+  { isTrusted = true, isBrief = false }: Manner = {},
 ): () => void {
   let frames: FrameStream | null = null;
+  let phase: 'connect' | 'handshake' = 'connect';
+  let sinceMs = io.nowMs();
+  const wait = (): (() => void) => {
+    const isNormal = isBrief && phase === 'connect';
+    const { normalMs } = io.timeouts.configured[phase];
+    const limitMs = isNormal ? normalMs : io.timeouts.limitMs(phase, address);
+    return clock.after(limitMs, () => {
+      io.timeouts.timedOut(phase, address, limitMs);
+      abandon();
+      failed();
+    });
+  };
+  const endPhase = (): void => {
+    stopWaiting();
+    io.timeouts.waited(phase, address, io.nowMs() - sinceMs);
+    sinceMs = io.nowMs();
+  };
   const abandon = io.network.connect(
     address,
     (stream) => {
-      stopWaiting();
+      endPhase();
       const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
       frames = opened;
       if (isTrusted) opened.trust();
@@ -37,11 +58,13 @@ export function dial(
       stopWaiting();
       failed();
     },
+    () => {
+      endPhase();
+      phase = 'handshake';
+      stopWaiting = wait();
+    },
   );
-  const stopWaiting = clock.after(DIAL_MS_MAX, () => {
-    abandon();
-    failed();
-  });
+  let stopWaiting = wait();
   return () => {
     stopWaiting();
     if (frames === null) abandon();

@@ -90,6 +90,7 @@ export class EncryptedNetwork implements Network {
     peer: Peer,
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
+    reached?: () => void,
   ): () => void {
     const begin = (stream: Stream): StreamHandler => {
       // Use the current first key: `setKeys` cannot see a connection that is still being dialled.
@@ -100,7 +101,7 @@ export class EncryptedNetwork implements Network {
       this.streams.add(encrypted);
       return encrypted;
     };
-    return this.options.network.connect(peer, begin, failed);
+    return this.options.network.connect(peer, begin, failed, reached);
   }
 
   private logFailure(failure: EncryptionFailure, { remoteAddress, remotePort }: Stream): void {

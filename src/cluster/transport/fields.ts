@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
-import type { BallotRange } from '../../paxos/ballot-ranges.ts';
+import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
@@ -11,6 +11,7 @@ export const TOUCHES_MAX = 100_000;
 /** In place of a generation, which starts at 1. */
 const NO_GRANT = 0;
 const HASH_BYTES = 32;
+const RANGE_BYTES = 28;
 
 /** `count:i32 item*` */
 export function putList<T>(writer: Writer, items: readonly T[], put: (item: T) => void): void {
@@ -44,7 +45,10 @@ export function putBallotRanges(writer: Writer, ranges: readonly BallotRange[]):
   });
 }
 
-/** The list is a trailing field, which versions before 0.3.0 do not write. */
+/**
+ * The list is a trailing field, which versions before 0.3.0 do not write. Only its latest ranges
+ * are read, because a comparison of two lists takes the product of their lengths.
+ */
 export function takeBallotRanges(reader: Reader): BallotRange[] {
   if (reader.remaining === 0) return [];
   const take = (): BallotRange => ({
@@ -52,7 +56,11 @@ export function takeBallotRanges(reader: Reader): BallotRange[] {
     last: reader.f64(),
     ...takeBallot(reader),
   });
-  return takeList(reader, take);
+  const count = reader.i32();
+  if (count < 0 || count * RANGE_BYTES > reader.remaining) throw new DecodeError(`${count} ranges`);
+  const length = Math.min(count, LEADERS_MAX);
+  reader.skip((count - length) * RANGE_BYTES);
+  return Array.from({ length }, take);
 }
 
 export function putAnchor(writer: Writer, { slot, hash }: Anchor): void {

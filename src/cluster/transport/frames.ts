@@ -113,6 +113,8 @@ export class FrameStream implements StreamHandler, Flushable {
   handler: FrameHandler;
   /** When data was last received, on the monotonic clock. */
   heardMs: number;
+  /** Counts the reads that ended inside a frame. Keepalives alone do not raise it. */
+  partialReads = 0;
   /** Called when all buffered output has been sent. */
   onRoom: () => void = () => {};
   private readonly checksums: Checksums;
@@ -132,6 +134,8 @@ export class FrameStream implements StreamHandler, Flushable {
   private body: Uint8Array | null = null;
   private bodyBuffer: Writer | undefined;
   private filled = 0;
+  private reads = 0;
+  private begunMs = 0;
   private readonly reader = new Reader();
   private readonly now: () => number;
 
@@ -236,6 +240,14 @@ export class FrameStream implements StreamHandler, Flushable {
     this.heardMs = this.now();
     let at = 0;
     while (at < bytes.length && !this.isClosed) at = this.take(bytes, at);
+    if (this.body === null) return;
+    if (this.reads++ === 0) this.begunMs = this.heardMs;
+    this.partialReads++;
+  }
+
+  /** The incomplete frame: the bytes that have arrived, in how many reads and what time. */
+  get arriving(): { readonly bytes: number; readonly reads: number; readonly tookMs: number } {
+    return { bytes: this.filled, reads: this.reads, tookMs: this.heardMs - this.begunMs };
   }
 
   /** Takes what belongs to the frame that is arriving; returns where the next one begins. */
@@ -269,6 +281,7 @@ export class FrameStream implements StreamHandler, Flushable {
     const buffer = this.bodyBuffer;
     this.body = null;
     this.bodyBuffer = undefined;
+    this.reads = 0;
     const crc = this.headerView.getUint32(4);
     if (this.checksums.crc32(body, 0, body.length, 0) !== crc) {
       this.destroy();

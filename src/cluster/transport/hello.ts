@@ -24,11 +24,11 @@ export const Purpose = {
   probe: 6,
   /** Asks which history a server holds, and from which ensembles that descends. */
   lineage: 10,
-  /** The same, from a voter of a replaced ensemble that does not give way. */
+  /** The same. Versions 0.2.0 and 0.3.0 send it to a successor to which they do not give way. */
   contest: 11,
   /** The same, from a server whose own answer has changed. The receiver asks its peers. */
   lineageNews: 12,
-  /** As `contest`, from a voter that the operator's choice of the successor did not consider. */
+  /** As `contest`, from version 0.3.0. */
   reopen: 13,
   /** Subscribes to the temporary gossip keys of a secured ensemble. */
   gossipKeys: 16,

@@ -8,6 +8,7 @@ import { serveJoining } from '../bootstrap/joining.ts';
 import { FrameStream, FrameType } from './frames.ts';
 import { ANYBODY, encodeHello, type Hello, Purpose } from './hello.ts';
 import { PeerListener } from './listener.ts';
+import { peerTime } from './peer-timeouts.test-helper.ts';
 
 /** The listener's end of a connection whose other end never closes it. */
 class Held implements Stream {
@@ -44,7 +45,7 @@ async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentL
   };
   const turn = new Turn(clock);
   const nowMs = (): number => clock.monotonicMs();
-  const io = { network, checksums: new NodeChecksums(), turn, logger, nowMs };
+  const io = { network, checksums: new NodeChecksums(), turn, logger, ...peerTime(nowMs) };
   const listener = new PeerListener(io, 1);
   await listener.open(undefined, 1);
   const note = { clusterId: new Uint8Array(16), founder: 1, membershipText: '', genesis: null };

@@ -7,6 +7,7 @@ import type { ListenOptions, Network, Stream } from '../../io/network.ts';
 import type { Turn } from '../../replica/turn.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { ANYBODY, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
+import type { PeerTimeouts } from './peer-timeouts.ts';
 
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
@@ -17,6 +18,7 @@ export interface PeerIo {
   readonly turn: Turn;
   readonly logger: Logger;
   readonly nowMs: () => number;
+  readonly timeouts: PeerTimeouts;
   /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }
@@ -40,7 +42,6 @@ const LOGGED_REASONS_MAX = 64;
 
 /** The most connections that may be open without an accepted hello. */
 const STRANGERS_MAX = 64;
-const GREETING_MS_MAX = 5_000;
 
 /** The peer port. Dispatches each connection by the purpose in its hello. */
 export class PeerListener {
@@ -91,7 +92,8 @@ export class PeerListener {
   sweep(): void {
     const nowMs = this.io.nowMs();
     for (const frames of this.unidentified) {
-      if (nowMs - frames.heardMs > GREETING_MS_MAX) frames.destroy();
+      const caller = { host: frames.stream.remoteAddress, port: 0 };
+      if (this.io.timeouts.hasExpired('hello', caller, nowMs - frames.heardMs)) frames.destroy();
     }
   }
 

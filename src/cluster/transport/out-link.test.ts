@@ -8,6 +8,7 @@ import { FrameType } from './frames.ts';
 import { decodeHello, Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
 import { OutLink } from './out-link.ts';
+import { peerTime } from './peer-timeouts.test-helper.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
 
@@ -22,7 +23,7 @@ function linkTo(hosts: readonly string[]) {
       checksums: NO_CHECKSUMS,
       turn: new Turn(clock),
       logger: { ...silentLogger, warn: ({ reason }) => warned.push(reason) },
-      nowMs: () => clock.monotonicMs(),
+      ...peerTime(() => clock.monotonicMs()),
     },
     clock,
     addresses: hosts.map((host) => ({ host, port: 2888 })),

@@ -13,8 +13,6 @@ const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 500;
 /** Enough for one reason per address, plus a few that change. */
 const REASONS_MAX = 8;
-/** After this long without data, the peer or the network is presumed to have failed. */
-export const SILENCE_MS_MAX = 2_500;
 
 export interface OutLinkOptions {
   readonly io: PeerIo;
@@ -55,8 +53,11 @@ export class OutLink implements FrameHandler {
   private readonly loggedReasons = new Set<string>();
   private dialled: FrameStream | null = null;
   private address: Peer | undefined;
+  private dialledMs = 0;
   private nextAddress = 0;
   private failures = 0;
+  /** Attempts since a server last answered at any address. */
+  private unanswered = 0;
   private retryMs = RETRY_MS_MIN;
   private giveUp: () => void = () => {};
   private isClosed = false;
@@ -94,11 +95,14 @@ export class OutLink implements FrameHandler {
     return this.frames !== null || this.failures >= this.options.addresses.length;
   }
 
-  /** Closes a silent connection, and sends a keepalive on any other. */
-  check(nowMs: number): void {
+  /** Closes a connection that has been silent for its limit, and for at least `leastMs`. */
+  closeIfSilent(nowMs: number, leastMs: number): void {
     const frames = this.dialled;
-    if (frames !== null && nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
-    else this.sendKeepalive();
+    if (frames === null) return;
+    const silentMs = nowMs - frames.heardMs;
+    const name = this.frames === null ? 'welcome' : 'linkSilence';
+    const { timeouts } = this.options.io;
+    if (timeouts.hasExpired(name, this.serverId, silentMs, leastMs)) frames.destroy();
   }
 
   sendKeepalive(): void {
@@ -115,9 +119,16 @@ export class OutLink implements FrameHandler {
     this.dialled?.destroy();
   }
 
-  /** Dials now instead of after the backoff, because the peer is known to be up. */
+  /**
+   * Dials now, because the peer is known to be up. That also ends an attempt that only a raised
+   * limit has kept going, since it may have begun during an outage.
+   */
   hurry(): void {
-    if (!this.isWaiting || this.isClosed) return;
+    const { io } = this.options;
+    const isOverdue =
+      this.dialled === null &&
+      io.nowMs() - this.dialledMs > io.timeouts.configured.handshake.normalMs;
+    if (!(this.isWaiting || isOverdue) || this.isClosed) return;
     this.giveUp();
     this.dial();
   }
@@ -189,6 +200,7 @@ export class OutLink implements FrameHandler {
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];
     this.address = address;
+    this.dialledMs = io.nowMs();
     if (address === undefined) {
       // The server has to call first.
       this.isWaiting = true;
@@ -196,9 +208,13 @@ export class OutLink implements FrameHandler {
     }
     const begin = (frames: FrameStream): FrameHandler => {
       this.dialled = frames;
+      this.unanswered = 0;
       return this;
     };
-    this.giveUp = dial(io, clock, address, this.options.hello, begin, () => this.retry(), false);
+    // Dead addresses have raised limits too, which must not delay the attempt at a live one.
+    const isBrief = all.length > 1 && this.unanswered++ < all.length;
+    const manner = { isTrusted: false, isBrief };
+    this.giveUp = dial(io, clock, address, this.options.hello, begin, () => this.retry(), manner);
   }
 
   private retry(): void {

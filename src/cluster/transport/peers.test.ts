@@ -10,6 +10,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { Turn } from '../../replica/turn.ts';
 import type { Gate } from './gate.ts';
 import { PeerListener } from './listener.ts';
+import { peerTime } from './peer-timeouts.test-helper.ts';
 import { Peers } from './peers.ts';
 
 const BALLOT: Ballot = { round: 2 ** 40, replica: 2 };
@@ -68,7 +69,7 @@ async function side(id: number) {
     checksums: new NodeChecksums(),
     turn,
     logger: silentLogger,
-    nowMs: () => clock.monotonicMs(),
+    ...peerTime(() => clock.monotonicMs()),
   };
   const listener = new PeerListener(io, id);
   await listener.open('127.0.0.1', 0);
@@ -129,10 +130,12 @@ it('members report whether they have disk space for the log', async () => {
   const [one, two] = [await side(1), await side(2)];
   const addresses = [{ host: '127.0.0.1', port: two.listener.port }];
   expect(two.peers.hasRoom(1)).toBe(false);
+  expect(two.peers.isFull(1)).toBe(false);
   one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
   await expect.poll(() => two.peers.hasRoom(1), { timeout: 10_000 }).toBe(true);
   one.room.isThere = false;
   await expect.poll(() => two.peers.hasRoom(1), { timeout: 10_000 }).toBe(false);
+  expect(two.peers.isFull(1)).toBe(true);
   for (const { peers, listener } of [one, two]) {
     peers.stop();
     await listener.close();

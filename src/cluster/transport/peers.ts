@@ -24,13 +24,11 @@ import {
 } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Connections, Gate, Welcome } from './gate.ts';
-import { type Greeting, type Hello, Purpose } from './hello.ts';
+import { type Greeting, type Hello, Purpose, sameId } from './hello.ts';
 import type { PeerIo, PeerListener } from './listener.ts';
-import { OutLink, SILENCE_MS_MAX } from './out-link.ts';
+import { OutLink } from './out-link.ts';
 
 const CHECK_EVERY_MS = 500;
-/** A running peer has sent something within this time. */
-const ALIVE_MS = 2 * CHECK_EVERY_MS;
 /** The number of a partial report that continues in the next frame. Its confirmation is ignored. */
 const NO_REPORT = -1;
 
@@ -60,6 +58,8 @@ export interface PeersOptions {
   readonly hasRoom: () => boolean;
   /** The highest feature level that this member's configuration and dynamic observers allow. */
   readonly levelLimit?: () => number;
+  /** By how much the election timeout has grown. A link must not time out before it. */
+  readonly extraMs?: () => number;
   /** Addresses at which a member has been seen, besides its configured ones. */
   readonly seenAt?: (member: PeerAddress) => readonly Peer[];
 }
@@ -68,6 +68,8 @@ interface Caller {
   readonly hello: Greeting;
   readonly frames: FrameStream;
   level: number;
+  /** `frames.partialReads` at the last tick. */
+  partialReads: number;
 }
 
 /** The connections to and from the other replicas of the ensemble. */
@@ -77,8 +79,10 @@ export class Peers implements PeerPort, Connections {
   private readonly options: PeersOptions;
   private readonly outgoing = new Map<number, OutLink>();
   private readonly incoming = new Map<number, Caller>();
-  /** Peers whose last keepalive reported free disk space for the log. */
-  private readonly withDiskSpace = new Set<number>();
+  /** Whether each peer's last keepalive on its current connection reported space for the log. */
+  private readonly diskSpace = new Map<number, boolean>();
+  /** Peers whose outgoing connection was silent beyond the normal limit at the last check. */
+  private readonly overdue = new Set<number>();
   private replica: Replica | null = null;
   private stopChecks: () => void = () => {};
 
@@ -103,7 +107,7 @@ export class Peers implements PeerPort, Connections {
     for (const { frames } of this.incoming.values()) frames.destroy();
     this.outgoing.clear();
     this.incoming.clear();
-    this.withDiskSpace.clear();
+    this.diskSpace.clear();
     this.replica = null;
   }
 
@@ -127,6 +131,22 @@ export class Peers implements PeerPort, Connections {
     this.incoming.get(id)?.frames.destroy();
   }
 
+  /** Closes all connections, which discards what is queued on them. They are dialled again. */
+  reset(): void {
+    for (const link of this.outgoing.values()) link.frames?.destroy();
+    for (const { frames } of [...this.incoming.values()]) frames.destroy();
+  }
+
+  /** Reports the peers from which a long frame is arriving. Call it before each consensus tick. */
+  noteArrivals(onArriving: (id: number, frames: FrameStream) => void): void {
+    for (const [id, caller] of this.incoming) {
+      if (caller.partialReads === caller.frames.partialReads) continue;
+      caller.partialReads = caller.frames.partialReads;
+      this.replica?.inbox.onBytes(id);
+      onArriving(id, caller.frames);
+    }
+  }
+
   redial(id: number): void {
     this.outgoing.get(id)?.redial();
   }
@@ -141,7 +161,8 @@ export class Peers implements PeerPort, Connections {
 
   isCallerAlive(id: number): boolean {
     const frames = this.incoming.get(id)?.frames;
-    return frames !== undefined && this.options.io.nowMs() - frames.heardMs < ALIVE_MS;
+    const { nowMs, timeouts } = this.options.io;
+    return frames !== undefined && nowMs() - frames.heardMs < timeouts.configured.callerAliveMs;
   }
 
   welcomeOf(id: number): Welcome | null {
@@ -172,9 +193,19 @@ export class Peers implements PeerPort, Connections {
     return this.outgoing.get(id)?.frames != null;
   }
 
+  /** Like `isConnected`, but false for a silent connection that only a raised limit keeps open. */
+  reaches(id: number): boolean {
+    return this.isConnected(id) && !this.overdue.has(id);
+  }
+
   /** True if the peer has reported free disk space; false before its first report. */
   hasRoom(id: number): boolean {
-    return this.withDiskSpace.has(id);
+    return this.diskSpace.get(id) === true;
+  }
+
+  /** True if the peer has reported a full disk; false before its first report. */
+  isFull(id: number): boolean {
+    return this.diskSpace.get(id) === false;
   }
 
   send(to: number, message: Message): void {
@@ -313,11 +344,12 @@ export class Peers implements PeerPort, Connections {
 
   private accept(hello: Greeting, frames: FrameStream): FrameHandler | string {
     const { gate, identity, process, onCaller } = this.options;
+    this.dropPredecessor(hello);
     const reason = gate.checkCaller(hello);
     if (reason !== null) return reason;
     const id = hello.serverId;
     const older = this.incoming.get(id);
-    const caller = { hello, frames, level: hello.level };
+    const caller = { hello, frames, level: hello.level, partialReads: 0 };
     this.incoming.set(id, caller);
     // Frames that are still in the older connection must not arrive between the new ones.
     older?.frames.destroy();
@@ -335,12 +367,28 @@ export class Peers implements PeerPort, Connections {
       onClose: () => {
         if (this.incoming.get(id) !== caller) return;
         this.incoming.delete(id);
-        this.withDiskSpace.delete(id);
+        this.diskSpace.delete(id);
         gate.changed(id);
         onCaller(hello, false);
         this.replica?.inbox.onDisconnected(id);
       },
     };
+  }
+
+  /** A raised limit must not keep a restarted server out for longer than `duplicateGraceMs`. */
+  private dropPredecessor({ serverId, process }: Greeting): void {
+    const { nowMs, timeouts } = this.options.io;
+    const caller = this.incoming.get(serverId);
+    const link = this.outgoing.get(serverId);
+    const connections = [
+      { frames: caller?.frames, owner: caller?.hello.process },
+      { frames: link?.frames, owner: link?.welcome?.process },
+    ];
+    for (const { frames, owner } of connections) {
+      const isSame = owner !== undefined && process !== undefined && sameId(owner, process);
+      if (frames == null || isSame) continue;
+      if (nowMs() - frames.heardMs > timeouts.configured.linkSilence.normalMs) frames.destroy();
+    }
   }
 
   private receive(caller: Caller, type: number, payload: Reader, buffer?: Writer): void {
@@ -350,8 +398,7 @@ export class Peers implements PeerPort, Connections {
     if (replica === null) return;
     switch (type) {
       case FrameType.alive:
-        if (payload.bool()) this.withDiskSpace.add(from);
-        else this.withDiskSpace.delete(from);
+        this.diskSpace.set(from, payload.bool());
         if (payload.remaining > 0) caller.level = payload.i32();
         if (payload.remaining > 0) gate.onReport(from, payload);
         return;
@@ -395,18 +442,27 @@ export class Peers implements PeerPort, Connections {
   }
 
   private check(wasStalled: boolean): void {
-    const nowMs = this.options.io.nowMs();
+    const { io, listener } = this.options;
+    const nowMs = io.nowMs();
+    for (const link of this.outgoing.values()) link.sendKeepalive();
     for (const { frames } of this.incoming.values()) {
       frames.begin(FrameType.alive);
       frames.end();
     }
     // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     if (wasStalled) return;
-    for (const { frames } of [...this.incoming.values()]) {
-      if (nowMs - frames.heardMs > SILENCE_MS_MAX) frames.destroy();
+    const leastMs = io.timeouts.configured.linkSilence.normalMs + (this.options.extraMs?.() ?? 0);
+    for (const [id, { frames }] of [...this.incoming]) {
+      const silentMs = nowMs - frames.heardMs;
+      if (io.timeouts.hasExpired('linkSilence', id, silentMs, leastMs)) frames.destroy();
     }
-    for (const link of this.outgoing.values()) link.check(nowMs);
-    this.options.listener.sweep();
+    this.overdue.clear();
+    for (const [id, link] of this.outgoing) {
+      link.closeIfSilent(nowMs, leastMs);
+      const silentMs = nowMs - (link.frames?.heardMs ?? nowMs);
+      if (silentMs > io.timeouts.configured.linkSilence.normalMs) this.overdue.add(id);
+    }
+    listener.sweep();
   }
 }
 
