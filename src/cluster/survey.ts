@@ -21,7 +21,12 @@ interface Replies {
 type Topic = keyof Replies;
 
 const QUESTIONS: { readonly [T in Topic]: Omit<Question<Replies[T]>, 'hello'> } = {
-  bootstrap: { replyType: FrameType.bootstrap, decode: decodeNote, timeoutMs: 5_000, isLong: true },
+  bootstrap: {
+    replyType: FrameType.bootstrap,
+    decode: decodeNote,
+    limit: 'longQuestion',
+    isLong: true,
+  },
   joining: { replyType: FrameType.joining, decode: decodeJoiningNote, isLong: true },
   probe: { replyType: FrameType.probeReply, decode: decodeProbeReply },
   lineage: { replyType: FrameType.lineage, decode: takeNote },
@@ -54,6 +59,7 @@ interface Row<T> {
   /** Questions are numbered, so that a slow one does not overwrite a later one. */
   asked: number;
   ended: number;
+  lateReplies: number;
 }
 
 export interface Surveyor extends Pick<Hello, 'serverId' | 'identity'> {
@@ -94,7 +100,7 @@ export class Survey {
     for (const target of targetsOf(peers)) {
       const { inFlight, askedMs } = this.row(topic, target);
       if (inFlight > 0 || this.self.peerIo.nowMs() - askedMs < intervalMs) continue;
-      void this.askAt(topic, target, hello).then(onAnswer);
+      void this.askAt(topic, target, hello, onAnswer).then(onAnswer);
     }
   }
 
@@ -162,6 +168,7 @@ export class Survey {
     topic: T,
     target: Target,
     fields: Partial<Hello>,
+    onLate: (reply: Replies[T]) => void = () => {},
   ): Promise<Replies[T] | null> {
     if (this.isStopped) return null;
     const { peerIo } = this.self;
@@ -170,8 +177,17 @@ export class Survey {
     const number = ++row.asked;
     row.askedMs = peerIo.nowMs();
     row.inFlight++;
-    const answer = await this.asker.ask<Replies[T]>(target.address, { ...QUESTIONS[topic], hello });
+    const { lateReplies } = row;
+    const onLateReply = (reply: Replies[T]): void => {
+      Object.assign(row, { state: 'reply', reply, repliedMs: peerIo.nowMs(), refusal: null });
+      row.lateReplies++;
+      onLate(reply);
+    };
+    const question = { ...QUESTIONS[topic], hello, onLateReply };
+    const answer = await this.asker.ask<Replies[T]>(target.address, question);
     row.inFlight--;
+    // A peer that has meanwhile answered an earlier question is slow, not silent.
+    if (answer.kind === 'silent' && row.lateReplies > lateReplies) return row.reply;
     if (number > row.ended) {
       Object.assign(row, { state: answer.kind, ended: number });
       if (answer.kind === 'refused') row.refusal = answer.reason;
@@ -198,7 +214,13 @@ export class Survey {
     if (!this.rows.has(key)) {
       if (this.rows.size >= ROWS_MAX) this.rows.clear();
       const never = { repliedMs: -Infinity, askedMs: -Infinity, inFlight: 0, asked: 0, ended: 0 };
-      this.rows.set(key, { state: 'unasked', refusal: null, reply: null, ...never });
+      this.rows.set(key, {
+        state: 'unasked',
+        refusal: null,
+        reply: null,
+        lateReplies: 0,
+        ...never,
+      });
     }
     return this.rows.get(key) as Row<Replies[T]>;
   }

@@ -25,7 +25,7 @@ import type { AdmissionStatus } from './status.ts';
 import { areDisjoint } from './used-addresses.ts';
 
 export const CONFLICTING_HISTORY =
-  'conflicting history: a peer has decided other entries than this server; a data directory was rolled back or copied';
+  'conflicting log: a peer has decided other entries than this server; a data directory was rolled back or copied';
 const UNLISTED =
   'a voter connects from an unlisted address: it follows without a vote; if it has moved, update the server lines or run reconfig';
 /** A restarted voter is verified within a round trip. */

@@ -3,12 +3,9 @@ import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
 import { answering, idsOf, type Sighting } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
-import { SILENCE_MS_MAX } from '../transport/out-link.ts';
 
 /** How long a starting voter waits for peers that neither answer nor refuse the connection. */
 export const GRACE_MS = 500;
-/** After a power failure, peers take this long to drop the connections of the previous process. */
-const DUPLICATE_GRACE_MS = SILENCE_MS_MAX + 1_500;
 
 export interface Voters {
   readonly serverId: number;
@@ -22,6 +19,8 @@ export interface Voters {
 export interface ElectionFacts extends Voters {
   readonly clusterId: Uint8Array;
   readonly waitedMs: number;
+  /** See `Timeouts`. */
+  readonly duplicateGraceMs: number;
   readonly hasLeader: boolean;
   /** The server has answered, or cannot be reached. */
   readonly hasTried: (id: number) => boolean;
@@ -50,7 +49,7 @@ export function planElection(
   const { configuration, clusterId, waitedMs } = facts;
   const isUnheard = (id: number): boolean =>
     facts.isRefusedBy(id)
-      ? waitedMs < DUPLICATE_GRACE_MS
+      ? waitedMs < facts.duplicateGraceMs
       : waitedMs < GRACE_MS && !facts.hasTried(id);
   const voters = before?.unheard.length === 0 ? [] : configuration.quorums.voters;
   const ours = answering(probes).filter(

@@ -18,6 +18,7 @@ it.each([
   ['another leader', at(16, 2), [led(3, 13, 16)], null, true],
   ['another leader with the same ballot', at(16, 2), [led(2, 13, 16)], at(13, 2), true],
   ['the same leader', at(16, 1), [led(2, 13, 16)], at(13, 1), null],
+  ['another leader, and no hash but that of slot 0', at(0, 0), [led(3, 13, 16)], null, true],
   ['no notes, as in version 0.2.0', at(16, 2), [], null, null],
   ['wrong notes before an equal hash', at(130, 1), [led(3, 13, 130)], at(13, 2), false],
 ])('a trimmed log is compared with a peer that has %s', async (_, anchor, ballots, opening, is) => {

@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { viewOf } from '../../base/bytes.ts';
 import { serverLinesIn } from '../../config/server-lines.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { addressLines, pointsAtLog } from './addresses.ts';
 import { initialNotes } from './initial-notes.ts';
-import { type PeerNotes, readPeerNotes, writePeerNotes } from './peer-notes.ts';
+import { PeerMemory } from './peer-memory.ts';
+import { loadPeerNotes, type PeerNotes, readPeerNotes, writePeerNotes } from './peer-notes.ts';
 import { NEVER_USED } from './used-addresses.ts';
 
 const checksums = new NodeChecksums();
@@ -58,6 +61,16 @@ describe('the notes at a start', () => {
 
   it('are those that were saved while the lines are the same', async () => {
     expect(initialNotes(await file(), checksums, facts)).toEqual(saved);
+  });
+
+  it("lack the first entries of a history that a peer's snapshot has replaced", async () => {
+    const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
+    await place.disk.makeDirectory('/d/quoll');
+    const memory = new PeerMemory({ ...place, clock: new SimClock(), logger: silentLogger }, saved);
+    const theirs = [{ first: 7, last: 20, round: 5, replica: 1 }];
+    await memory.adoptBallots(theirs, 20);
+    expect(memory.openingUpTo(20)).toBeNull();
+    expect(await loadPeerNotes(place, '/d')).toMatchObject({ openings: [], ballots: theirs });
   });
 
   it('withdraw the trust in the log when any address has changed', async () => {

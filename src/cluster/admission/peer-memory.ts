@@ -1,6 +1,11 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import { type BallotRange, extendRanges, joinRanges } from '../../paxos/ballot-ranges.ts';
+import {
+  type BallotRange,
+  extendRanges,
+  joinRanges,
+  LEADERS_MAX,
+} from '../../paxos/ballot-ranges.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { hasGoneBack, highestWatermark, type Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
@@ -12,7 +17,6 @@ import type { UsedAddresses } from './used-addresses.ts';
 /** Under load the notes change all the time, and each write costs two fsyncs. */
 const SAVE_INTERVAL_MS = 10_000;
 const OWN_SOCKETS_MAX = 256;
-const LEADERS_MAX = 128;
 
 export interface PeerMemoryOptions extends NotesPlace {
   readonly clock: Clock;
@@ -142,8 +146,12 @@ export class PeerMemory {
     this.hasNewSlots = true;
   }
 
-  /** A peer's snapshot at `slot` is about to replace this server's history. */
+  /**
+   * A peer's snapshot at `slot` is about to replace this server's history. After a conflict that
+   * went undetected, the first entries noted here are not part of the new one.
+   */
   adoptBallots(theirs: readonly BallotRange[], slot: number): Promise<void> {
+    this.update({ openings: [] });
     this.ranges = joinRanges(theirs, slot, []).slice(-LEADERS_MAX);
     this.hasNewSlots = true;
     return this.flush();

@@ -73,10 +73,14 @@ export interface NotesPlace {
   readonly dataDir: string;
 }
 
+export function peerNotesPath(dataDir: string): string {
+  return `${pathsOf(dataDir).own}/${NAME}`;
+}
+
 /** Null if there is no such file; empty if it cannot be read. */
 export async function readPeerNotes(disk: Disk, dataDir: string): Promise<Uint8Array | null> {
   try {
-    return await withFile(disk, `${pathsOf(dataDir).own}/${NAME}`, async (file) => {
+    return await withFile(disk, peerNotesPath(dataDir), async (file) => {
       const bytes = new Uint8Array(Math.min(await file.size(), FILE_BYTES_MAX));
       return bytes.subarray(0, await file.read(bytes, 0));
     });

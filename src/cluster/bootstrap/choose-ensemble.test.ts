@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { type Ancestor, Succession } from '../lineage/ancestor.ts';
-import type { LineageNote } from '../lineage/note.ts';
+import type { Ancestor } from '../lineage/ancestor.ts';
+import type { LineageNote, Live } from '../lineage/note.ts';
 import type { Sighting } from '../survey.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
 import type { BootstrapNote } from './note.ts';
@@ -14,17 +14,17 @@ function seen<T>(serverId: number, reply: unknown): Sighting<T> {
 
 /**
  * `-` is empty, `c` a clone of `a`, and `n` is `a` in another spelling. `s` and `t` are successors
- * of `a`, `x` a contested one, and `r` one whose volume was brought from staging.
+ * of `a`, and `r` is one whose volume was brought from staging. `l` is `a` with a leader.
+ * `k` is `a` with the addresses of `n` and `c` in its log.
  */
 function lineageOf(letter: string): Partial<LineageNote> {
-  const succession = letter === 'x' ? Succession.contested : Succession.served;
-  const ancestors = 'stxr'.includes(letter)
-    ? [{ clusterId: idOf('a'), succession } as Ancestor]
-    : [];
+  const ancestors = 'str'.includes(letter) ? [{ clusterId: idOf('a') } as Ancestor] : [];
   const host = { c: 'staging', r: 'staging', n: '10.0.0.1' }[letter] ?? 's1';
   const used = { current: [`${host}:2888`], former: [] };
   return {
     ancestors,
+    hasLeader: letter === 'l',
+    live: { addresses: letter === 'k' ? ['10.0.0.1:2888', 'staging:2888'] : [] } as unknown as Live,
     details: { used, isAtHome: host !== 'staging' } as unknown as LineageNote['details'],
   };
 }
@@ -37,18 +37,21 @@ it.each<[string, number[] | null]>([
   ['aca', [1, 3]],
   ['nc', null],
   ['ncn', [1, 3]],
+  ['na', null],
+  ['nk', [1, 2]],
+  ['ck', null],
   ['raa', [2, 3]],
   ['aabb', null],
   ['sa', [1]],
   ['saa', [1]],
-  ['xaa', [2, 3]],
+  ['sll', [2, 3]],
   ['st', null],
   ['staa', null],
   ['ssta', [1, 2]],
 ])('among the volumes %s, an empty server joins %j', (volumes, members) => {
   const ids = [...volumes].map((_, i) => i + 1);
   const ensembleOf = (letter: string) =>
-    letter === '-' ? null : { clusterId: idOf('cn'.includes(letter) ? 'a' : letter) };
+    letter === '-' ? null : { clusterId: idOf('cnlk'.includes(letter) ? 'a' : letter) };
   const notes = [...volumes].map((one, i) =>
     seen<BootstrapNote>(i + 1, { ensemble: ensembleOf(one) }),
   );

@@ -1,6 +1,5 @@
 import { hexOf } from '../../base/bytes.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
-import { Succession } from '../lineage/ancestor.ts';
 import type { LineageNote } from '../lineage/note.ts';
 import { idsOf, latest, type Sighting } from '../survey.ts';
 import type { BootstrapNote } from './note.ts';
@@ -27,7 +26,7 @@ export interface Choice {
 
 /**
  * Where the listed servers belong to different ensembles, an empty server joins only one that has a
- * majority of the other `voters`. An ancestor's servers count for a successor that they leave be.
+ * majority of the other `voters`. An ancestor's servers without a leader count for its successor.
  */
 export function chooseEnsemble(
   voters: readonly number[],
@@ -38,12 +37,17 @@ export function chooseEnsemble(
   const recent = <T>(all: readonly Sighting<T>[], id: number): T | undefined =>
     latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < NOTE_MS_MAX)?.reply;
   const usedAt = (id: number) => recent(lineages, id)?.details?.used.current ?? [];
+  // A server of this file's spelling has the other spellings of its members in its log.
+  const spellings = idsOf(notes)
+    .filter((id) => usedAt(id).some((one) => addresses.includes(one)))
+    .flatMap((id) => recent(lineages, id)?.live?.addresses ?? []);
   const seen = idsOf(notes).flatMap((serverId): Seen[] => {
     const [note, lineage] = [recent(notes, serverId), recent(lineages, serverId)];
     // A server that is still loading answers only about its lineage.
     const clusterId = note === undefined ? lineage?.clusterId : note.ensemble?.clusterId;
     if (!clusterId) return [];
-    const isElsewhere = areDisjoint(usedAt(serverId), addresses);
+    const known = lineage?.details?.isAtHome ? [...addresses, ...spellings] : addresses;
+    const isElsewhere = areDisjoint(usedAt(serverId), known);
     // The file may spell the addresses differently, so such servers are compared with each other.
     const site = idsOf(notes).find((id) =>
       usedAt(id).some((one) => usedAt(serverId).includes(one)),
@@ -56,12 +60,7 @@ export function chooseEnsemble(
   const isLeftBy = (old: Seen, { lineage, isStray }: Seen): boolean =>
     !isStray &&
     old.lineage?.hasLeader !== true &&
-    !!lineage?.ancestors.some(
-      ({ clusterId, succession }) =>
-        old.key.startsWith(hexOf(clusterId)) &&
-        succession !== Succession.contested &&
-        succession !== Succession.keptOld,
-    );
+    !!lineage?.ancestors.some(({ clusterId }) => old.key.startsWith(hexOf(clusterId)));
   const quorate = seen.filter((one) => {
     const backers = idsOf(seen.filter((other) => other.key === one.key || isLeftBy(other, one)));
     return 2 * backers.filter((id) => voters.includes(id)).length > voters.length;

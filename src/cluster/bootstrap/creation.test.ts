@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
 import { type CreationPolicy, mayCreate } from './creation.ts';
 
 const voters = [0, 1, 2].map((id) => ({ id, weight: 1, group: 0 }));
@@ -14,14 +15,14 @@ it.each<[string, number[], number[], number, CreationPolicy, number[]]>([
   ['no election quorum runs', [0, 1], [2], 1e9, { quorums: { ...quorums, electionSize: 3 } }, []],
 ])('selects the creator when %s', (_, empty, unreachable, waitedMs, policy, creators) => {
   const view = { voters: [0, 1, 2], empty: new Set(empty), unreachable: new Set(unreachable) };
-  expect(empty.filter((serverId) => mayCreate({ ...view, waitedMs, serverId }, policy))).toEqual(
-    creators,
-  );
+  expect(
+    empty.filter((serverId) => mayCreate({ ...view, timeouts, waitedMs, serverId }, policy)),
+  ).toEqual(creators);
 });
 
 it('delays a sole voter only if reconfig may have added others', () => {
   const view = { serverId: 1, voters: [1], empty: new Set([1]), unreachable: new Set<number>() };
-  expect(mayCreate({ ...view, waitedMs: 0 }, {})).toBe(true);
-  expect(mayCreate({ ...view, waitedMs: 4_999 }, { mayHaveGrown: true })).toBe(false);
-  expect(mayCreate({ ...view, waitedMs: 5_000 }, { mayHaveGrown: true })).toBe(true);
+  expect(mayCreate({ ...view, timeouts, waitedMs: 0 }, {})).toBe(true);
+  expect(mayCreate({ ...view, timeouts, waitedMs: 4_999 }, { mayHaveGrown: true })).toBe(false);
+  expect(mayCreate({ ...view, timeouts, waitedMs: 5_000 }, { mayHaveGrown: true })).toBe(true);
 });

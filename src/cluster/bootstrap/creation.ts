@@ -1,10 +1,6 @@
+import type { Timeouts } from '../../config/timeouts.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ArchiveView } from './archive-view.ts';
-
-/** Members of an existing ensemble dial a missing voter at least once in this time. */
-export const CONTACT_MS_MAX = 3_000;
-/** Adds the time that a connection may take, with its TLS and SASL handshakes. */
-const SOLE_VOTER_WAIT_MS = CONTACT_MS_MAX + 2_000;
 
 /** When an empty server may create an ensemble. By default: as soon as all voters are empty. */
 export interface CreationPolicy {
@@ -52,6 +48,7 @@ export interface CreationView {
   readonly empty: ReadonlySet<number>;
   readonly unreachable: ReadonlySet<number>;
   readonly waitedMs: number;
+  readonly timeouts: Pick<Timeouts, 'contactMs' | 'handshake'>;
   /** A member of an existing ensemble has dialled this server since it started. */
   readonly wasContacted?: boolean;
 }
@@ -59,12 +56,14 @@ export interface CreationView {
 /** True if this server is the one to create the ensemble, and may do so now. */
 export function mayCreate(view: CreationView, { mayHaveGrown, quorums }: CreationPolicy): boolean {
   const { serverId, voters, empty, unreachable, waitedMs, wasContacted } = view;
+  const { contactMs, handshake } = view.timeouts;
   const present = new Set(voters.filter((id) => empty.has(id)));
   if (serverId !== Math.min(...present)) return false;
   // A sole voter has no peer to ask, so it gives its former ensemble the time to dial it.
-  if (voters.length === 1 && mayHaveGrown) return waitedMs >= SOLE_VOTER_WAIT_MS && !wasContacted;
+  if (voters.length === 1 && mayHaveGrown)
+    return waitedMs >= contactMs + handshake.normalMs && !wasContacted;
   if (present.size === voters.length) return true;
-  if (quorums === undefined || waitedMs < CONTACT_MS_MAX) return false;
+  if (quorums === undefined || waitedMs < contactMs) return false;
   if (!voters.every((id) => present.has(id) || unreachable.has(id))) return false;
   // Each server enters one ensemble only, so of two that are created at most one gets both quorums.
   const rules = new Quorums(quorums);

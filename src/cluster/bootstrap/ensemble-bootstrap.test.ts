@@ -9,6 +9,7 @@ import { Turn } from '../../replica/turn.ts';
 import { Survey } from '../survey.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { EnsembleBootstrap, ReplacedError } from './ensemble-bootstrap.ts';
 import { type Ensemble, serveBootstrap } from './note.ts';
 
@@ -41,7 +42,7 @@ class Blank {
       checksums: new NodeChecksums(),
       turn: new Turn(clock),
       logger: { ...silentLogger, info: note, warn: note },
-      nowMs: () => clock.monotonicMs(),
+      ...peerTime(() => clock.monotonicMs()),
     };
     this.listener = new PeerListener(this.io, id);
     stops.push(() => this.listener.close());
@@ -177,7 +178,13 @@ describe('empty replicas', () => {
     network.listening.add('10.0.0.2');
     const nowMs = () => clock.monotonicMs();
     const logger = silentLogger;
-    const io = { network, checksums: NO_CHECKSUMS, turn: new Turn(clock), logger, nowMs };
+    const io = {
+      network,
+      checksums: NO_CHECKSUMS,
+      turn: new Turn(clock),
+      logger,
+      ...peerTime(nowMs),
+    };
     const bootstrap = new EnsembleBootstrap({
       survey: new Survey({ peerIo: io, serverId: 1, identity: identityOf(1) }, clock),
       voterSpec: { ...SIZES, voters: [1, 2].map((id) => ({ id, ...ONE_VOTE })) },

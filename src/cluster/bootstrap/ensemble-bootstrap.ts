@@ -116,8 +116,10 @@ export class EnsembleBootstrap {
     const { survey } = this.options;
     const peers = this.peers().filter(({ serverId }) => serverId === from);
     if (this.unlisted.has(from)) await survey.ask('lineage', peers);
-    const details = latest(survey.read('lineage', peers))[0]?.reply.details;
-    return details?.isAtHome ? [...details.used.current, ...details.used.former] : [];
+    const { details, live } = latest(survey.read('lineage', peers))[0]?.reply ?? {};
+    if (!details?.isAtHome) return [];
+    // It records the addresses of new server lines only once it has a leader.
+    return [...details.used.current, ...details.used.former, ...(live?.addresses ?? [])];
   }
 
   /** A member of an existing ensemble has dialled this server. */
@@ -170,6 +172,7 @@ export class EnsembleBootstrap {
     const facts = {
       ...{ ...options, commitment, askedBy },
       lineages: options.survey.read('lineage', options.others),
+      timeouts: options.io.timeouts.configured,
       waitedMs: nowMs - this.startedMs,
       contactAgeMs: nowMs - this.contactedMs,
       ensembleAgeMs: nowMs - (this.ensembleSeenMs ?? nowMs),

@@ -7,6 +7,7 @@ import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { Turn } from '../../replica/turn.ts';
 import { Survey } from '../survey.ts';
+import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { findEnsemble } from './find-ensemble.ts';
 
 it('an observer that finds no ensemble logs that once, and keeps polling', async () => {
@@ -17,7 +18,7 @@ it('an observer that finds no ensemble logs that once, and keeps polling', async
   const said: object[] = [];
   const io = {
     ...{ network: new SimNetwork(process, host), checksums: new NodeChecksums() },
-    ...{ turn: new Turn(clock), nowMs: () => clock.monotonicMs() },
+    ...{ turn: new Turn(clock), ...peerTime(() => clock.monotonicMs()) },
     logger: { ...silentLogger, warn: (fields: object) => void said.push(fields) },
   };
   const survey = new Survey({ peerIo: io, serverId: 1, identity: new Uint8Array(16) }, clock);

@@ -1,3 +1,4 @@
+import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
 import type { LineageNote } from '../lineage/note.ts';
@@ -10,7 +11,6 @@ import { Commitment } from './commitment.ts';
 import {
   type ArchiveFacts,
   type ArchiveRequest,
-  CONTACT_MS_MAX,
   type CreationPolicy,
   mayCreate,
 } from './creation.ts';
@@ -18,10 +18,6 @@ import type { BootstrapNote, Ensemble } from './note.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
 import { type OwnText, sameBootstrapText } from './texts.ts';
 
-/** An older note may be outdated. */
-const NOTE_MS_MAX = 2_000;
-/** A peer that has not answered by then may be down. */
-const HEARD_BY_ALL_MS_MAX = 2_000;
 /** How long a silent address, which may be another ensemble's, delays joining. */
 const OTHER_ENSEMBLES_MS_MAX = 500;
 /** Servers that are started together, or a replacement, take less. */
@@ -41,6 +37,7 @@ export interface EmptyServer extends CreationPolicy {
 
 export interface JoinFacts extends EmptyServer {
   readonly commitment: Commitment;
+  readonly timeouts: Timeouts;
   readonly waitedMs: number;
   /** Since a member of an ensemble last dialled this server; Infinity if none has. */
   readonly contactAgeMs: number;
@@ -98,7 +95,7 @@ export function planJoin(facts: JoinFacts, notes: Notes, archive: ArchiveFacts |
     ensemble === null ? [] : [{ kind: 'enter', ensemble, from }],
   );
   if (ensembles.length > 0) return planChoice(facts, notes, ensembles);
-  if (facts.contactAgeMs < CONTACT_MS_MAX) return FOR_PEERS;
+  if (facts.contactAgeMs < facts.timeouts.contactMs) return FOR_PEERS;
   // An observer may have the only remaining data, so one that runs or is starting must answer.
   if (unheard(notes).some((id) => !isAbsent(notes, id))) return FOR_PEERS;
   return planCreation(facts, notes, archive);
@@ -144,7 +141,7 @@ function planEntrance(facts: JoinFacts, entrance: Entrance, hasUnheard: boolean)
   if (facts.awaitsReplacement || !isBound(known.identity))
     return { kind: 'wait', reason: 'admission' };
   // `quoll replace` gets this identity from the leader, which must have seen it.
-  if (hasUnheard && facts.ensembleAgeMs <= HEARD_BY_ALL_MS_MAX) return FOR_PEERS;
+  if (hasUnheard && facts.ensembleAgeMs <= facts.timeouts.question.normalMs) return FOR_PEERS;
   const reason =
     `server ${serverId} has an empty data directory, but the ensemble knows it under another identity, whose votes ` +
     'are not on this disk, so it must not vote. If the old data is permanently lost, run ' +
@@ -154,10 +151,11 @@ function planEntrance(facts: JoinFacts, entrance: Entrance, hasUnheard: boolean)
 
 /** Only the creator acts. The other servers wait for its ensemble, and join it. */
 function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | null): JoinPlan {
-  const { serverId, identity, seed, voterSpec, waitedMs } = facts;
+  const { serverId, identity, seed, voterSpec, waitedMs, timeouts } = facts;
   const voters = voterSpec.voters.map(({ id }) => id);
   const heard = latest(notes);
-  const fresh = heard.filter(({ ageMs }) => ageMs <= NOTE_MS_MAX);
+  // An older note may be outdated.
+  const fresh = heard.filter(({ ageMs }) => ageMs <= timeouts.question.normalMs);
   const alike = fresh.filter((one) => hasSameLines(facts, one));
   const present = alike.filter((one) => voters.includes(one.serverId));
   const identities = new Map([[serverId, identity]]);
@@ -181,7 +179,10 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
   const isGone = (id: number): boolean => isAbsent(notes, id) && !idsOf(fresh).includes(id);
   const unreachable = new Set(idsOf(notes).filter(isGone));
   const view = { serverId, voters, empty: new Set(identities.keys()), unreachable, waitedMs };
-  const isCreator = mayCreate({ ...view, wasContacted: facts.contactAgeMs < Infinity }, facts);
+  const isCreator = mayCreate(
+    { ...view, timeouts, wasContacted: facts.contactAgeMs < Infinity },
+    facts,
+  );
   // The others ask too, so that each of their logs says what the ensemble waits for.
   if (!isCreator && !areAllPresent) return FOR_PEERS;
   const request = { origin: seeds.size === 0 ? 'empty' : 'lost', isCreator, epoch: 0 } as const;

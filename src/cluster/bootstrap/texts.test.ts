@@ -32,3 +32,29 @@ it("slot 1 has each server at the address in the other servers' files", () => {
   expect(publishedServers(own, 1, [peer])).toEqual(serversOf('a:11:12;a:13', 'b:11:12'));
   expect(publishedServers(own, 1, [])).toEqual(own);
 });
+
+it.each(['c:11:12', 'c:11:12;2182', 'c:11:12;c:2181;2281'])(
+  'client addresses are not compared: %s',
+  (third) => {
+    const [ours, theirs] = [
+      textOf('a:1:2', 'b:1:2', 'c:11:12;2181'),
+      textOf('a:1:2', 'b:1:2', third),
+    ];
+    expect(sameBootstrapText(ours, theirs, [1, 2])).toBe(true);
+  },
+);
+
+it.each([
+  ['', ';1', ';1', ';1'],
+  [';1', '', ';3', ';3'],
+  [';1', ';2', ';3', ';3'],
+  ['', '', ';3', ';3'],
+  ['', ';2', '', ';2'],
+  [';published:1', ';published:1', ';3', ';published:1'],
+])('with %j, %j and its own %j, slot 1 gives a server the client part %j', (...parts) => {
+  const [first, second, own, chosen] = parts.map((part) => ['a:1:2', 'b:1:2', `c:1:2${part}`]);
+  const peers = [second, own].map((lines = [], i) => ({ serverId: i + 2, text: textOf(...lines) }));
+  expect(publishedServers(serversOf(...(first ?? [])), 1, peers)).toEqual(
+    serversOf(...(chosen ?? [])),
+  );
+});

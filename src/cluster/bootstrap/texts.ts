@@ -1,12 +1,12 @@
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import {
-  clientPartOf,
   hasWildcard,
   parseServerLine,
   printServerLine,
   type ServerLine,
   withHost,
 } from '../../protocol/server-line.ts';
+import { chooseClientPart, withoutClientPart } from '../client-addresses.ts';
 
 /** The bootstrap text of one server. Its own line only says where it binds. */
 export interface OwnText {
@@ -17,8 +17,8 @@ export interface OwnText {
 type Row = ServerLine & { readonly id: number };
 
 /**
- * Compares two bootstrap texts, except for the addresses of the `owners`, whose files they come
- * from. Elsewhere, a wildcard host matches any host.
+ * Compares two bootstrap texts, except for client addresses, and for the peer addresses of the
+ * `owners`, whose files they come from. Elsewhere, a wildcard host matches any host.
  */
 export function sameBootstrapText(a: string, b: string, owners: readonly number[] = []): boolean {
   const [ours, theirs] = [a.split('\n'), b.split('\n')];
@@ -27,7 +27,7 @@ export function sameBootstrapText(a: string, b: string, owners: readonly number[
   );
 }
 
-/** The servers for slot 1: each with the addresses that another server's file has for it. */
+/** The servers for slot 1: each with the peer addresses that another server's file has for it. */
 export function publishedServers(
   servers: readonly NamedServer[],
   serverId: number,
@@ -38,16 +38,16 @@ export function publishedServers(
     .flatMap(({ serverId: owner, text }) =>
       text.split('\n').flatMap((line) => {
         const row = parseRow(line);
-        return row === null || hasWildcard(row) ? [] : [{ ...row, isOwn: row.id === owner }];
+        return row === null ? [] : [{ ...row, isOwn: row.id === owner }];
       }),
     );
   return servers.map((server) => {
-    if (server.id !== serverId && !hasWildcard(server)) return server;
-    const named = rows.filter(({ id }) => id === server.id);
-    const row = named.find(({ isOwn }) => !isOwn) ?? named[0];
-    return row === undefined
-      ? server
-      : { ...server, addresses: row.addresses, ...clientPartOf(row) };
+    const local = { ...server, isOwn: server.id === serverId };
+    const lines = [local, ...rows.filter(({ id }) => id === server.id)];
+    const own = lines.find(({ isOwn }) => isOwn);
+    const others = lines.filter(({ isOwn }) => !isOwn);
+    const { addresses } = [...others, ...lines].find((one) => !hasWildcard(one)) ?? server;
+    return { ...server, addresses, ...chooseClientPart(own, others) };
   });
 }
 
@@ -56,12 +56,12 @@ function sameRow(a: string, b: string, owners: readonly number[]): boolean {
   if (x === null || y === null) return a === b;
   if (x.id !== y.id) return false;
   if (owners.includes(x.id)) return x.role === y.role;
-  return printServerLine(withHostOf(x, y)) === printServerLine(withHostOf(y, x));
+  return peerText(x, y) === peerText(y, x);
 }
 
-function withHostOf(line: Row, other: Row): Row {
+function peerText(line: Row, other: Row): string {
   const host = other.addresses[0]?.host;
-  return host === undefined ? line : withHost(line, host);
+  return printServerLine(withoutClientPart(host === undefined ? line : withHost(line, host)));
 }
 
 function parseRow(row: string): Row | null {

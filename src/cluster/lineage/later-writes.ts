@@ -8,6 +8,9 @@ import type { Ancestor } from './ancestor.ts';
 import { comparePositions, type Position, type ReadableLog } from './position.ts';
 
 const READ_BYTES = 1_048_576;
+const HAS_ALL = 'the new ensemble has all writes of this server';
+const ENDS_EARLIER =
+  'the new ensemble was made from a later point, which cannot be compared with this log';
 
 export interface OwnLog {
   readonly storage: ReadableLog;
@@ -18,26 +21,21 @@ export interface OwnLog {
 }
 
 /**
- * Whether the log has, or may have, a client's write that the successor lacks. Undecided entries
+ * Null if the log has, or may have, a client's write that the successor lacks. Undecided entries
  * count, because a leader may have acknowledged them. Elections and sessions do not.
  */
-export async function compareWithSuccessor(
-  own: OwnLog,
-  ancestor: Ancestor,
-): Promise<{ hasLaterWrites: boolean; isProven: boolean }> {
+export async function whyToGiveWay(own: OwnLog, ancestor: Ancestor): Promise<string | null> {
   const { storage, position } = own;
   const { end, decidedSlot, position: source } = ancestor;
-  const after = async (slot: number, isProven: boolean) => ({
-    hasLaterWrites: await hasWritesAfter(storage, slot),
-    isProven,
-  });
-  if (await contains(own, end)) return after(end.slot, true);
+  const after = async (slot: number, why = HAS_ALL) =>
+    (await hasWritesAfter(storage, slot)) ? null : why;
+  if (await contains(own, end)) return after(end.slot);
   const shared = await sharedUpTo(own, ancestor);
   // Decided entries off the successor's history are a conflict, however short this log is.
-  if (shared !== null && own.decidedSlot > shared) return after(shared, true);
+  if (shared !== null && own.decidedSlot > shared) return after(shared);
+  const why = shared === null ? ENDS_EARLIER : HAS_ALL;
   const isBehind = position !== null && source !== null && comparePositions(position, source) <= 0;
-  if (isBehind) return { hasLaterWrites: false, isProven: shared !== null };
-  return after(Math.min(decidedSlot, shared ?? decidedSlot), shared !== null);
+  return isBehind ? why : after(Math.min(decidedSlot, shared ?? decidedSlot), why);
 }
 
 /**

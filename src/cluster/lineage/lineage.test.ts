@@ -1,31 +1,29 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
+import { NEVER_USED } from '../admission/used-addresses.ts';
 import {
   type Ancestor,
-  chosen,
-  descend,
   mergeAncestors,
-  reopened,
-  Succession,
+  putAncestors,
+  takeAncestors,
+  withDetails,
 } from './ancestor.ts';
-import { type LineageNote, putNote, takeNote } from './note.ts';
+import { type LineageNote, type Live, putNote, takeNote } from './note.ts';
 import { type PeerAnswer, planRecovery } from './recovery-plan.ts';
-import { type Encounter, judgeSuccessor } from './verdict.ts';
 
-const { unserved, served, contested, keptNew, keptOld } = Succession;
 const id = (byte: number) => new Uint8Array(16).fill(byte);
 const at = (slot: number, round = 1) => ({
   configurationId: 1,
   ballot: { round, replica: 1 },
   slot,
 });
-const ancestor = (byte: number, succession: Succession = served): Ancestor => ({
+const ancestor = (byte: number, hasFormed = true): Ancestor => ({
   clusterId: id(byte),
   end: { slot: 9, hash: new Uint8Array(32).fill(7) },
   decidedSlot: 8,
   position: at(9),
-  succession,
+  hasFormed,
 });
 const NOTE: LineageNote = {
   serverId: 1,
@@ -33,77 +31,77 @@ const NOTE: LineageNote = {
   listed: [1, 2, 3],
   ancestors: [],
   hasLeader: false,
-  hasHadClients: false,
   isDamaged: false,
   isRecovering: false,
-  keepsOld: false,
-  keepsNew: false,
   position: at(10),
   details: null,
+  live: null,
 };
-
-it.each<[Partial<Encounter>, string]>([
-  [{}, 'yield'],
-  [{ succession: unserved }, 'yield'],
-  [{ hasLeader: true }, 'yield'],
-  [{ hasHadClients: true }, 'yield'],
-  [{ hasLaterWrites: true }, 'wait'],
-  [{ hasLaterWrites: true, hasLeader: true }, 'contest'],
-  [{ hasLaterWrites: true, succession: contested }, 'contest'],
-  [{ isListed: false }, 'wait'],
-  [{ hasLeader: true, hasHadClients: true }, 'contest'],
-  [{ hasLeader: true, succession: unserved }, 'contest'],
-  [{ succession: contested }, 'contest'],
-  [{ succession: keptNew, hasLaterWrites: true, isListed: false }, 'yield'],
-  [{ succession: keptNew, ranAfterChoice: true, hasLeader: true }, 'yield'],
-  [{ succession: keptNew, ranAfterChoice: true, hasLaterWrites: true }, 'wait'],
-  [{ succession: keptNew, hasLeader: true, hasHadClients: true }, 'reopen'],
-  [{ succession: keptNew, hasLeader: true, hasHadClients: true, sawContest: true }, 'yield'],
-  [{ succession: keptOld }, 'stay'],
-])('an old member that meets its successor with %j: %s', (change, kind) => {
-  const idle = { isListed: true, hasLaterWrites: false, hasLeader: false, hasHadClients: false };
-  const fresh = { sawContest: false, ranAfterChoice: false, isProven: true };
-  expect(judgeSuccessor({ succession: served, ...idle, ...fresh, ...change }).kind).toBe(kind);
-});
 
 describe('ancestors', () => {
   it.each([
-    [served, contested, contested],
-    [contested, served, contested],
-    [contested, keptNew, keptNew],
-    [keptNew, keptOld, keptNew],
-    [keptOld, keptNew, keptOld],
-  ])('merge state %i and %i to %i', (own, other, merged) => {
-    expect(mergeAncestors([ancestor(1, own)], [ancestor(1, other), ancestor(2)])).toEqual([
-      ancestor(1, merged),
-      ancestor(2),
-    ]);
+    [false, true],
+    [true, false],
+  ])('merge hasFormed %s and %s to true', (own, other) => {
+    const merged = mergeAncestors([ancestor(1, own)], [ancestor(1, other), ancestor(2)]);
+    expect(merged).toEqual([ancestor(1), ancestor(2)]);
   });
 
-  it('are contested again by a reopening, which outranks the choice until the next one', () => {
-    const first = chosen(ancestor(1), keptNew, 1_000);
-    const open = reopened(first);
-    const second = chosen(open, keptNew, 2_000);
-    const merge = (own: Ancestor, other: Ancestor) => mergeAncestors([own], [other])[0];
-    expect(open.succession).toBe(contested);
-    expect([merge(first, open), merge(open, first)]).toEqual([open, open]);
-    expect([merge(open, second), merge(first, second)]).toEqual([second, second]);
-    expect(merge(second, open)).toEqual(second);
+  /** Reads a record that ends with this state byte, and a choice if the byte announces one. */
+  function read(record: Ancestor, state: number): Ancestor[] {
     const writer = new Writer();
-    putNote(writer, { ...NOTE, ancestors: [second, ancestor(2)] });
-    expect(takeNote(new Reader(writer.written())).ancestors).toEqual([second, ancestor(2)]);
+    putAncestors(writer, [record]);
+    writer.bytes[writer.at - 1] = state;
+    if (state & 0x80) writer.raw(new Uint8Array(12).fill(1));
+    const reader = new Reader(writer.written());
+    return withDetails(reader, takeAncestors(reader));
+  }
+
+  it.each([
+    ['a contest', 2, false],
+    ['a reopened choice', 0x82, false],
+    ['a choice of the successor', 0x83, true],
+    ['a choice of the ancestor', 0x84, false],
+  ])('lose %s that version 0.3.0 has stored', (_, state, hasFormed) => {
+    expect(read(ancestor(1), state)).toEqual([ancestor(1, hasFormed)]);
   });
 
-  it('are inherited, except for the choice to give the data up', () => {
-    const inherited = descend(ancestor(3), [ancestor(2, keptOld), ancestor(1, keptNew)]);
-    expect(inherited.map(({ succession }) => succession)).toEqual([unserved, unserved, keptNew]);
+  it('do not include a sibling that version 0.3.0 has recorded as given up', () => {
+    const end = { slot: 0, hash: new Uint8Array(32) };
+    expect(read({ ...ancestor(1), end, position: null }, 0x83)).toEqual([]);
   });
+});
 
-  it('survive the wire', () => {
-    const note = { ...NOTE, isDamaged: true, ancestors: [{ ...ancestor(2), position: null }] };
+describe('a note', () => {
+  const details = {
+    used: NEVER_USED,
+    isAtHome: true,
+    hasQuorum: false,
+    rank: 3,
+    zxid: 4,
+    timeMs: 5,
+    znodes: 6,
+  };
+  const ancestors = [{ ...ancestor(2), openings: [], addresses: ['s1:2888'] }];
+  const live: Live = {
+    runId: -7,
+    leaderlessMs: Infinity,
+    addresses: ['s2:2888'],
+    heldBy: [
+      { clusterId: id(2), serverId: 3, address: 's3:2888', isNamed: true, isFirstHand: false },
+    ],
+    setsAside: [1, -2],
+    releases: [3],
+  };
+
+  it.each<[string, Partial<LineageNote>]>([
+    ['0.2.0', { isDamaged: true, ancestors: [{ ...ancestor(2), position: null }] }],
+    ['0.3.0', { hasLeader: true, details, ancestors }],
+    ['this version', { isRecovering: true, details, ancestors, live }],
+  ])('with the fields of %s survives the wire', (_, fields) => {
     const writer = new Writer();
-    putNote(writer, note);
-    expect(takeNote(new Reader(writer.written()))).toEqual(note);
+    putNote(writer, { ...NOTE, ...fields });
+    expect(takeNote(new Reader(writer.written()))).toEqual({ ...NOTE, ...fields });
   });
 });
 

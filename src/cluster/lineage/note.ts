@@ -1,6 +1,12 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import { putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
+import {
+  putAddresses,
+  putUsed,
+  takeAddresses,
+  takeUsed,
+  type UsedAddresses,
+} from '../admission/used-addresses.ts';
 import { putList, takeList } from '../transport/fields.ts';
 import { sameId, takeId } from '../transport/hello.ts';
 import {
@@ -12,16 +18,10 @@ import {
 } from './ancestor.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
 
-const FLAGS = [
-  'hasLeader',
-  'hasHadClients',
-  'isDamaged',
-  'isRecovering',
-  'keepsOld',
-  'keepsNew',
-] as const;
-const DETAIL_FLAGS = ['isAtHome', 'hasQuorum'] as const;
-const DETAIL_NUMBERS = ['rank', 'rivalRank', 'zxid', 'timeMs', 'znodes'] as const;
+/** Version 0.3.0 reads the second bit as "it has had clients", and then keeps its data. */
+const HAS_LEADER = 0b11;
+const IS_DAMAGED = 0b100;
+const IS_RECOVERING = 0b1000;
 
 /** What a server tells about the history that it holds. */
 export interface LineageNote {
@@ -33,19 +33,16 @@ export interface LineageNote {
   readonly ancestors: readonly Ancestor[];
   /** It has a leader, or had one so recently that it may only be electing the next. */
   readonly hasLeader: boolean;
-  /** A client has asked this process for a session. */
-  readonly hasHadClients: boolean;
   /** Its log may lack entries that it has acknowledged, so it does not vote. */
   readonly isDamaged: boolean;
-  /** `quoll recover` is about to act on it. */
+  /** `quoll recover` has run on this process, and the new ensemble has not formed yet. */
   readonly isRecovering: boolean;
-  /** `quoll resolve` runs on it, and chooses its own ensemble or the successor. */
-  readonly keepsOld: boolean;
-  readonly keepsNew: boolean;
   /** Null while it has a leader, and until it has loaded its data. */
   readonly position: Position | null;
-  /** Null from released versions. */
+  /** Null from version 0.2.0. */
   readonly details: Details | null;
+  /** Null from versions before 0.4.0. */
+  readonly live: Live | null;
 }
 
 export interface Details {
@@ -56,61 +53,107 @@ export interface Details {
   readonly hasQuorum: boolean;
   /** See `siblingRank`. */
   readonly rank: number;
-  /** The highest rank of the siblings that it has seen itself; -1 without any. */
-  readonly rivalRank: number;
   /** Of its last applied transaction. */
   readonly zxid: number;
   readonly timeMs: number;
   readonly znodes: number;
 }
 
-export function isOfEnsemble(note: LineageNote, clusterId: Uint8Array | null): boolean {
-  return note.clusterId !== null && clusterId !== null && sameId(note.clusterId, clusterId);
+/** What a running server has in memory only. */
+export interface Live {
+  /** Random for each start, so that `quoll resolve` acts only on the servers that it has shown. */
+  readonly runId: number;
+  /** Since it last had a leader; infinite if it has had none since it started. */
+  readonly leaderlessMs: number;
+  /** The quorum addresses that it lists, its own among them. */
+  readonly addresses: readonly string[];
+  /** The servers because of which it refuses clients. */
+  readonly heldBy: readonly Rival[];
+  /** While `quoll resolve` runs on it: the runs that must set their data aside, or end holds. */
+  readonly setsAside: readonly number[];
+  readonly releases: readonly number[];
+}
+
+/** A server of another ensemble. */
+export interface Rival {
+  readonly clusterId: Uint8Array;
+  readonly serverId: number;
+  readonly address: string;
+  /** The two ensembles name each other: they list the same quorum address, as text. */
+  readonly isNamed: boolean;
+  /** False if only a member has reached it. */
+  readonly isFirstHand: boolean;
+}
+
+export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array | null): boolean {
+  return one.clusterId !== null && id !== null && sameId(one.clusterId, id);
 }
 
 /**
  * `serverId:i32 flags:u8 hasCluster:bool [clusterId:16] count:i32 id:i32* ancestors position
- * [used DETAIL_FLAGS:bool* DETAIL_NUMBERS:f64* ancestorDetails]`
+ * [used isAtHome:bool hasQuorum:bool rank:f64 unused:f64 zxid:f64 timeMs:f64 znodes:f64
+ * ancestorDetails [runId:i32 leaderlessMs:f64 addresses heldBy setsAside releases]]`
  */
 export function putNote(writer: Writer, note: LineageNote): void {
+  const { hasLeader, isDamaged, isRecovering, details, live } = note;
   writer.i32(note.serverId);
-  writer.u8(FLAGS.reduce((bits, flag, i) => (note[flag] ? bits | (1 << i) : bits), 0));
+  writer.u8(+hasLeader * HAS_LEADER + +isDamaged * IS_DAMAGED + +isRecovering * IS_RECOVERING);
   writer.bool(note.clusterId !== null);
   if (note.clusterId !== null) writer.raw(note.clusterId);
   putList(writer, note.listed, (id) => writer.i32(id));
   putAncestors(writer, note.ancestors);
   putPosition(writer, note.position);
-  if (note.details === null) return;
-  putUsed(writer, note.details.used);
-  for (const flag of DETAIL_FLAGS) writer.bool(note.details[flag]);
-  for (const number of DETAIL_NUMBERS) writer.f64(note.details[number]);
+  if (details === null) return;
+  putUsed(writer, details.used);
+  for (const flag of [details.isAtHome, details.hasQuorum]) writer.bool(flag);
+  for (const one of [details.rank, -1, details.zxid, details.timeMs, details.znodes])
+    writer.f64(one);
   putAncestorDetails(writer, note.ancestors);
+  if (live === null) return;
+  writer.i32(live.runId);
+  writer.f64(live.leaderlessMs);
+  putAddresses(writer, live.addresses);
+  putList(writer, live.heldBy, (rival) => {
+    writer.raw(rival.clusterId);
+    writer.i32(rival.serverId);
+    writer.ustring(rival.address);
+    for (const flag of [rival.isNamed, rival.isFirstHand]) writer.bool(flag);
+  });
+  for (const runs of [live.setsAside, live.releases]) putList(writer, runs, (id) => writer.i32(id));
 }
 
 export function takeNote(reader: Reader): LineageNote {
-  const serverId = reader.i32();
-  const bits = reader.u8();
-  const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
+  const [serverId, flags] = [reader.i32(), reader.u8()];
   const clusterId = reader.bool() ? takeId(reader) : null;
   const listed = takeList(reader, () => reader.i32());
   const [ancestors, position] = [takeAncestors(reader), takePosition(reader)];
-  const details = reader.remaining > 0 ? takeDetails(reader) : null;
   return {
-    ...{ serverId, clusterId, listed, position, details },
+    ...{ serverId, clusterId, listed, position },
+    hasLeader: (flags & 1) !== 0,
+    isDamaged: (flags & IS_DAMAGED) !== 0,
+    isRecovering: (flags & IS_RECOVERING) !== 0,
+    details: reader.remaining > 0 ? takeDetails(reader) : null,
     ancestors: withDetails(reader, ancestors),
-    hasLeader: has('hasLeader'),
-    hasHadClients: has('hasHadClients'),
-    isDamaged: has('isDamaged'),
-    isRecovering: has('isRecovering'),
-    keepsOld: has('keepsOld'),
-    keepsNew: has('keepsNew'),
+    live: reader.remaining > 0 ? takeLive(reader) : null,
   };
 }
 
 function takeDetails(reader: Reader): Details {
-  return Object.fromEntries([
-    ['used', takeUsed(reader)],
-    ...DETAIL_FLAGS.map((flag) => [flag, reader.bool()]),
-    ...DETAIL_NUMBERS.map((number) => [number, reader.f64()]),
-  ]);
+  const [used, isAtHome, hasQuorum] = [takeUsed(reader), reader.bool(), reader.bool()];
+  const [rank, , zxid] = [reader.f64(), reader.f64(), reader.f64()];
+  return { used, isAtHome, hasQuorum, rank, zxid, timeMs: reader.f64(), znodes: reader.f64() };
+}
+
+function takeLive(reader: Reader): Live {
+  return {
+    runId: reader.i32(),
+    leaderlessMs: reader.f64(),
+    addresses: takeAddresses(reader) ?? [],
+    heldBy: takeList(reader, () => ({
+      ...{ clusterId: takeId(reader), serverId: reader.i32(), address: reader.ustring() ?? '' },
+      ...{ isNamed: reader.bool(), isFirstHand: reader.bool() },
+    })),
+    setsAside: takeList(reader, () => reader.i32()),
+    releases: takeList(reader, () => reader.i32()),
+  };
 }

@@ -125,7 +125,7 @@ function refusalOf(
   }
   const conflicting = idsOf(servers, 'conflicting').join(', ');
   if (conflicting !== '' && !isChosen)
-    return `the history of this server conflicts with that of server ${conflicting}, and neither is more complete; add --keep this on a server whose history you want`;
+    return `the log of this server conflicts with that of server ${conflicting}, and neither is more complete; add --keep this on a server whose data you want to keep`;
   const [best] = servers.toSorted((a, b) => compareSurvivors(b, a));
   if (best === undefined || best.position === null) return 'no reachable server has data';
   if (best === servers[0]) return null;

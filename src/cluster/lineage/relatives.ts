@@ -1,3 +1,4 @@
+import { hexOf } from '../../base/bytes.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import {
   areDisjoint,
@@ -30,21 +31,20 @@ export interface OwnVolume {
   readonly known: readonly string[];
 }
 
-/** Where a note was fetched. */
-export interface Contact {
-  readonly address: string;
-  /** This server lists that address, and a server of that ensemble lists this one. */
-  readonly isMutual: boolean;
-}
-
-export function relationOf(own: OwnVolume, peer: LineageNote, contact: Contact): Relation {
+/** `isMutual`: this server lists the peer's `address`, and the peer's ensemble lists this one. */
+export function relationOf(
+  own: OwnVolume,
+  peer: LineageNote,
+  address: string,
+  isMutual: boolean,
+): Relation {
   if (peer.clusterId === null) return 'empty';
   const { note, listed, known } = own;
   const relation = kinshipOf(note, peer);
   if (relation === 'unrelated') return relation;
-  if (relation !== 'member') return sharesAddress(own, peer, contact) ? relation : 'clone';
+  if (relation !== 'member') return sharesAddress(own, peer, isMutual) ? relation : 'clone';
   const { current, former } = usedBy(peer);
-  if (isForeign(current, [contact.address], known)) return 'clone';
+  if (isForeign(current, [address], known)) return 'clone';
   const isResident = current.some((one) => listed.includes(one));
   const isGuest = areDisjoint(usedBy(note).current, [...listed, ...current, ...former]);
   return isResident && isGuest ? 'resident' : relation;
@@ -56,49 +56,46 @@ export function relationOf(own: OwnVolume, peer: LineageNote, contact: Contact):
  * other text is none: one of the two has reached the other at a listed address, so that address is
  * the other's own, in any spelling, unless its volume has been brought there from elsewhere.
  */
-function sharesAddress({ note, known }: OwnVolume, peer: LineageNote, contact: Contact): boolean {
+function sharesAddress({ note, known }: OwnVolume, peer: LineageNote, isMutual: boolean): boolean {
   const ours = findAncestor(note.ancestors, peer.clusterId)?.addresses ?? [];
   const theirs = findAncestor(peer.ancestors, note.clusterId)?.addresses ?? [];
   const { current } = usedBy(peer);
   if (!areDisjoint(current, [...known, ...ours])) return true;
   // One stale DNS record may lead to a clone of the ancestor, which has none of its addresses.
   const isCloneOfAncestor = areDisjoint(ours, current) || areDisjoint(theirs, usedBy(note).current);
-  return peer.details?.isAtHome === true && (contact.isMutual || !isCloneOfAncestor);
+  return peer.details?.isAtHome === true && (isMutual || !isCloneOfAncestor);
 }
 
-export function usedBy({ details }: LineageNote): UsedAddresses {
+function usedBy({ details }: LineageNote): UsedAddresses {
   return details?.used ?? NEVER_USED;
 }
 
-function kinshipOf(
-  own: LineageNote,
-  peer: LineageNote,
-): Exclude<Relation, 'empty' | 'resident' | 'clone'> {
+function kinshipOf(own: LineageNote, peer: LineageNote): Relation {
   if (isOfEnsemble(peer, own.clusterId)) return 'member';
-  const theirs = findAncestor(peer.ancestors, own.clusterId);
-  const ours = findAncestor(own.ancestors, peer.clusterId);
-  // The operator has chosen each of two siblings, and the later choice holds.
-  if (theirs && ours)
-    return (theirs.choice?.timeMs ?? 0) > (ours.choice?.timeMs ?? 0) ? 'successor' : 'ancestor';
-  if (theirs || ours) return theirs ? 'successor' : 'ancestor';
+  if (findAncestor(peer.ancestors, own.clusterId)) return 'successor';
+  if (findAncestor(own.ancestors, peer.clusterId)) return 'ancestor';
   const isSibling = own.ancestors.some(({ clusterId }) => findAncestor(peer.ancestors, clusterId));
   return isSibling ? 'sibling' : 'unrelated';
 }
 
 /**
- * Of siblings, only one with a higher rank than all others serves. It must hold a quorum of its
- * listed voters. If their files differ and both do, several voters outrank one. Next comes the one
- * at its ancestor's addresses, because the other may be a staging copy that a stale DNS record
- * leads to, and then the one that holds more.
+ * Several voters outrank one. Next comes the sibling at its ancestor's addresses, because the other
+ * may be a staging copy that a stale DNS record leads to, and then the one with more voters.
  */
 export function siblingRank(
-  held: { readonly voters: number; readonly isQuorum: boolean },
+  voters: number,
   [parent]: readonly Ancestor[],
   listed: readonly string[],
 ): number {
-  if (!held.isQuorum) return 0;
   const isInPlace = parent?.addresses?.some((one) => listed.includes(one)) === true;
-  return (2 * Number(held.voters > 1) + Number(isInPlace)) * SERVERS_MAX + held.voters;
+  return (2 * Number(voters > 1) + Number(isInPlace)) * SERVERS_MAX + voters;
+}
+
+/** Cluster ids break ties, so that exactly one of two siblings is the stronger. */
+export function isStronger(a: LineageNote, b: LineageNote): boolean {
+  const lead = (a.details?.rank ?? 0) - (b.details?.rank ?? 0);
+  const idOf = ({ clusterId }: LineageNote): string => hexOf(clusterId ?? new Uint8Array());
+  return lead === 0 ? idOf(a) > idOf(b) : lead > 0;
 }
 
 export function hasQuorum({ hasLeader, details }: LineageNote): boolean {

@@ -1,162 +1,179 @@
 import { type Heard, idsOf } from '../survey.ts';
-import type { LineageNote } from './note.ts';
-import { hasQuorum, type Relation } from './relatives.ts';
-import { addressesIn } from './sides.ts';
-import type { Verdict } from './verdict.ts';
+import { findAncestor } from './ancestor.ts';
+import { isOfEnsemble, type LineageNote, type Rival } from './note.ts';
+import { hasQuorum, isStronger, type Relation } from './relatives.ts';
 
-/** An old server without later writes has given way by then. */
+/** A hold between ensembles that do not name each other ends this long after the last contact. */
+export const CONTACT_MS = 10_000;
+/** An election or a rolling restart takes less. */
+const LEADERLESS_MS = 30_000;
+/** An old server without later writes has given way by then, and needs no alert. */
 const GIVES_WAY_MS = 3_000;
 
 /** The latest note from an address, which may have fallen silent since. */
 export interface Neighbor extends Heard<LineageNote> {
+  /** The address, as `host:port`. */
+  readonly text: string;
   readonly relation: Relation;
   /** At an address from the files or the log, not one that a caller has announced. */
   readonly isListed: boolean;
-  /** Its ensemble has reached this server, or has an address in common with it by name. */
-  readonly knowsThisServer: boolean;
-  /** Its ensemble takes this server for a member. */
+  readonly isNamed: boolean;
+  /** It answers. If it is not listed, it also keeps calling. */
+  readonly isInContact: boolean;
+  readonly contactMs: number;
+  /** Its ensemble calls this server, and does so under this server's id. */
+  readonly hasCalled: boolean;
   readonly hasDialled: boolean;
-  /** How long it has answered with this relation. */
+  /** Since this ensemble first answered there. */
   readonly seenForMs: number;
 }
 
 export interface ServiceFacts {
   readonly note: LineageNote;
-  /** It has seen an ancestor serving. */
-  readonly isContested: boolean;
-  /**
-   * It has created an ensemble alone. A server that has lost its data, and whose file lists only
-   * itself, does so if its former peers cannot reach it in time.
-   */
+  readonly neighbors: readonly Neighbor[];
+  readonly nowMs: number;
+  /** `quoll resolve` has released the holds of all contacts up to this time. */
+  readonly releasedMs: number;
+  /** It has created an ensemble alone, as a server does that has lost its data and its peers. */
   readonly isSoleCreator: boolean;
-  /** About a successor; null if it has found none. */
-  readonly verdict: Verdict | null;
   /** Connected members whose decided entries differ from those here. */
   readonly conflicts: readonly number[];
 }
 
-export type ServiceCause =
-  | 'contested-ensemble'
-  | 'split-ensemble'
-  | 'replaced-ensemble'
-  | 'sibling-ensemble'
-  | 'old-server'
-  | 'foreign-volume'
-  | 'foreign-server';
+/** A reason to refuse clients or, if `by` is a successor, to stay out of elections. */
+export interface Hold extends Rival {
+  readonly by: Relation;
+  /** The address whose answer is the reason: the rival's, or that of a member that reached it. */
+  readonly source: string;
+  readonly contactMs: number;
+}
+
+const CONFLICTS = {
+  unrelated: { side: 'new', held: 'contested-ensemble', seen: null },
+  ancestor: { side: 'new', held: 'contested-ensemble', seen: 'old-server' },
+  sibling: { side: 'sibling', held: 'split-ensemble', seen: 'sibling-ensemble' },
+  successor: { side: 'old', held: 'replaced-ensemble', seen: 'replaced-ensemble' },
+} as const;
+type Row = (typeof CONFLICTS)[keyof typeof CONFLICTS];
 
 export interface Finding {
-  readonly code: ServiceCause;
+  readonly code: Row['held'] | NonNullable<Row['seen']> | 'foreign-volume' | 'foreign-server';
   readonly servers: readonly number[];
   /** Their addresses. */
-  readonly detail?: string;
+  readonly detail: string;
 }
 
 export interface ServicePlan {
-  readonly refusesClients: boolean;
+  readonly holds: readonly Hold[];
   readonly holdsElections: boolean;
-  /** A sole creator has been dialled by its former quorum, and must not serve its empty tree. */
-  readonly isClaimed: boolean;
-  /** See `Details.rivalRank`. */
-  readonly rivalRank: number;
-  /** What `quoll resolve` can settle; `side` is this server's. */
-  readonly conflict: (Finding & { readonly side: 'old' | 'new' | 'sibling' }) | null;
+  /** What `quoll resolve` can settle: `side` is this server's, and `rival` the other. */
+  readonly conflict: (Finding & { readonly side: Row['side']; readonly rival: Relation }) | null;
   /** Volumes that are in the wrong place. */
   readonly misplaced: Finding | null;
+  /** This server sets its data aside for it, unless it has a later write. */
+  readonly successor?: Neighbor | undefined;
 }
 
-export const UNDISPUTED: ServicePlan = {
-  refusesClients: false,
-  holdsElections: false,
-  isClaimed: false,
-  rivalRank: -1,
-  conflict: null,
-  misplaced: null,
-};
+/** Whether a server elects and serves, given what other servers have answered. Pure. */
+export function planService(facts: ServiceFacts, before: readonly Hold[]): ServicePlan {
+  const holds = facts.neighbors.flatMap((one) => {
+    const held = before.find(({ source }) => source === one.text);
+    const cause = causeOf(facts, one, held);
+    if (cause === 'ends') return [];
+    const isFresh = cause !== 'stays' && one.isInContact && one.contactMs > facts.releasedMs;
+    const hold = isFresh ? { ...cause, source: one.text, contactMs: one.contactMs } : held;
+    if (hold === undefined || hold.contactMs <= facts.releasedMs) return [];
+    return hold.isNamed || facts.nowMs - hold.contactMs < CONTACT_MS ? [hold] : [];
+  });
+  const [conflict, misplaced] = [conflictOf(facts, holds), misplacedOf(facts, holds)];
+  const isReplaced = holds.some(({ by }) => by === 'successor');
+  const holdsElections = isReplaced || misplaced?.code === 'foreign-volume';
+  return { holds, holdsElections, conflict, misplaced, successor: successorToJoin(facts) };
+}
 
-/**
- * Whether a server elects and serves, given the other ensembles that it has seen. What has stopped
- * it stays in force while its source is silent, because that may go on serving out of reach. Pure.
- */
-export function planService(
+/** The table of states in `runtime/lineage/README.md`: what one answer does to a hold. */
+function causeOf(
   facts: ServiceFacts,
-  neighbors: readonly Neighbor[],
-  before: ServicePlan,
-): ServicePlan {
-  const { verdict, note } = facts;
-  const siblings = neighbors.filter(({ relation }) => relation === 'sibling');
-  const rivalRank = Math.max(-1, ...siblings.map(({ reply }) => reply.details?.rank ?? 0));
-  const claimants = facts.isSoleCreator ? neighbors.filter(isClaimant) : [];
-  const isClaimed = before.isClaimed || claimants.some(({ reply }) => hasQuorum(reply));
-  // The operator's choice turns the sibling that it has been waiting for into a successor.
-  const wasSplit = before.conflict?.code === 'split-ensemble';
-  const conflict = isClaimed
-    ? { side: 'new' as const, ...found('contested-ensemble', claimants) }
-    : conflictOf(facts, neighbors, rivalRank, wasSplit);
-  const misplaced = isClaimed ? null : misplacedOf(facts, neighbors, claimants);
-  const isSuccessor = (one: Neighbor) =>
-    one.relation === 'successor' && one.isListed && isAnswering(one);
-  const isUnjudged = verdict === null && !note.hasLeader && neighbors.some(isSuccessor);
-  const isOut = isUnjudged || verdict?.kind === 'wait' || verdict?.kind === 'yield';
-  return {
-    refusesClients: conflict?.code === 'contested-ensemble' || conflict?.code === 'split-ensemble',
-    holdsElections: isOut || misplaced?.code === 'foreign-volume',
-    isClaimed,
-    rivalRank,
-    conflict,
-    misplaced,
-  };
+  one: Neighbor,
+  held: Hold | undefined,
+): (Rival & Pick<Hold, 'by'>) | 'stays' | 'ends' {
+  const { reply, relation: by, serverId, text: address, isNamed } = one;
+  const { clusterId, hasLeader } = reply;
+  if (clusterId === null) return 'ends';
+  const begins = { by, clusterId, serverId, address, isNamed, isFirstHand: true };
+  const stays = held !== undefined && isOfEnsemble(held, clusterId) ? 'stays' : 'ends';
+  const heldBy = reply.live?.heldBy ?? [];
+  // Two ensembles that wait for each other would both be down.
+  if (heldBy.some((rival) => isOfEnsemble(rival, facts.note.clusterId))) return 'ends';
+  if (by === 'ancestor') return hasLeader ? begins : stays;
+  if (by === 'sibling')
+    return hasLeader && (stays === 'stays' || isStronger(reply, facts.note)) ? begins : stays;
+  if (by === 'successor') return replaces(facts, one) && isLeaderless(facts) ? begins : 'ends';
+  if (by === 'unrelated')
+    return facts.isSoleCreator && one.hasDialled && hasQuorum(reply) ? begins : stays;
+  const rival = heldBy.find(({ isFirstHand }) => isFirstHand);
+  if (by !== 'member' || !one.isListed || rival === undefined) return 'ends';
+  const isAncestor = findAncestor(facts.note.ancestors, rival.clusterId) !== undefined;
+  return { ...rival, by: isAncestor ? 'ancestor' : 'sibling', isFirstHand: false };
 }
 
-function conflictOf(
-  { note, isContested, verdict }: ServiceFacts,
-  neighbors: readonly Neighbor[],
-  rivalRank: number,
-  wasSplit: boolean,
-): ServicePlan['conflict'] {
-  const all = (relation: Relation): Neighbor[] =>
-    neighbors.filter((one) => one.relation === relation);
-  const [ancestors, siblings] = [all('ancestor'), all('sibling')];
-  if (isContested) return { side: 'new', ...found('contested-ensemble', ancestors) };
-  const chosen = wasSplit ? all('successor') : [];
-  const rank = note.details?.rank ?? 0;
-  if (chosen.length > 0 || rivalRank >= rank)
-    return { side: 'sibling', ...found('split-ensemble', [...siblings, ...chosen]) };
-  // A sibling may list, or be listed by, only some of the members.
-  const witnesses = all('member').filter(
-    (one) => isAnswering(one) && (one.reply.details?.rivalRank ?? -1) >= rank,
-  );
-  if (witnesses.length > 0) return { side: 'sibling', ...found('split-ensemble', witnesses) };
-  if (verdict !== null && verdict.kind !== 'stay' && verdict.kind !== 'yield')
-    return { side: 'old', ...found('replaced-ensemble', all('successor')) };
-  if (siblings.some(isAnswering))
-    return { side: 'sibling', ...found('sibling-ensemble', siblings) };
-  const old = ancestors.filter((one) => isAnswering(one) && one.seenForMs >= GIVES_WAY_MS);
-  return old.length > 0 ? { side: 'new', ...found('old-server', old) } : null;
+/** A successor counts once it has formed. `quoll recover` may need the other survivors for that. */
+function replaces({ note }: ServiceFacts, { relation, isListed, reply }: Neighbor): boolean {
+  if (relation !== 'successor' || !isListed) return false;
+  const hasFormed = findAncestor(reply.ancestors, note.clusterId)?.hasFormed === true;
+  return hasFormed || (reply.isRecovering && !note.hasLeader);
 }
 
-function misplacedOf(
-  { note, conflicts }: ServiceFacts,
-  neighbors: readonly Neighbor[],
-  claimants: readonly Neighbor[],
-): Finding | null {
-  const listed = neighbors.filter(({ isListed }) => isListed);
-  const residents = listed.filter(({ relation }) => relation === 'resident');
-  if (residents.length > 0 && !note.hasLeader) return found('foreign-volume', residents);
-  const isForeign = ({ relation, serverId }: Neighbor): boolean =>
-    relation === 'clone' || relation === 'unrelated' || conflicts.includes(serverId);
-  const foreign = [...listed.filter((one) => isAnswering(one) && isForeign(one)), ...claimants];
-  return foreign.length > 0 ? found('foreign-server', foreign) : null;
+function isLeaderless({ note, neighbors }: ServiceFacts): boolean {
+  const members = neighbors.filter((one) => one.relation === 'member' && one.isListed);
+  const notes = [note, ...members.filter((one) => one.isInContact).map(({ reply }) => reply)];
+  const sinceMs = notes.map((one) => one.live?.leaderlessMs ?? (one.hasLeader ? 0 : Infinity));
+  return Math.min(...sinceMs) >= LEADERLESS_MS;
 }
 
-export function isClaimant(one: Neighbor): boolean {
-  return one.relation === 'unrelated' && one.hasDialled && isAnswering(one);
+function successorToJoin(facts: ServiceFacts): Neighbor | undefined {
+  const wants = (one: Neighbor) => one.isInContact && one.hasDialled && hasQuorum(one.reply);
+  const found = facts.neighbors.filter((one) => replaces(facts, one) && wants(one));
+  return found.find(({ isNamed }) => isNamed || isLeaderless(facts));
 }
 
-export function isAnswering({ state }: Neighbor): boolean {
-  return state === 'reply';
+/** Only a member, or a relative that this ensemble names, can pass on an operator's choice. */
+export function ordersToLeave(one: Neighbor, runId: number): boolean {
+  const isRelative = ['ancestor', 'successor', 'sibling'].includes(one.relation);
+  const isEntitled = one.isListed && (one.relation === 'member' || (isRelative && one.isNamed));
+  return isEntitled && one.reply.live?.setsAside.includes(runId) === true;
 }
 
-function found(code: ServiceCause, servers: readonly Neighbor[]): Finding {
-  const detail = addressesIn(servers).join(', ');
-  return { code, servers: idsOf(servers), ...(detail !== '' && { detail }) };
+function conflictOf({ neighbors }: ServiceFacts, holds: readonly Hold[]): ServicePlan['conflict'] {
+  const rivals = Object.keys(CONFLICTS) as (keyof typeof CONFLICTS)[];
+  const lasting = neighbors.filter(({ seenForMs }) => seenForMs >= GIVES_WAY_MS);
+  for (const rival of rivals) {
+    const { side, held: code } = CONFLICTS[rival];
+    const found = holds.filter(({ by }) => by === rival);
+    const isNew = rival === 'successor' && !lasting.some(({ relation }) => relation === rival);
+    if (found.length > 0 && !isNew) return { side, rival, ...findingOf(code, found) };
+  }
+  for (const rival of rivals.toReversed()) {
+    const { side, seen: code } = CONFLICTS[rival];
+    const found = lasting.filter(({ relation, isInContact }) => relation === rival && isInContact);
+    if (found.length > 0 && code !== null) return { side, rival, ...findingOf(code, found) };
+  }
+  return null;
+}
+
+function misplacedOf(facts: ServiceFacts, holds: readonly Hold[]): Finding | null {
+  const { note, neighbors, conflicts, isSoleCreator } = facts;
+  const residents = neighbors.filter((one) => one.isListed && one.relation === 'resident');
+  if (residents.length > 0 && !note.hasLeader) return findingOf('foreign-volume', residents);
+  const isForeign = ({ relation, serverId, isListed, hasDialled }: Neighbor): boolean =>
+    isListed
+      ? relation === 'clone' || relation === 'unrelated' || conflicts.includes(serverId)
+      : relation === 'unrelated' && hasDialled && isSoleCreator && holds.length === 0;
+  const foreign = neighbors.filter((one) => one.isInContact && isForeign(one));
+  return foreign.length > 0 ? findingOf('foreign-server', foreign) : null;
+}
+
+function findingOf(code: Finding['code'], servers: readonly (Neighbor | Hold)[]): Finding {
+  const addresses = new Set(servers.map((one) => ('text' in one ? one.text : one.address)));
+  return { code, servers: idsOf(servers), detail: [...addresses].join(', ') };
 }

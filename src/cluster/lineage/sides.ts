@@ -20,12 +20,8 @@ export function sideOf(name: string, members: readonly Member[]): Side {
   return {
     name,
     servers: idsOf(members),
-    addresses: addressesIn(members),
+    addresses: [...new Set(members.map(({ address }) => `${address.host}:${address.port}`))],
     hasQuorum: members.some(({ reply }) => hasQuorum(reply)),
     last: best ? { zxid: best.zxid, timeMs: best.timeMs, znodes: best.znodes } : null,
   };
-}
-
-export function addressesIn(servers: readonly Pick<Member, 'address'>[]): string[] {
-  return [...new Set(servers.map(({ address }) => `${address.host}:${address.port}`))];
 }

@@ -153,3 +153,36 @@ describe("a server's own line", () => {
     });
   });
 });
+
+describe('the client port of server 3, which is 2181 in the membership', () => {
+  const file = (port: number | null, ids = [1, 2, 3, 4]) => {
+    const { desired, ...rest } = lines(ids);
+    const client = port === null ? null : { host: undefined, port };
+    const members = desired.members.map((one) => (one.id === 3 ? { ...one, client } : one));
+    return { ...rest, desired: { ...desired, members } };
+  };
+  const stepWith = (ports: (number | null)[], ids?: number[]) => {
+    const servers = new Map(ports.map((port, i) => server(i + 1, { lines: file(port, ids) })));
+    return plan({ ...VIEW, servers });
+  };
+
+  it.each([[[2181, null, 2181]], [[null, null, 2181]], [[1, 2, 2181]], [[2181, 7, 3]]])(
+    'stays if the three files have %j',
+    (ports) => expect(stepWith(ports)).toEqual({ kind: 'none' }),
+  );
+
+  it.each([
+    [[7, 7, 7], 7],
+    [[7, null, 7], 7],
+    [[1, 2, 7], 7],
+    [[7, 7, 2181], 7],
+    [[null, null, null], undefined],
+  ])('follows an edit to %j', (ports, port) => {
+    const step = stepWith(ports);
+    expect('next' in step && step.next.members[2]?.client?.port).toBe(port);
+  });
+
+  it('does not block another change if a file omits it', () => {
+    expect(stepWith([2181, null, 2181], [1, 2, 3]).kind).toBe('applyLines');
+  });
+});

@@ -9,14 +9,12 @@ import {
   membershipToQuorumSpec,
   UNBOUND,
 } from '../../state/membership.ts';
+import { chooseClientPart } from '../client-addresses.ts';
 import { sameId } from '../transport/hello.ts';
 import { type ServerLines, sameLine, sameLines, withHosts, withPublished } from './server-lines.ts';
 
 /** How long another replica must answer at a voter's address before it takes over the vote. */
 export const REPLACE_AFTER_MS = 2_000;
-
-/** How long a voter must be disconnected to count as stopped rather than restarting. */
-export const STOPPED_AFTER_MS = 10_000;
 
 /** A connected server, or the leader itself. */
 export interface ServerView {
@@ -38,7 +36,7 @@ export interface View {
   readonly membership: Membership;
   readonly servers: ReadonlyMap<number, ServerView>;
   readonly responders: ReadonlyMap<number, Responder>;
-  /** Voters that have been disconnected for `STOPPED_AFTER_MS`. */
+  /** Voters that have been disconnected for `Timeouts.voterStoppedMs`. */
   readonly stopped: ReadonlySet<number>;
   readonly autoReplace: boolean;
   /** A recently replaced voter is still catching up. */
@@ -60,7 +58,7 @@ export type Step =
  * current voters decide, so a stale view can cost availability but never consistency.
  */
 export function plan(view: View): Step {
-  const step = planLines(view);
+  const step = planLines(withAgreedClients(view));
   return step.kind === 'applyLines' ? step : (planReplacement(view) ?? step);
 }
 
@@ -91,6 +89,37 @@ function successorOf(voter: Member, view: View): Uint8Array | null {
   if (view.membership.members.some((member) => sameId(member.identity, identity))) return null;
   if (!isBound(voter.identity)) return identity;
   return view.autoReplace && seenForMs >= REPLACE_AFTER_MS ? identity : null;
+}
+
+/** The view in which all files have the same client addresses for each server. */
+function withAgreedClients(view: View): View {
+  const { membership } = view;
+  const lineOf = (id: number, lines?: Membership) => lines?.members.find((one) => one.id === id);
+  // Observers come and go, and the membership must not change when they do.
+  const files = filesOf([...view.servers.keys()], view).filter(({ id, desired }) =>
+    [membership, desired].some((one) => votersOf(one).includes(id)),
+  );
+  const partOf = (id: number) => {
+    const own = lineOf(id, view.servers.get(id)?.lines?.desired);
+    const others = files.flatMap((file) =>
+      file.id === id ? [] : (lineOf(id, file.desired) ?? []),
+    );
+    return chooseClientPart(own, others, lineOf(id, membership));
+  };
+  // Every server's file names every member, and the leader plans five times a second.
+  const parts = new Map<number, ReturnType<typeof partOf>>();
+  const choose = (member: Member): Member => {
+    const part = parts.get(member.id) ?? partOf(member.id);
+    parts.set(member.id, part);
+    return { ...member, ...part };
+  };
+  const servers = [...view.servers].map(([id, server]): [number, ServerView] => {
+    const { lines } = server;
+    if (lines === null) return [id, server];
+    const desired = { ...lines.desired, members: lines.desired.members.map(choose) };
+    return [id, { ...server, lines: { ...lines, desired } }];
+  });
+  return { ...view, servers: new Map(servers) };
 }
 
 /** Any voter's files can ask for a change: the leader may be a server that they remove. */

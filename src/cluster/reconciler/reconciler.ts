@@ -5,15 +5,12 @@ import type { Survey, Surveyor } from '../survey.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { NewAddresses } from './new-addresses.ts';
-import { plan, type ServerView, STOPPED_AFTER_MS, type Step, votersOf } from './plan.ts';
+import { plan, type ServerView, type Step, votersOf } from './plan.ts';
 import type { Probe } from './probe.ts';
 import { Responders } from './responders.ts';
-import { decodeServerLines, type ServerLines, sameLines } from './server-lines.ts';
+import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';
 
 const INTERVAL_MS = 200;
-/** A replaced voter that takes longer than these no longer delays the next replacement. */
-const CONNECT_MS_MAX = 2_000;
-const CATCH_UP_MS_MAX = 60_000;
 /** A mismatch is normal during a rolling restart. */
 const WARN_EVERY_MS = 60_000;
 const APPLYING = 'applying the edited server lines';
@@ -67,7 +64,7 @@ export class Reconciler {
     const { lines, replica, self } = this.options;
     const { membership } = replica.state;
     if (lines === null || membership === null) return false;
-    return !sameLines(lines.desired, membership, self.serverId);
+    return !samePeerLines(lines.desired, membership, self.serverId);
   }
 
   hasReplaced(serverId: number): boolean {
@@ -138,7 +135,8 @@ export class Reconciler {
     const nowMs = this.options.replica.clock.monotonicMs();
     const sinceMs = (id: number): number => this.absentSinceMs.get(id) ?? nowMs;
     this.absentSinceMs = new Map(absent.map((id) => [id, sinceMs(id)]));
-    return new Set(absent.filter((id) => nowMs - sinceMs(id) >= STOPPED_AFTER_MS));
+    const { voterStoppedMs } = this.options.self.peerIo.timeouts.configured;
+    return new Set(absent.filter((id) => nowMs - sinceMs(id) >= voterStoppedMs));
   }
 
   /** Repeated until it is applied, but not while the log makes no progress. */
@@ -175,7 +173,8 @@ export class Reconciler {
     if (id === null) return false;
     const server = servers.get(id);
     const waitedMs = this.options.replica.clock.monotonicMs() - (this.replacedMs.get(id) ?? 0);
-    const limitMs = server === undefined ? CONNECT_MS_MAX : CATCH_UP_MS_MAX;
+    const { replacedConnectMs, replacedCatchUpMs } = this.options.self.peerIo.timeouts.configured;
+    const limitMs = server === undefined ? replacedConnectMs : replacedCatchUpMs;
     if (server?.isSynced === true || waitedMs > limitMs) this.catchingUp = null;
     return this.catchingUp !== null;
   }

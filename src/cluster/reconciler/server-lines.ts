@@ -12,6 +12,7 @@ import {
   membershipToQuorumSpec,
   UNBOUND,
 } from '../../state/membership.ts';
+import { withoutClientPart } from '../client-addresses.ts';
 import type { Hello } from '../transport/hello.ts';
 import { peerAddresses } from '../voters.ts';
 
@@ -80,6 +81,12 @@ export function sameLines(a: Membership, b: Membership, owner?: number): boolean
     a.members.length === b.members.length &&
     a.members.every((member, i) => isSame(member, b.members[i] as Member))
   );
+}
+
+/** As `sameLines`, except for client addresses, about which the files need not agree. */
+export function samePeerLines(a: Membership, b: Membership, owner: number): boolean {
+  const peersOf = (one: Membership) => ({ ...one, members: one.members.map(withoutClientPart) });
+  return sameLines(peersOf(a), peersOf(b), owner);
 }
 
 export function sameLine(a: Member, b: Member): boolean {
