@@ -13,18 +13,20 @@ import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Io } from '../io.ts';
-import { type OperatorTable, Refusal } from '../operator/dispatcher.ts';
+import { type OperatorFields, type OperatorTable, Refusal } from '../operator/dispatcher.ts';
 import type { OperatorStatus, RecoveryReport } from '../operator/messages.ts';
 import type { Lineage } from './lineage.ts';
-import { resolve, selfIn, sidesOf } from './resolve.ts';
+import { CHANGED, resolve, selfIn, shownBy } from './resolve.ts';
 import { SetAsideWatch } from './set-aside-watch.ts';
+
+const REPLY_MS = 100;
 
 type Commands = Pick<OperatorTable, 'status' | 'plan-recovery' | 'recover' | 'resolve'>;
 
 /** Serves `quoll recover` and `quoll resolve`, which must work when no session can be opened. */
 export class LineageCommands implements LineageStatus {
   /** Of the current role; null unless that is a member. */
-  current: Lineage | null = null;
+  private current: Lineage | null = null;
   readonly setAsideWatch: SetAsideWatch;
   private readonly config: ServerConfig;
   private readonly io: Io;
@@ -36,6 +38,13 @@ export class LineageCommands implements LineageStatus {
     this.io = io;
     this.isServing = isServing;
     this.setAsideWatch = new SetAsideWatch(io, config);
+  }
+
+  attach(next: Lineage | null): void {
+    // `recover` restarts the role, and the other survivors must still see that it has run.
+    const { isRecovering = false, departure = null } = this.current ?? {};
+    if (next !== null) next.isRecovering = isRecovering && departure === null;
+    this.current = next;
   }
 
   get conflict(): EnsembleConflict | null {
@@ -53,22 +62,16 @@ export class LineageCommands implements LineageStatus {
 
   /** `recover` and `resolve` answer with the status before the change. */
   get table(): Commands {
-    const changing = async (change: () => Promise<void>): Promise<OperatorStatus> => {
+    const changing = (act: typeof resolve) => async (request: OperatorFields, from: string) => {
       const before = this.status();
-      await change();
+      await act(this.member(), request, from);
       return before;
     };
     return {
       status: { audit: null, run: () => Promise.resolve(this.status()) },
       'plan-recovery': { audit: null, run: ({ keep }) => planOf(this.member(), keep) },
-      recover: {
-        audit: 'recover',
-        run: (request, from) => changing(() => this.recover(this.member(), request, from)),
-      },
-      resolve: {
-        audit: 'resolve',
-        run: ({ keep }, from) => changing(() => this.resolve(this.member(), keep, from)),
-      },
+      recover: { audit: 'recover', run: changing(this.recover.bind(this)) },
+      resolve: { audit: 'resolve', run: changing(resolve) },
     };
   }
 
@@ -85,25 +88,20 @@ export class LineageCommands implements LineageStatus {
       clusterId: note?.clusterId == null ? null : hexOf(note.clusterId),
       isServing: this.isServing(),
       conflict,
-      sides: current === null || conflict === null ? [] : sidesOf(current, conflict.side),
+      ...(current === null || conflict === null ? { sides: [] } : shownBy(current, conflict)),
       setAside: this.setAside.map(({ dataDir }) => dataDir),
       failure: this.failure,
     };
   }
 
-  private async recover(
-    lineage: Lineage,
-    { confirmed, keep }: Readonly<Record<string, unknown>>,
-    from: string,
-  ): Promise<void> {
+  private async recover(lineage: Lineage, request: OperatorFields, from: string): Promise<void> {
     if (lineage.isRecovering) throw new Refusal('this server is being recovered already');
     // Before the peers are asked, so that of two concurrent commands at least one sees the other.
     lineage.isRecovering = true;
     try {
-      const { refusal, fingerprint } = await planOf(lineage, keep);
+      const { refusal, fingerprint } = await planOf(lineage, request.keep);
       if (refusal !== null) throw new Refusal(refusal);
-      if (fingerprint !== confirmed)
-        throw new Refusal('the servers have changed since the comparison; run the command again');
+      if (fingerprint !== request.confirmed) throw new Refusal(CHANGED);
     } catch (error) {
       lineage.isRecovering = false;
       throw error;
@@ -112,21 +110,17 @@ export class LineageCommands implements LineageStatus {
     this.io.logger.warn({ from }, 'recovering from quorum loss with the data of this server');
     this.failure = null;
     const change = (): Promise<void> => rescueInPlace(this.io, lineage.directories, serverId);
-    lineage.startOverSoon({ reason: 'quoll recover', change }, (error) => {
-      lineage.isRecovering = false;
+    const restart = async (): Promise<void> => {
+      if (lineage.own.instance === null) throw new Error('the server is restarting');
+      await lineage.own.instance.startOver({ reason: 'quoll recover', change });
+    };
+    const fail = (error: unknown): void => {
+      this.io.logger.error({ error, reason: 'quoll recover' }, 'cannot change the data directory');
+      for (const one of [lineage, this.current ?? lineage]) one.isRecovering = false;
       this.failure = errorOf(error).message;
-    });
-  }
-
-  private async resolve(lineage: Lineage, keep: unknown, from: string): Promise<void> {
-    if (keep !== 'old' && keep !== 'new' && keep !== 'this')
-      throw new Refusal('keep must be "old", "new" or "this"');
-    await lineage.ask();
-    const { conflict } = lineage.plan;
-    if (conflict === null) throw new Refusal('this server knows of no second ensemble');
-    const problem = await resolve(lineage, conflict.side, keep);
-    if (problem !== null) throw new Refusal(problem);
-    this.io.logger.warn({ keep, from }, 'the operator has chosen between two ensembles');
+    };
+    // Starting over closes all connections, so the reply to the operator goes first.
+    this.io.clock.after(REPLY_MS, () => void restart().catch(fail));
   }
 }
 
@@ -148,21 +142,14 @@ async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> 
     const { serverId } = peer;
     const sightings = self.survey.read('lineage', [peer]);
     const [first] = answering(sightings);
-    if (first === undefined)
-      return {
-        serverId,
-        answer: sightings.some(({ state }) => state === 'refused') ? 'refused' : 'silent',
-      };
+    const isRefused = sightings.some(({ state }) => state === 'refused');
+    if (first === undefined) return { serverId, answer: isRefused ? 'refused' : 'silent' };
     heard.push(first);
     const relation = lineage.neighbors.all.find((one) => one.serverId === serverId)?.relation;
     const conflicts =
       relation === 'resident' || (await peering.conflictsAt?.(serverId, first.address));
-    return {
-      serverId,
-      answer: first.reply,
-      conflicts: conflicts ?? null,
-      isClone: relation === 'clone',
-    };
+    const isClone = relation === 'clone';
+    return { serverId, answer: first.reply, conflicts: conflicts ?? null, isClone };
   };
   const answers = await Promise.all(peers.map(compare));
   const plan = planRecovery(note, answers, replica.paxos.configuration.quorums, keep === 'this');

@@ -1,31 +1,20 @@
-import { hexOf } from '../../base/bytes.ts';
-import { announcedBy, sameAddress } from '../../cluster/admission/addresses.ts';
+import { announcedBy } from '../../cluster/admission/addresses.ts';
 import { distinct } from '../../cluster/admission/directory.ts';
-import { areDisjoint } from '../../cluster/admission/used-addresses.ts';
+import { addressTexts } from '../../cluster/admission/used-addresses.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
-import {
-  type OwnVolume,
-  type Relation,
-  relationOf,
-  usedBy,
-} from '../../cluster/lineage/relatives.ts';
-import { isAnswering, type Neighbor } from '../../cluster/lineage/service-plan.ts';
+import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
+import { CONTACT_MS, type Hold, type Neighbor } from '../../cluster/lineage/service-plan.ts';
 import { answering, idsOf, type Survey } from '../../cluster/survey.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
 
 const CALLERS_MAX = 16;
-/** A running server calls more often. */
-const CALLER_MS_MAX = 10_000;
 const TELL_EVERY_MS = 100;
-export const TELL_MS_MAX = 3_000;
+const TELL_MS_MAX = 5_000;
 
 /** A server of another ensemble that has called. It is asked at the address that it announced. */
-export interface Caller extends PeerAddress {
-  readonly clusterId: Uint8Array | null;
-  /** It takes this server for a member of its ensemble. */
-  readonly hasDialled: boolean;
+interface Caller extends PeerAddress, Pick<Hello, 'clusterId' | 'toServerId'> {
   readonly calledMs: number;
 }
 
@@ -57,111 +46,99 @@ export class Neighbors {
     });
   }
 
-  answering(relation: Relation): Neighbor[] {
-    return this.all.filter((one) => one.relation === relation && isAnswering(one));
+  get addresses(): string[] {
+    return addressTexts(this.options.listed().flatMap(({ addresses }) => addresses));
   }
 
-  /** Callers that run, but whose version does not know the question. */
-  get refusing(): Caller[] {
-    return [...this.callers.values()].filter((caller) =>
-      this.options.survey.read('lineage', [caller]).some(({ state }) => state === 'refused'),
-    );
+  /** Anybody can announce an address, so members count only at listed ones. */
+  inContact(relation: Relation): Neighbor[] {
+    const found = this.all.filter((one) => one.relation === relation && one.isInContact);
+    return found.filter(({ isListed }) => isListed || relation !== 'member');
   }
 
-  noteCaller(hello: Hello): void {
-    const { clusterId, purpose, serverId, line } = hello;
+  /** True if this caller is new. */
+  noteCaller(hello: Hello): boolean {
+    const { clusterId, toServerId, serverId, line } = hello;
     const [peer, key] = [announcedBy(hello), `${serverId} ${line}`];
-    if (peer === null || (this.callers.size >= CALLERS_MAX && !this.callers.has(key))) return;
-    const hasDialled = purpose === Purpose.messages || this.callers.get(key)?.hasDialled === true;
-    this.callers.set(key, {
-      ...peer,
-      clusterId,
-      hasDialled,
-      calledMs: this.options.clock.monotonicMs(),
-    });
+    const isNew = !this.callers.has(key);
+    if (peer === null || (isNew && this.callers.size >= CALLERS_MAX)) return false;
+    const calledMs = this.options.clock.monotonicMs();
+    this.callers.set(key, { ...peer, clusterId, toServerId, calledMs });
+    return isNew;
   }
 
-  /** Asks these servers, and the callers at other addresses. */
+  /** Asks these servers and the callers, and waits for all of them. */
   async ask(peers: readonly PeerAddress[]): Promise<void> {
-    const { survey, hello } = this.options;
+    const { survey } = this.options;
     await Promise.all([
-      survey.ask('lineage', peers, hello()),
-      // Without a line, so that a caller is always a server that lists the one it calls.
-      survey.ask('lineage', this.unlisted(), { ...hello(), line: '' }),
+      survey.ask('lineage', peers, this.hello(true)),
+      survey.ask('lineage', this.unlisted(), this.hello(false)),
     ]);
   }
 
-  /** Asks the listed servers that have no question in flight. */
-  poll(onAnswer: () => void): void {
-    this.options.survey.poll('lineage', this.peers(), 0, onAnswer, this.options.hello());
+  /** The same without waiting, and only where no question is in flight. */
+  poll(peers: readonly PeerAddress[], onAnswer: () => void, purpose?: number): void {
+    const { survey } = this.options;
+    survey.poll('lineage', peers, 0, onAnswer, this.hello(true, purpose));
+    survey.poll('lineage', this.unlisted(), 0, onAnswer, this.hello(false));
   }
 
-  /** The listed servers that answer with this relation. */
-  peersThatAre(relation: Relation): PeerAddress[] {
-    const ids = idsOf(this.answering(relation));
-    return this.peers().filter(({ serverId }) => ids.includes(serverId));
-  }
-
-  /** Asks them with another purpose. */
-  async sendTo(relation: Relation, purpose: number): Promise<void> {
-    const { survey, hello } = this.options;
-    await survey.ask('lineage', this.peersThatAre(relation), { ...hello(), purpose });
-  }
-
-  /** Has the peer fetch this server's note. False if its answer does not show that in time. */
-  async tell(peer: PeerAddress, knows: (note: LineageNote) => boolean): Promise<boolean> {
-    const { clock, survey, hello } = this.options;
-    const startedMs = clock.monotonicMs();
-    for (let i = 0; !survey.isStopped && clock.monotonicMs() - startedMs < TELL_MS_MAX; i++) {
-      const news = { ...hello(), purpose: Purpose.lineageNews };
-      const note = answering(await survey.ask('lineage', [peer], news))[0]?.reply;
-      if (note !== undefined && knows(note)) return true;
-      // Later it may be restarting because of the news.
-      if (note === undefined && i === 0) return false;
+  /** Has a server fetch this one's note. False if its answers do not show the effect in time. */
+  async tell(one: Neighbor, hasActed: (note: LineageNote) => boolean): Promise<boolean> {
+    const { clock, survey } = this.options;
+    const peer = { serverId: one.serverId, addresses: [one.address], identity: null };
+    const untilMs = clock.monotonicMs() + TELL_MS_MAX;
+    while (!survey.isStopped && clock.monotonicMs() < untilMs) {
+      const hello = this.hello(one.isListed, Purpose.lineageNews);
+      const [answer] = answering(await survey.ask('lineage', [peer], hello));
+      if (answer !== undefined && hasActed(answer.reply)) return true;
       await sleep(clock, TELL_EVERY_MS);
     }
     return false;
   }
 
-  /** Classifies what the survey has now. */
-  update(own: OwnVolume): void {
+  /** Classifies what the survey has now. A caller that is the source of a hold stays known. */
+  update(own: OwnVolume, holds: readonly Hold[]): void {
     const { clock, survey } = this.options;
-    const nowMs = clock.monotonicMs();
-    const before = this.sinceMs;
+    const [nowMs, before] = [clock.monotonicMs(), this.sinceMs];
     this.sinceMs = new Map();
-    const at = (peers: readonly PeerAddress[], isListed: boolean): Neighbor[] =>
-      survey.read('lineage', peers).flatMap((one) => {
-        if (one.reply === null) return [];
-        const address = `${one.address.host}:${one.address.port}`;
-        const key = `${address} ${hexOf(one.reply.clusterId ?? new Uint8Array())}`;
-        const sinceMs = before.get(key) ?? nowMs;
-        if (one.state === 'reply') this.sinceMs.set(key, sinceMs);
-        const { reply } = one;
-        const calls = [...this.callers.values()].filter((it) => isOfEnsemble(reply, it.clusterId));
-        const isMutual = isListed && calls.length > 0;
+    for (const [key, { calledMs, addresses }] of this.callers) {
+      const isSource = holds.some(({ source }) => addressTexts(addresses).includes(source));
+      if (nowMs - calledMs > CONTACT_MS && !isSource) this.callers.delete(key);
+    }
+    const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < CONTACT_MS);
+    const at = (peer: PeerAddress | Caller): Neighbor[] =>
+      survey.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
+        if (reply === null) return [];
+        const text = `${one.address.host}:${one.address.port}`;
+        const key = `${text} ${reply.clusterId}`;
+        this.sinceMs.set(key, before.get(key) ?? nowMs);
+        const isListed = !('calledMs' in peer);
+        // A caller that a stale DNS record has led here goes on answering once that is corrected.
+        const contactMs = Math.min(nowMs - one.ageMs, 'calledMs' in peer ? peer.calledMs : nowMs);
+        const calls = recent.filter(({ clusterId }) => isOfEnsemble(reply, clusterId));
+        const hasCalled = calls.length > 0;
+        const theirs = reply.live?.addresses ?? reply.details?.used.current ?? [];
         return {
-          ...one,
-          reply,
-          isListed,
-          relation: relationOf(own, reply, { address, isMutual }),
-          knowsThisServer: calls.length > 0 || !areDisjoint(usedBy(reply).current, own.known),
-          hasDialled: calls.some(({ hasDialled }) => hasDialled),
-          seenForMs: nowMs - sinceMs,
+          ...{ ...one, reply, text, isListed, contactMs, hasCalled },
+          relation: relationOf(own, reply, text, isListed && hasCalled),
+          isNamed: theirs.some((address) => own.note.live?.addresses.includes(address)),
+          isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < CONTACT_MS),
+          hasDialled: calls.some(({ toServerId }) => toServerId === own.note.serverId),
+          seenForMs: nowMs - (before.get(key) ?? nowMs),
         };
       });
-    for (const [key, caller] of this.callers) {
-      // A sibling may go on serving out of reach.
-      const isSibling = at([caller], false).some(({ relation }) => relation === 'sibling');
-      if (nowMs - caller.calledMs > CALLER_MS_MAX && !isSibling) this.callers.delete(key);
-    }
-    this.all = [...at(this.peers(), true), ...at(this.unlisted(), false)];
+    this.all = [...this.peers(), ...this.unlisted()].flatMap(at);
+  }
+
+  /** Only a listed server gets this one's line, so that a caller always lists the one it calls. */
+  private hello(isListed: boolean, purpose: number = Purpose.lineage): Partial<Hello> {
+    return { ...this.options.hello(), purpose, ...(!isListed && { line: '' }) };
   }
 
   private unlisted(): Caller[] {
-    const listed = this.peers();
-    return [...this.callers.values()].filter(({ serverId, addresses }) => {
-      const known = listed.find((one) => one.serverId === serverId)?.addresses ?? [];
-      return !known.some((a) => addresses.some((b) => sameAddress(a, b)));
-    });
+    const isListed = ({ addresses }: Caller) =>
+      addressTexts(addresses).some((one) => this.addresses.includes(one));
+    return [...this.callers.values()].filter((one) => !isListed(one));
   }
 }

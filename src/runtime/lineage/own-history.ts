@@ -1,6 +1,6 @@
 import type { PeerNotes } from '../../cluster/admission/peer-notes.ts';
 import { NEVER_USED } from '../../cluster/admission/used-addresses.ts';
-import type { Details, LineageNote } from '../../cluster/lineage/note.ts';
+import type { Details, LineageNote, Live } from '../../cluster/lineage/note.ts';
 import { type Position, positionOf } from '../../cluster/lineage/position.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -17,14 +17,14 @@ export interface LineageInstance {
   readonly replica: Replica;
   readonly storage: Storage;
   readonly peering: Peering;
-  readonly hasHadClients: () => boolean;
   readonly startOver: StartOver;
 }
 
 export type Memory = Pick<PeerNotes, 'used' | 'openings'>;
 
-type Description = Pick<LineageNote, 'hasLeader' | 'hasHadClients' | 'isDamaged' | 'position'> &
-  Omit<Details, 'isAtHome' | 'rank' | 'rivalRank'>;
+type Description = Pick<LineageNote, 'hasLeader' | 'isDamaged' | 'position'> &
+  Omit<Details, 'isAtHome' | 'rank'> &
+  Pick<Live, 'leaderlessMs'>;
 
 /** Describes this server's log and service, across the replica instances of one role. */
 export class OwnHistory {
@@ -34,7 +34,6 @@ export class OwnHistory {
   memory: Memory = { used: NEVER_USED, openings: [] };
   private readonly clock: Clock;
   private leaderMs = Number.NEGATIVE_INFINITY;
-  private hasHadClients = false;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
   private position: Position | null = null;
 
@@ -46,14 +45,13 @@ export class OwnHistory {
     const { instance, position } = this;
     const nowMs = this.clock.monotonicMs();
     if (instance?.replica.hasLeader === true) this.leaderMs = nowMs;
-    if (instance !== null)
-      this.hasHadClients ||= instance.hasHadClients() || instance.replica.relay.hasHadClients;
-    const hasLeader = nowMs - this.leaderMs < ELECTION_MS_MAX;
+    const leaderlessMs = nowMs - this.leaderMs;
+    const hasLeader = leaderlessMs < ELECTION_MS_MAX;
     const paxos = instance?.replica.paxos;
     const state = instance?.replica.state ?? this.state;
     return {
       hasLeader,
-      hasHadClients: this.hasHadClients,
+      leaderlessMs,
       isDamaged: paxos !== undefined && (paxos.isDamaged || paxos.isRolledBack),
       position: hasLeader || instance === null ? null : position,
       used: this.memory.used,

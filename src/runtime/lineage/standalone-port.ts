@@ -28,14 +28,14 @@ export async function openStandalonePort(
   const own = config.standaloneLine;
   if (own === undefined || (await readAncestors(io, config.dataDir)).length === 0) return null;
   const { id: serverId } = own;
-  const peerIo = createPeerIo(io);
+  const peerIo = createPeerIo(io, config.timeouts);
   const listener = new PeerListener(peerIo, serverId);
   const survey = new Survey({ peerIo, serverId, identity: io.secrets.randomBytes(16) }, io.clock);
   const initialConfiguration = soleVoter(serverId);
   const self = { serverId, line: printServerLine(own), servers: [own], config: null };
   const lineage = new Lineage({ ...self, initialConfiguration, listener, survey }, io, config);
   io.peerSecurity?.start(
-    { io: createPeerIo(io, true), listener, serverId, isDynamic: false },
+    { io: createPeerIo(io, config.timeouts, true), listener, serverId, isDynamic: false },
     () => [own],
   );
   await lineage.load();

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
@@ -18,6 +19,7 @@ function roleOf(
     heldUpMs: number;
     stalledMs?: number;
     hasRoom?: boolean;
+    successorWithSpace?: number;
     reachesLeader?: boolean;
   },
   leaderId: number | null = 1,
@@ -36,7 +38,7 @@ function roleOf(
     canElectSuccessor: () => true,
   };
   const handOver = () => asked.push(clock.monotonicMs()) > 0;
-  const ensemble = { leaderServes: true, readOnlyMode: true };
+  const ensemble = { leaderServes: true, readOnlyMode: true, timeouts: DEFAULT_TIMEOUTS };
   const role = new EnsembleAvailability({
     ensemble: ensemble as never,
     tickTimeMs: 2_000,
@@ -44,17 +46,24 @@ function roleOf(
     logger: LOGGER as never,
     disk: new DiskPolicy({
       clock,
+      stallMs: 1_000,
       tickTimeMs: 2_000,
       logger: LOGGER as never,
       replica: replica as unknown as Replica,
       hasRoom: () => replica.hasRoom ?? true,
       leaderHasRoom: () => true,
+      slowWriteMs: 400,
+      voters: () => ({
+        isQuorumFull: false,
+        successorWithSpace: replica.successorWithSpace ?? null,
+      }),
       isExhausted: () => false,
     }),
     reachesLeader: () => replica.reachesLeader ?? true,
     replica: Object.assign(replica, {
       paxos,
       handOver,
+      writes: { isHeld: false },
       runAhead: {
         get stalledMs() {
           return replica.stalledMs ?? replica.heldUpMs;
@@ -156,8 +165,12 @@ it('clients that connected under a leader that came and went between two checks 
   expect(dropped).toEqual(['leaderless']);
 });
 
-it('a leader with a full disk tries to transfer leadership once per tick', () => {
-  const { clock, asked } = roleOf({ isLeading: true, heldUpMs: 0, hasRoom: false });
+it('a leader with a full disk asks a voter with space once per tick, and no other', () => {
+  const replica = { isLeading: true, heldUpMs: 0, hasRoom: false };
+  const { clock, asked } = roleOf(replica);
+  clock.advance(6_000);
+  expect(asked).toEqual([]);
+  Object.assign(replica, { successorWithSpace: 2 });
   clock.advance(6_000);
   expect(asked).toHaveLength(3);
 });

@@ -12,11 +12,6 @@ import type { DiskPolicy } from '../disk/policy.ts';
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
 const CHECK_INTERVAL_MS = 100;
-/**
- * No session is confirmed without a connection to the leader, but it may break briefly. If the
- * first of the leader's two addresses is dead, reaching the second takes two seconds.
- */
-const CHECKS_BEFORE_UNREACHABLE = 30;
 
 type Drop = (which: 'read-only' | 'leaderless' | 'all') => void;
 
@@ -31,6 +26,8 @@ export interface AvailabilityOptions {
   readonly disk: DiskPolicy;
   /** False while this server hears the leader, but its own messages do not arrive there. */
   readonly reachesLeader: () => boolean;
+  /** See `Peering.isLeaderOverdue`. */
+  readonly isLeaderOverdue?: () => boolean;
 }
 
 /** What the role contributes to the service state. */
@@ -75,7 +72,7 @@ export class EnsembleAvailability implements Availability {
       isVoter: isVoter(paxos.configuration, ensemble.serverId),
       hasLeader: replica.hasLeader,
       hasLeadersLog: this.hasLeadersLog,
-      reachesLeader: this.unreachableChecks < CHECKS_BEFORE_UNREACHABLE,
+      reachesLeader: this.unreachableChecks < this.checksBeforeUnreachable,
       isReadOnly: this.readOnly,
       leavesClientsToFollowers: !ensemble.leaderServes && paxos.role === 'leader',
       canApply: !disk.refusesClients,
@@ -83,7 +80,18 @@ export class EnsembleAvailability implements Availability {
   }
 
   get leaderlessMs(): number {
-    return this.options.replica.hasLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS;
+    return this.hearsLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS;
+  }
+
+  /** A raised election timeout must not keep clients on the silent side of a partition. */
+  private get hearsLeader(): boolean {
+    const { replica, isLeaderOverdue } = this.options;
+    return replica.hasLeader && isLeaderOverdue?.() !== true;
+  }
+
+  /** No session is confirmed without a connection to the leader, but it may break briefly. */
+  private get checksBeforeUnreachable(): number {
+    return Math.ceil(this.options.ensemble.timeouts.leaderUnreachableMs / CHECK_INTERVAL_MS);
   }
 
   /** A new session is an entry of the leader, which a member accepts only on top of its log. */
@@ -111,8 +119,8 @@ export class EnsembleAvailability implements Availability {
 
   /** The majority may have a leader, which expires the sessions that wait here. */
   private checkElection(drop: Drop): void {
-    const { logger, replica } = this.options;
-    this.leaderlessChecks = replica.hasLeader ? 0 : this.leaderlessChecks + 1;
+    const { logger } = this.options;
+    this.leaderlessChecks = this.hearsLeader ? 0 : this.leaderlessChecks + 1;
     const { leaderlessMs } = this;
     if (leaderlessMs === 0) return;
     // Also past the limit: a leader that came and went between two checks lets clients in.
@@ -125,7 +133,7 @@ export class EnsembleAvailability implements Availability {
   private checkLeaderReachable(): void {
     const { logger, replica, reachesLeader } = this.options;
     this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
-    if (this.unreachableChecks !== CHECKS_BEFORE_UNREACHABLE) return;
+    if (this.unreachableChecks !== this.checksBeforeUnreachable) return;
     const message = 'leader unreachable: disconnecting clients so that they fail over';
     logger.warn({ leader: replica.paxos.leaderId }, message);
   }

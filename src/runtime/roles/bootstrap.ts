@@ -19,7 +19,7 @@ export function abortable<T>(signal: AbortSignal | undefined, task: Promise<T>):
     const abort = () => reject(signal?.reason);
     if (signal?.aborted === true) abort();
     signal?.addEventListener('abort', abort, { once: true });
-    task.then(resolve, reject);
+    void task.then(resolve, reject).finally(() => signal?.removeEventListener('abort', abort));
   });
 }
 

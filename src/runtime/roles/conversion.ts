@@ -36,7 +36,7 @@ export async function convertStandaloneData(
 ): Promise<Recovered | StartOverRequest> {
   const { role, storage } = options;
   await awaitEmptyQuorum(options);
-  if (role.lineage.abandonment !== null) return role.lineage.abandonment;
+  if (role.lineage.departure !== null) return role.lineage.departure;
   if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
   const hardState = { ...recovered.hardState, configuration: soleVoter(role.serverId) };
   await completed((done) => storage.saveState(encodeHardState(hardState), done));
@@ -65,10 +65,11 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
         'To keep this data, stop all the other servers, and do so on each of them';
       throw unusable(dataDir, PEERS_HAVE_DATA, advice);
     }
-    if (lineage.abandonment !== null || (plan.kind === 'convert' && !lineage.refusesClients))
-      return;
+    const isFree = !lineage.isLooking && !lineage.refusesClients;
+    if (lineage.departure !== null || (plan.kind === 'convert' && isFree)) return;
     io.stopped?.throwIfAborted();
-    if (round === 0) io.logger.warn({ servers: plan.missing }, AWAITING_EMPTY_PEERS);
+    if (round === 0 && peers.length > 0)
+      io.logger.warn({ servers: plan.missing }, AWAITING_EMPTY_PEERS);
     await sleep(io.clock, RETRY_MS);
   }
 }

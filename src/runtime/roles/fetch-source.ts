@@ -1,4 +1,5 @@
 import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { PeeringOptions } from './peering.ts';
@@ -6,12 +7,13 @@ import type { PeeringOptions } from './peering.ts';
 /** The log and snapshots that peers may fetch from this replica. */
 export function fetchSource(
   replica: Replica,
-  options: PeeringOptions,
+  options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'> = { anchorUpTo: () => null },
 ): FetchSource {
   const { storage, writeSnapshot, io } = options;
   return {
     clock: io.clock,
+    idleMs: options.role.config.timeouts.fetchIdleMs,
     beginning: { slot: 0, hash: GENESIS_HASH },
     get decidedSlot() {
       return replica.paxos.storedSlot;

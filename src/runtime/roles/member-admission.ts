@@ -34,7 +34,7 @@ const PROBE_INTERVAL_MS = 100;
 const PROBE_INTERVAL_AFTER_QUORUM_MS = 1_000;
 const SAVE_CHECK_INTERVAL_MS = 1_000;
 const REJOINING =
-  'conflicting history: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
+  'conflicting log: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
 
 export interface MemberAdmissionOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
@@ -64,6 +64,8 @@ export class MemberAdmission {
   } | null = null;
   private election: ElectionPlan | null = null;
   private isHeld = true;
+  /** Until each voter has had the chance to report a rollback, and those claims are checked. */
+  private abstains = true;
   private hasNotedUse = false;
   private stops: (() => void)[] = [];
   private wasLeading = false;
@@ -117,6 +119,7 @@ export class MemberAdmission {
     const history = { paxos, memory, readLog: storage.readLog.bind(storage) };
     this.running = { replica, history, startedMs: clock.monotonicMs() };
     this.gate.start(replica, config.forceSync);
+    paxos.abstain(this.abstains);
     this.stops = [
       clock.every(TICK_MS, () => this.tick()),
       clock.every(POLL_INTERVAL_MS, () => this.poll(replica, config)),
@@ -218,6 +221,7 @@ export class MemberAdmission {
       knownVoters: memory.knownVoters,
       clusterId: storage.identity.clusterId,
       waitedMs: io.clock.monotonicMs() - startedMs,
+      duplicateGraceMs: role.peerIo.timeouts.configured.duplicateGraceMs,
       hasLeader: replica.hasLeader,
       hasTried: (id: number) => connections().hasTried(id),
       isRefusedBy: (id: number) => connections().refusalOf(id) === DUPLICATE_ID,
@@ -233,6 +237,11 @@ export class MemberAdmission {
     const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
     survey.poll('probe', peers, intervalMs, () => this.tick());
     this.election = planElection(facts, survey.read('probe', peers), this.election);
+    if (this.abstains && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
+      this.abstains = false;
+      replica.paxos.abstain(false);
+      replica.turn.wake();
+    }
     const wasHeld = this.isHeld;
     this.isHeld =
       isHeld(this.election) ||
@@ -270,14 +279,14 @@ export class MemberAdmission {
     const { decidedSlot } = replica.paxos;
     const cause = {
       reason: 'conflicting-history',
-      detail: `decided up to slot ${decidedSlot}; server ${leader} leads another history`,
+      detail: `decided up to slot ${decidedSlot}; server ${leader} leads with a conflicting log`,
     };
     const change = async (): Promise<void> => {
       const { dataDir } = await setAside(io, config, cause);
       io.logger.error({ leader, decidedSlot, directory: dataDir }, REJOINING);
     };
     startOver({ reason: cause.reason, change }).catch((error: unknown) => {
-      io.logger.error({ error }, 'conflicting history: cannot set the data aside');
+      io.logger.error({ error }, 'conflicting log: cannot set the data aside');
     });
   }
 }

@@ -1,10 +1,15 @@
 import { type Candidacy, DEFAULT_PRIORITY } from '../../cluster/leadership/candidacy.ts';
+import {
+  isQuorumFull,
+  type Space,
+  successorWithSpace,
+} from '../../cluster/leadership/disk-space.ts';
 import { PLACEMENT_CHECK_MS, Placement } from '../../cluster/leadership/placement.ts';
 import { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import type { Peers } from '../../cluster/transport/peers.ts';
-import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { VoterDisks } from '../disk/policy.ts';
 import type { PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
@@ -20,7 +25,7 @@ export interface MemberLeadershipOptions extends Pick<PeeringOptions, 'io' | 'st
 }
 
 /** Runs `cluster/leadership` for one replica instance of a member. */
-export class MemberLeadership {
+export class MemberLeadership implements VoterDisks {
   readonly transfer: LeaderTransfer;
   private readonly options: MemberLeadershipOptions;
   private readonly stopChecks: () => void;
@@ -30,7 +35,7 @@ export class MemberLeadership {
     const { role, replica, peers, storage, refuse } = options;
     const { clock, logger } = options.io;
     const { serverId } = role;
-    const candidacyOf = (id: number): Candidacy => (id === serverId ? this.own : this.ofPeer(id));
+    const candidacyOf = (id: number): Candidacy => this.candidacyOf(id);
     const placement = new Placement({ serverId, replica, logger, candidacyOf });
     this.stopChecks = clock.every(PLACEMENT_CHECK_MS, () => placement.check());
     this.transfer = new LeaderTransfer({
@@ -49,8 +54,21 @@ export class MemberLeadership {
 
   get own(): Candidacy {
     const { role, storage, replica, canElect } = this.options;
-    const hasGoodDisk = storage.log.hasRoom && replica.runAhead.stalledMs <= HELD_UP_MS_MAX;
+    const { diskStallMs } = role.peerIo.timeouts.configured;
+    const isStalled = replica.runAhead.stalledMs > diskStallMs || replica.writes.isHeld;
+    const hasGoodDisk = storage.log.hasRoom && !isStalled;
     return { priority: role.config.leaderPriority, isHealthy: hasGoodDisk && canElect() };
+  }
+
+  get isQuorumFull(): boolean {
+    return isQuorumFull(this.options.replica.paxos.configuration.quorums, this.spaceOf);
+  }
+
+  get successorWithSpace(): number | null {
+    const { replica, storage } = this.options;
+    // A promise would wait behind an append that has no space.
+    const canPromise = !storage.log.isExhausted;
+    return successorWithSpace(replica.paxos, (id) => this.candidacyOf(id), canPromise);
   }
 
   stop(): void {
@@ -58,8 +76,17 @@ export class MemberLeadership {
     this.transfer.stop();
   }
 
-  private ofPeer(id: number): Candidacy {
-    const { reportedBy, peers } = this.options;
+  private readonly spaceOf = (id: number): Space => {
+    const { role, storage, reportedBy, peers } = this.options;
+    if (id === role.serverId) return storage.log.hasRoom ? 'free' : 'full';
+    if (peers.hasRoom(id)) return 'free';
+    // A report outlasts a connection, so it does not show that this one has had a keepalive.
+    return peers.isFull(id) && reportedBy(id) !== null ? 'full' : 'unknown';
+  };
+
+  private candidacyOf(id: number): Candidacy {
+    const { role, reportedBy, peers } = this.options;
+    if (id === role.serverId) return this.own;
     return reportedBy(id) ?? { priority: DEFAULT_PRIORITY, isHealthy: peers.hasRoom(id) };
   }
 }

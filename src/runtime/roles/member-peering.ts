@@ -22,6 +22,7 @@ import type { NonMembers } from '../../cluster/transport/non-members.ts';
 import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { Timeouts } from '../../config/timeouts.ts';
 import { everyWithStalls, sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
@@ -31,6 +32,7 @@ import { Quorums } from '../../paxos/quorum.ts';
 import { NO_SERVER } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import type { Lineage } from '../lineage/lineage.ts';
@@ -40,12 +42,15 @@ import { MemberAdmission } from './member-admission.ts';
 import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
+import { Slowness } from './slowness.ts';
 
 export const NOT_A_MEMBER = "only a verified member may pass on an operator's request";
 /** How long a leader that shuts down waits for a successor. */
 const TRANSFER_MS_MAX = 1_000;
 const TRANSFER_EVERY_TICKS = 5;
 const QUORUM_CHECK_INTERVAL_MS = 1_000;
+/** A busy machine raises the election timeout by less now and then, which is not worth a note. */
+const NOTABLE_EXTRA_MS = 2_000;
 const ANY_PEER = NO_SERVER;
 /** An election takes about one check. After this many without a leader, an operator must act. */
 const CHECKS_BEFORE_WARNING = 10;
@@ -69,6 +74,7 @@ export class MemberPeering implements Peering {
   readonly observers: Observers;
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
+  private readonly slowness: Slowness;
   private readonly target: ReplicaTarget;
   private loggedCause = '';
   private replica: Replica | null = null;
@@ -88,6 +94,7 @@ export class MemberPeering implements Peering {
     const { peerIo, listener, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
+    this.slowness = new Slowness(peerIo.nowMs);
     this.target = new ReplicaTarget(options, options.role.memory);
     this.admission = new MemberAdmission({
       ...options,
@@ -122,6 +129,7 @@ export class MemberPeering implements Peering {
       gate: this.admission.gate,
       onCaller: (hello, isHere) => this.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
+      extraMs: () => (this.replica?.paxos.extraTicks ?? 0) * TICK_MS,
       seenAt: (member) => this.seenAt(member),
       levelLimit: () => Math.min(options.levelMax, this.observers.levelLimit.value),
       hasRoom: () => storage.log.hasRoom,
@@ -149,7 +157,25 @@ export class MemberPeering implements Peering {
   get reachesLeader(): boolean {
     const leader = this.replica?.paxos.leaderId ?? null;
     const isSelf = leader === this.options.role.config.serverId;
-    return leader === null || isSelf || this.isConnected(leader);
+    return leader === null || isSelf || this.peers.reaches(leader);
+  }
+
+  get isLeaderOverdue(): boolean {
+    return this.replica?.paxos.isOverdue === true;
+  }
+
+  get isBackedOff(): boolean {
+    return (
+      this.replica?.paxos.isBackedOff === true || this.options.role.peerIo.timeouts.isBackedOff
+    );
+  }
+
+  get slowConditions(): Condition[] {
+    const { conditions } = this.slowness;
+    const extraMs = (this.replica?.paxos.extraTicks ?? 0) * TICK_MS;
+    if (extraMs < NOTABLE_EXTRA_MS) return conditions;
+    const timeoutMs = this.options.role.config.timeouts.election.normalMs + extraMs;
+    return [...conditions, { code: 'slow-peers', detail: `election timeout ${timeoutMs} ms` }];
   }
 
   get admissionStatus(): AdmissionStatus {
@@ -176,6 +202,10 @@ export class MemberPeering implements Peering {
     return this.reconciler?.hasMismatch === true;
   }
 
+  get voterDisks(): MemberLeadership | null {
+    return this.leadership;
+  }
+
   get leaderHasRoom(): boolean {
     const leader = this.replica?.paxos.leaderId ?? null;
     return leader !== null && this.peers.hasRoom(leader);
@@ -188,6 +218,7 @@ export class MemberPeering implements Peering {
     this.leadership = this.startLeadership(replica);
     this.admission.start(replica, config);
     this.peers.start(replica);
+    replica.paxos.onStuck = () => this.leaveSlowLinks(config.timeouts);
     this.observers.start(replica);
     this.membersChanged();
     this.admission.tick();
@@ -205,15 +236,27 @@ export class MemberPeering implements Peering {
     });
     const source = fetchSource(replica, this.options, this.admission);
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
-    const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
+    const { heartbeatMs } = config.timeouts;
     this.stops = [
-      everyWithStalls(io.clock, TICK_MS, (stalledMs) => replica.tick(stalledMs)),
+      everyWithStalls(io.clock, TICK_MS, (stalledMs) => this.tick(replica, stalledMs)),
       io.clock.every(heartbeatMs, () => replica.reportTouches()),
       io.clock.every(QUORUM_CHECK_INTERVAL_MS, () => {
         this.catchUpIfStuck(replica);
         this.logUnreachableVoters(replica);
       }),
     ];
+  }
+
+  private tick(replica: Replica, stalledMs: number): void {
+    this.slowness.tick();
+    this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
+    replica.tick(stalledMs);
+  }
+
+  private leaveSlowLinks({ syncLimitMs }: Timeouts): void {
+    const message = 'no progress within syncLimit on slow links: giving up the leadership';
+    this.options.io.logger.warn({ syncLimitMs }, message);
+    this.peers.reset();
   }
 
   private startLeadership(replica: Replica): MemberLeadership {

@@ -8,7 +8,7 @@ const HOSTS_MAX = 1_024;
 export function notingNameFailures(network: Network, hosts: Set<string>): Network {
   return {
     listen: (...args) => network.listen(...args),
-    connect: (peer, open, failed) =>
+    connect: (peer, open, failed, reached) =>
       network.connect(
         peer,
         (stream) => {
@@ -20,6 +20,7 @@ export function notingNameFailures(network: Network, hosts: Set<string>): Networ
           else if (hosts.size < HOSTS_MAX) hosts.add(peer.host);
           failed(error);
         },
+        reached,
       ),
   };
 }

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { MemoryNetwork } from '../../cluster/transport/memory-network.test-helper.ts';
+import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
+import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -24,10 +26,10 @@ function observer(
     ...{
       identity: id,
       trustsLog: true,
-      config: { serverId: 300, servers: [] },
+      config: { serverId: 300, servers: [], timeouts },
       listener: { serve: () => {}, sweep: () => {} },
     },
-    peerIo: { network, turn: new Turn(clock), logger: silentLogger, nowMs },
+    peerIo: { network, turn: new Turn(clock), logger: silentLogger, ...peerTime(nowMs) },
     findEnsemble: () => found,
   };
   const errors: string[] = [];
@@ -54,7 +56,7 @@ function observer(
   };
   const core = { size: 2, anchor: { slot: 0 } };
   const gossip = { driver: { gossip: core }, membersChanged: () => {} } as unknown as GossipAgent;
-  peering.start(replica as unknown as Replica, {} as never, gossip);
+  peering.start(replica as unknown as Replica, { timeouts } as never, gossip);
   const deliver = (): void => {
     const after = { slot: core.anchor.slot++, hash: id };
     const entry = { slot: core.anchor.slot, round: 1, replica: 1, kind: 0, body: id, hash: id };

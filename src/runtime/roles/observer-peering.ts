@@ -96,6 +96,14 @@ export class ObserverPeering implements Peering {
     return this.peers.isConnected(serverId);
   }
 
+  get isLeaderOverdue(): boolean {
+    return this.peers.isOverdue;
+  }
+
+  get isBackedOff(): boolean {
+    return this.options.role.peerIo.timeouts.isBackedOff;
+  }
+
   /** The upstream voter checks this, and disconnects the observer otherwise. */
   get reachesLeader(): boolean {
     return true;
@@ -121,7 +129,7 @@ export class ObserverPeering implements Peering {
     this.reviewTrust();
     if (!role.trustsLog && role.servers.length === 0) this.rediscover();
     this.peers.start(replica);
-    const heartbeatMs = config.ensemble?.heartbeatIntervalMs ?? 100;
+    const { heartbeatMs } = config.timeouts;
     this.stops = [
       everyWithStalls(clock, TICK_MS, (stalledMs) => replica.tick(stalledMs)),
       clock.every(heartbeatMs, () => replica.reportTouches()),

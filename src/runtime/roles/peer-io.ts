@@ -1,16 +1,27 @@
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
+import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
+import type { Timeouts } from '../../config/timeouts.ts';
 import type { Network } from '../../io/network.ts';
 import { Turn } from '../../replica/turn.ts';
 import type { Io } from '../io.ts';
 
 /** The I/O for peer connections, which are encrypted if the servers share a key. */
-export function createPeerIo(io: Io, alwaysSecure = false): PeerIo {
+export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false): PeerIo {
   const { checksums, logger, clock, levelSupported } = io;
   const nowMs = (): number => clock.monotonicMs();
   const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
   const network = peerNetwork({ ...io, network: io.guardListeners?.(secured) ?? secured }, nowMs);
-  return { network, checksums, turn: new Turn(clock), logger, nowMs, level: levelSupported };
+  const timeouts = new PeerTimeouts(configured, nowMs);
+  return {
+    network,
+    checksums,
+    turn: new Turn(clock),
+    logger,
+    nowMs,
+    timeouts,
+    level: levelSupported,
+  };
 }
 
 function peerNetwork(io: Io, nowMs: () => number): Network {

@@ -7,8 +7,10 @@ import type { Peer } from '../../io/network.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
+import type { VoterDisks } from '../disk/policy.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import type { Io } from '../io.ts';
 import type { StartOver } from '../startup/start-over.ts';
@@ -60,10 +62,18 @@ export interface Peering {
   conflictsAt?(serverId: number, address: Peer): Promise<boolean | null>;
   /** False if the leader's messages arrive here, but this server's do not arrive there. */
   readonly reachesLeader: boolean;
+  /** The leader or its quorum is silent, and only a raised timeout keeps this server waiting. */
+  readonly isLeaderOverdue?: boolean;
+  /** A timeout is longer than configured, because peers have recently been slow or unreachable. */
+  readonly isBackedOff?: boolean;
+  /** The slow links and the shortage of CPU time that this server has measured. */
+  readonly slowConditions?: readonly Condition[];
   /** The server lines control the membership and differ from it. Absent: not a member. */
   readonly hasMembershipMismatch?: boolean;
   /** True if another server leads and has disk space. */
   readonly leaderHasRoom: boolean;
+  /** Absent: not a member. Null: not running. */
+  readonly voterDisks?: VoterDisks | null;
   /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
   /** Closes the peer connections, except for a transfer in progress. */

@@ -12,7 +12,7 @@ import { type Availability, EnsembleAvailability } from './availability.ts';
 import { abortable, type BootstrapResult, persistBootstrap } from './bootstrap.ts';
 import { notingNameFailures } from './name-failures.ts';
 import { createPeerIo } from './peer-io.ts';
-import type { InstanceParts, ServerRole } from './role.ts';
+import type { InstanceParts } from './role.ts';
 
 /** What configured members and dynamic observers have in common. */
 export abstract class ReplicatedRole {
@@ -39,7 +39,7 @@ export abstract class ReplicatedRole {
     this.identity = identity;
     this.process = io.secrets.randomBytes(16);
     this.dataDir = dataDir;
-    const peerIo = createPeerIo(io);
+    const peerIo = createPeerIo(io, config.timeouts);
     this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
     this.listener = new PeerListener(this.peerIo, config.serverId);
     this.survey = new Survey(this, io.clock);
@@ -51,10 +51,6 @@ export abstract class ReplicatedRole {
 
   get servers(): EnsembleConfig['servers'] {
     return this.config.servers;
-  }
-
-  get timing(): ServerRole['timing'] {
-    return this.config;
   }
 
   get initialConfiguration(): Configuration {
@@ -89,6 +85,7 @@ export abstract class ReplicatedRole {
       clock,
       logger,
       reachesLeader,
+      isLeaderOverdue: () => peering.isLeaderOverdue === true,
     });
   }
 
@@ -96,7 +93,12 @@ export abstract class ReplicatedRole {
   protected startSecurity(isDynamic: boolean): void {
     const { io, listener, serverId } = this;
     io.peerSecurity?.start(
-      { io: createPeerIo(io, true), listener, serverId, isDynamic },
+      {
+        io: createPeerIo(io, this.config.timeouts, true),
+        listener,
+        serverId,
+        isDynamic,
+      },
       () => this.servers,
       () => this.trustsLog,
     );

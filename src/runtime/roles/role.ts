@@ -44,7 +44,6 @@ export interface ServerRole extends GossipRole {
   readonly local?: LocalConfiguration;
   /** Only a server that has a server line looks for successors and ancestors. */
   readonly lineage?: Lineage | null;
-  readonly timing: Pick<EnsembleConfig, 'heartbeatIntervalMs' | 'electionTimeoutMs'>;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;
   /** The replica id for formatting an empty data directory. */

@@ -1,6 +1,7 @@
 import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import { sleep } from '../../io/clock.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Turn } from '../../replica/turn.ts';
@@ -38,7 +39,6 @@ export class StandaloneRole implements ServerRole {
   readonly isDynamic = false;
   readonly hasPeers = false;
   readonly trustsLog = false;
-  readonly timing: ServerRole['timing'] = { heartbeatIntervalMs: 100, electionTimeoutMs: 800 };
   readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
   readonly lineage: Lineage | null;
   private readonly io: Io;
@@ -66,9 +66,10 @@ export class StandaloneRole implements ServerRole {
     return recovered;
   }
 
-  prepare({ storage, recovered }: Preparing): Promise<Recovered> {
+  async prepare({ storage, recovered }: Preparing): Promise<Recovered> {
     this.lineage?.belongsTo(storage.identity.clusterId, recovered.state);
-    return Promise.resolve(recovered);
+    while (this.lineage?.isLooking) await sleep(this.io.clock, CHECK_INTERVAL_MS);
+    return recovered;
   }
 
   needsCatchUp(): boolean {
@@ -107,11 +108,13 @@ export class StandaloneRole implements ServerRole {
       start: (drop) => {
         // Not at the first sweep: a client reads the feature flags only when it connects.
         replica.upgradeLog([]);
-        if (lineage !== null)
-          stopChecking = io.clock.every(
-            CHECK_INTERVAL_MS,
-            () => lineage.refusesClients && drop('all'),
-          );
+        if (lineage === null) return;
+        let wasRefusing = false;
+        stopChecking = io.clock.every(CHECK_INTERVAL_MS, () => {
+          // Only once, or the connection of `quoll resolve` would be closed too.
+          if (lineage.refusesClients && !wasRefusing) drop('all');
+          wasRefusing = lineage.refusesClients;
+        });
       },
       stop: () => stopChecking(),
     };
