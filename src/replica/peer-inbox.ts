@@ -60,6 +60,11 @@ export class PeerInbox {
     turn.wake();
   }
 
+  /** A part of a frame has arrived. It shows that the peer is alive, and nothing more. */
+  onBytes(from: number): void {
+    this.options.paxos.receiveBytes(from);
+  }
+
   /** False if the bytes are not valid commands, so the sender cannot be trusted. */
   onForward(
     from: number,

@@ -163,6 +163,12 @@ describe('a reconfig becomes', () => {
     expect(fresh.propose({ leaving: '4' }).kind).toBe(EntryKind.configuration);
   });
 
+  it('a rejection if the new voters are a quorum only with one that was rolled back', () => {
+    const bench = new Bench();
+    for (const peer of bench.progress) peer.isRolledBack = peer.id === 2;
+    expect(bench.propose({ leaving: '3' }).kind).toBe(EntryKind.batch);
+  });
+
   it('a rejection if the connected voters form a write quorum but no election quorum', () => {
     const bench = new Bench({ electionSize: 3, writeSize: 1 });
     bench.nonMembers.set(3, identityOf(33));

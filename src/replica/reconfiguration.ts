@@ -176,7 +176,7 @@ function nextConfiguration(
 /**
  * True if enough of the new voters are alive and in sync, because they must elect a leader and
  * decide the next slot right after the stop-sign. A dead peer still shows as synced, so silent
- * peers are excluded.
+ * peers are excluded, and so are rolled-back ones, which are part of no quorum.
  */
 function hasQuorum(
   plan: ReconfigPlan,
@@ -186,7 +186,7 @@ function hasQuorum(
 ): boolean {
   const here = new Set([serverId]);
   for (const peer of paxos.progress) {
-    if (follows(peer) && !paxos.isSilent(peer)) here.add(peer.id);
+    if (follows(peer) && !paxos.isSilent(peer) && !peer.isRolledBack) here.add(peer.id);
   }
   // A replaced replica may still be running, but it loses its vote.
   const successors = plan.isReplacement ? plan.joiners : [];

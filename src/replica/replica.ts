@@ -1,4 +1,5 @@
 import type { Clock } from '../io/clock.ts';
+import { type Slices, slicesOf } from '../io/slices.ts';
 import type { Ballot } from '../paxos/ballot.ts';
 import { type Anchor, EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -53,6 +54,7 @@ export class Replica {
   readonly watches: Watches = new Watches();
   readonly turn: Turn;
   readonly clock: Clock;
+  readonly slices: Slices;
   readonly stats: ReplicaStats = new ReplicaStats();
   readonly digestPoints: DigestPoints = new DigestPoints();
   readonly freshness: Freshness = new Freshness();
@@ -66,7 +68,7 @@ export class Replica {
   private readonly readIndexes = new ReadIndexQueue();
   private readonly readDelay = new ReadDelay();
   private readonly received = new ReceivedBuffers();
-  private readonly writes: Writes;
+  readonly writes: Writes;
   readonly runAhead: RunAhead;
   private readonly groupCommit: GroupCommit;
   readonly commands: OwnCommands;
@@ -86,6 +88,7 @@ export class Replica {
     this.state = state;
     this.paxos = paxos;
     this.clock = clock;
+    this.slices = slicesOf(clock);
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
@@ -310,6 +313,11 @@ export class Replica {
   /** Commands of this server's clients have not been applied yet. */
   get hasOwnCommands(): boolean {
     return !this.outbox.isEmpty;
+  }
+
+  /** Changes whenever commands of this server's clients are applied. */
+  get ownProgress(): number {
+    return this.outbox.releases;
   }
 
   /** An id for a session that is never written to the log. */

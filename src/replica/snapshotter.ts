@@ -115,7 +115,7 @@ export class Snapshotter {
   /** Call it after each slot, because a snapshot is consistent only at a slot boundary. */
   applied(slot: number, hash: Uint8Array): void {
     // During shutdown `finish` decides about all but a repair.
-    if (this.shutdownMs !== null && this.repaired === this.repairs) return;
+    if (this.shutdownMs !== null && !this.owesRepair) return;
     if (this.running !== null || !this.isDue(slot)) return;
     const { isWanted } = this;
     this.isWanted = false;
@@ -137,6 +137,15 @@ export class Snapshotter {
     this.request();
   }
 
+  /** True from `requestRepair` until a snapshot that began later is durable. */
+  get owesRepair(): boolean {
+    return this.repaired !== this.repairs;
+  }
+
+  get isWriting(): boolean {
+    return this.running !== null;
+  }
+
   /** Starts the time limit for snapshots. The log has every write, so cancelling loses nothing. */
   beginShutdown(): void {
     this.shutdownMs ??= this.clock.monotonicMs();
@@ -155,7 +164,7 @@ export class Snapshotter {
   async finish(now: () => { slot: number; hash: Uint8Array } | null): Promise<void> {
     while (this.running !== null) await this.running;
     const point = now();
-    if (point === null || point.slot <= this.snapshotSlot) return;
+    if (point === null || (point.slot <= this.snapshotSlot && !this.owesRepair)) return;
     if (this.isOptional && (this.isCancelled || this.isReplayShort)) return;
     this.running = this.write(point.slot, point.hash).finally(() => {
       this.running = null;
@@ -164,7 +173,7 @@ export class Snapshotter {
   }
 
   private get isOptional(): boolean {
-    return this.repaired === this.repairs && this.state.bytesUsed >= LARGE_STATE_BYTES;
+    return !this.owesRepair && this.state.bytesUsed >= LARGE_STATE_BYTES;
   }
 
   /** Replay would add less than a tenth to the next start, far less than a snapshot takes. */

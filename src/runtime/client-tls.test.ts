@@ -1,11 +1,14 @@
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { connect as connectTcp, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, type TlsOptions } from '../entry/client.ts';
 import { RawSession } from '../entry/tenants.test-helper.ts';
+import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { expiryOf } from '../security/tls/key-store.ts';
+import { encodeWrite } from '../state/testing/commands.ts';
 import { Client, digestOf, TestRun } from './running-server.test-helper.ts';
 
 const PATIENT = { timeout: 20_000 };
@@ -222,4 +225,33 @@ it('verifies clients with ssl.server.trustStore alone, if it is set', async () =
   const { port, tls } = await start([`ssl.server.trustStore.location=${applications.path}`]);
   expect(await probe(port, (await applications.issue('app')).tls)).not.toBeNull();
   expect(await probe(port, tls)).toBeNull();
+});
+
+/** Sends `request`, closes the output, and returns all that the server sends. */
+async function halfClose(socket: Socket, request: Uint8Array | string): Promise<Buffer> {
+  socket.end(request);
+  return Buffer.concat(await socket.toArray());
+}
+
+it.each(['TLS', 'plaintext'])('answers a %s client that has closed its output', async (kind) => {
+  const { port, tls, run } = await start();
+  const dial = (): Socket =>
+    kind === 'TLS'
+      ? connectTls({ host: '127.0.0.1', port, ...tls })
+      : connectTcp(run.server.port, '127.0.0.1');
+  for (let i = 0; i < 10; i++) expect(String(await halfClose(dial(), 'ruok\n'))).toBe('imok');
+
+  const frame = (...parts: Uint8Array[]): Buffer => {
+    const bytes = Buffer.concat([Buffer.alloc(4), ...parts]);
+    bytes.writeInt32BE(bytes.length - 4);
+    return bytes;
+  };
+  const create = (path: string): Buffer =>
+    frame(Uint8Array.of(0, 0, 0, 1, 0, 0, 0, Op.create), encodeWrite({ opcode: Op.create, path }));
+  const handshake = frame(Buffer.alloc(24), frame(Buffer.alloc(16)));
+  const requests = Buffer.concat([handshake, create('/first'), create('/second')]);
+  expect(String(await halfClose(dial(), requests))).toMatch(/\/first.*\/second$/s);
+
+  expect(await halfClose(dial(), handshake.subarray(0, 9))).toHaveLength(0);
+  await expect.poll(() => run.figure('num_alive_connections'), PATIENT).toBe(1);
 });

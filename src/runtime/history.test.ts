@@ -88,7 +88,7 @@ it('tells two copies of a volume apart, and ignores the saved history of the oth
   cpSync(fileIn(source), fileIn(copy));
   await serving(copy, async (zk, run) => {
     expect(await both(zk)).toEqual(['tooOld', 'tooOld']);
-    expect(run.said.count('ignoring the saved change history')).toBe(1);
+    expect(run.said.count('ignoring the saved change buffer')).toBe(1);
   });
 });
 

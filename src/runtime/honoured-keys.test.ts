@@ -61,6 +61,7 @@ const HTTP_KEYS = [
     .map(({ name }) => name)
     .filter((name) => /^metricsProvider\.(ssl|https)/.test(name)),
   ...['quoll.http.allowedHosts', 'quoll.http.api', 'quoll.metrics.revealNames'],
+  'quoll.metrics.jmxExporter',
 ];
 const SNAPSHOT_WRITTEN = 'snapshot written';
 
@@ -577,6 +578,9 @@ const ENSEMBLE_KEYS = [
   'quorumListenOnAllIPs',
   'leaderServes',
   'quoll.linearizableReads',
+  'initLimit',
+  'syncLimit',
+  'cnxTimeout',
   'quoll.electionTimeoutMs',
   'quoll.heartbeatIntervalMs',
   'quoll.electionQuorumSize',
@@ -615,6 +619,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'quoll.ignoreDigest': 'src/sim/scenarios/take-over-guards.test.ts',
   'quoll.applyServerLines': 'src/sim/scenarios/reconciler.test.ts',
   ...Object.fromEntries(CLIENT_TLS_KEYS.map((key) => [key, 'src/runtime/client-tls.test.ts'])),
+  'java.net.preferIPv4Stack': 'test/ensemble/wildcards.mjs',
   'quoll.ioThreads': 'test/threads/run.mjs',
   ...Object.fromEntries(HTTP_KEYS.map((key) => [key, 'src/entry/http*.test.ts'])),
   'audit.enable': 'src/runtime/audit.test.ts',

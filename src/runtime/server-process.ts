@@ -1,6 +1,7 @@
 import { expiredCertificates } from '../admin/expired-certificates.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
+import { tenantConditions } from '../admin/tenant-conditions.ts';
 import { unenforcedQuotas } from '../admin/unenforced-quotas.ts';
 import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
@@ -64,6 +65,7 @@ export class ServerProcess implements RunningServer {
       this.status.report(() => [{ code: 'ignored-security-key' }]);
     }
     this.status.report(unenforcedQuotas(this.status, io.clock));
+    this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
     this.status.report(expiredCertificates(this.status, io.clock));
     this.status.report(() =>
       this.status.lateWrites.isDetected ? [{ code: 'zookeeper-has-run' }] : [],

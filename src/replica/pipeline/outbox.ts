@@ -29,6 +29,8 @@ export class Outbox {
   /** The highest chunk number that may have been sent more than once. */
   private repeated = Number.NEGATIVE_INFINITY;
   private nextNumber: number;
+  /** How many chunks have been applied. */
+  releases = 0;
 
   /**
    * `firstNumber` must differ between instances of a replica. A marker of an earlier instance may
@@ -86,6 +88,7 @@ export class Outbox {
   release(number: number): void {
     const index = this.chunks.findIndex((chunk) => chunk.number === number);
     for (const chunk of this.chunks.splice(0, index + 1)) {
+      this.releases++;
       this.chunkBytes -= chunk.commands.at;
       if (this.sent > 0) {
         this.sent--;

@@ -95,6 +95,17 @@ describe('barriers', () => {
     expect(passed(client)).toEqual([0]);
   });
 
+  it('accept a late answer after a repetition, but only for clients that had asked before', () => {
+    const readIndexes = new ReadIndexQueue();
+    const [early, late] = [new TestClient(), new TestClient()];
+    const first = asked(readIndexes, early);
+    readIndexes.retryLost(1_100);
+    asked(readIndexes, late);
+    readIndexes.answered(first, 1);
+    readIndexes.applied(1);
+    expect(passed(early, late)).toEqual([1, 0]);
+  });
+
   it('are requested again after a timeout', () => {
     const readIndexes = new ReadIndexQueue();
     const client = new TestClient();

@@ -2,15 +2,16 @@ import type { Client } from '../sessions/attachment.ts';
 
 /** The barriers requested in one turn. They share one read index request. */
 interface Group {
-  readonly number: number;
+  /** Its request, and the repetitions of it. */
+  readonly numbers: number[];
   readonly clients: readonly Client[];
-  readonly askedMs: number;
+  askedMs: number;
   /** The read index, or null until the leader has answered. */
   slot: number | null;
 }
 
-/** An answer takes one or two round trips. After this long it is presumed lost. */
-const ANSWER_MS_MAX = 1_000;
+/** An answer takes one or two round trips. After this long it may be lost. */
+const RETRY_MS = 1_000;
 
 /**
  * Holds a client's reads until everything that was decided before its request has been applied.
@@ -23,6 +24,7 @@ export class ReadIndexQueue {
   private gathering: Client[] = [];
   private asked: Group[] = [];
   private lastNumber = 0;
+  private isRetryDue = false;
 
   get isEmpty(): boolean {
     return this.gathering.length === 0 && this.asked.length === 0;
@@ -34,9 +36,16 @@ export class ReadIndexQueue {
 
   /** Closes the current group and returns its request number, or null if no client is waiting. */
   takeIndexRequest(nowMs: number): number | null {
-    if (this.gathering.length === 0) return null;
+    if (this.gathering.length === 0 && !this.isRetryDue) return null;
     const number = ++this.lastNumber;
-    this.asked.push({ number, clients: this.gathering, askedMs: nowMs, slot: null });
+    for (const group of this.isRetryDue ? this.asked : []) {
+      if (group.slot !== null) continue;
+      group.numbers.push(number);
+      group.askedMs = nowMs;
+    }
+    this.isRetryDue = false;
+    if (this.gathering.length === 0) return number;
+    this.asked.push({ numbers: [number], clients: this.gathering, askedMs: nowMs, slot: null });
     this.gathering = [];
     return number;
   }
@@ -59,19 +68,17 @@ export class ReadIndexQueue {
   /**
    * Repeats requests that have timed out, and returns true if there were any. Requests and answers
    * use different connections, so an answer can be lost without this replica seeing a
-   * disconnection.
+   * disconnection. The earlier request stays valid, because on a slow link every answer is late.
    */
   retryLost(nowMs: number): boolean {
-    const isLost = this.asked.some(
-      ({ slot, askedMs }) => slot === null && nowMs - askedMs > ANSWER_MS_MAX,
+    this.isRetryDue = this.asked.some(
+      ({ slot, askedMs }) => slot === null && nowMs - askedMs > RETRY_MS,
     );
-    if (isLost) this.askAgain();
-    return isLost;
+    return this.isRetryDue;
   }
 
   answered(number: number, slot: number): void {
-    const group = this.asked.find((other) => other.number === number);
-    if (group !== undefined) group.slot ??= slot;
+    for (const group of this.asked) if (group.numbers.includes(number)) group.slot ??= slot;
   }
 
   /** Releases the groups whose read index has been applied, in request order. */

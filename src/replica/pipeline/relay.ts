@@ -36,8 +36,6 @@ const INDEX_REQUESTS_MAX = 65_536;
  */
 export class Relay {
   readonly chunks: RelayedChunks = new RelayedChunks();
-  /** An observer has reported a client's session. */
-  hasHadClients = false;
   private relayEpoch = 0;
   private leader: number | null = null;
   private ballot: Ballot = NO_BALLOT;
@@ -100,7 +98,6 @@ export class Relay {
     touches: readonly Touch[],
   ): void {
     if (!this.isOpen(relayEpoch)) return;
-    this.hasHadClients ||= touches.length > 0;
     for (const touch of touches) {
       const { high, low } = touch;
       this.touches.set(high, low, merged(this.touches.get(high, low), touch));

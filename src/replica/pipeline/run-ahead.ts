@@ -75,6 +75,18 @@ export class RunAhead {
     return new Promise((resolve, reject) => this.waiters.push({ slot, resolve, reject }));
   }
 
+  /**
+   * While writes are held: puts the applied entries on disk without acknowledging them. The hold
+   * may be waiting for a snapshot, which in turn waits for the log.
+   */
+  async storeForWaiters(): Promise<void> {
+    const waiters = [...this.waiters];
+    if (waiters.length === 0) return;
+    await this.options.writes.writeUnreported();
+    this.waiters = this.waiters.filter((waiter) => !waiters.includes(waiter));
+    for (const { resolve } of waiters) resolve();
+  }
+
   /** A write has failed, so the log will not advance any more. */
   fail(error: Error): void {
     this.failure = error;

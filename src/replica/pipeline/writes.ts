@@ -3,9 +3,6 @@ import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { Write } from '../../paxos/output.ts';
 
-/** A disk write that takes this long, while the peers make progress, may never complete. */
-export const HELD_UP_MS_MAX = 1_000;
-
 type Done = (error: Error | null) => void;
 
 /** Atomically replaces the log's suffix and the acceptor's state. */
@@ -48,10 +45,20 @@ export class Writes {
   private startedMs = 0;
   /** How long the last completed call took. */
   lastTookMs = 0;
+  lastEndMs = 0;
+  private readonly earlierTookMs = new Float64Array(2);
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
   pendingBytes = 0;
   private failed = false;
+  /** See `hold`. */
+  isHeld = false;
+  /** While held: the writes up to this number may still be performed. */
+  private allowed = 0;
+  /** While held: since when a write has been waiting or unreported. */
+  private heldSinceMs: number | null = null;
+  private reported = 0;
+  private onPaused: (() => void)[] = [];
   private readonly onDone: Done = (error) => this.finish(error);
 
   constructor(options: {
@@ -68,12 +75,18 @@ export class Writes {
   }
 
   get isIdle(): boolean {
-    return this.inFlight === 0 && this.queue.length === 0;
+    return this.inFlight === 0 && this.queue.length === 0 && this.reported === this.done;
   }
 
-  /** How long the call in flight has taken so far. */
+  /** How long the call in flight has taken so far. A hold looks like a stalled disk. */
   get waitedMs(): number {
+    if (this.heldSinceMs !== null) return this.nowMs() - this.heldSinceMs;
     return this.inFlight === 0 ? 0 : this.nowMs() - this.startedMs;
+  }
+
+  /** The shortest of the last three calls, which a pause of the process does not lengthen. */
+  get fastestRecentMs(): number {
+    return Math.min(...this.earlierTookMs, this.lastTookMs);
   }
 
   /** No further write will complete: all are durable, or the disk has failed. */
@@ -89,9 +102,41 @@ export class Writes {
     if (this.inFlight === 0) this.next();
   }
 
+  /** Starts and reports no write until `release`. Resolves when the call in flight has ended. */
+  hold(): Promise<void> {
+    this.isHeld = true;
+    this.allowed = 0;
+    return this.paused();
+  }
+
+  /** During a hold: performs the queued writes, but reports them only at `release`. */
+  writeUnreported(): Promise<void> {
+    assert(this.isHeld && this.inFlight === 0, 'the writes are not held');
+    this.allowed = this.done + this.queue.length;
+    this.next();
+    return this.paused();
+  }
+
+  release(): void {
+    this.isHeld = false;
+    this.allowed = 0;
+    this.heldSinceMs = null;
+    if (this.inFlight === 0) this.next();
+    if (this.reported < this.done && !this.failed) this.report(null);
+  }
+
+  private paused(): Promise<void> {
+    if (this.inFlight === 0 || this.failed) return Promise.resolve();
+    return new Promise((resolve) => this.onPaused.push(resolve));
+  }
+
   private next(): void {
     const first = this.queue[0];
     if (first === undefined || this.failed) return;
+    if (this.isHeld) {
+      this.heldSinceMs ??= this.nowMs();
+      if (this.done >= this.allowed) return;
+    }
     this.append = null;
     this.inFlight = 1;
     this.startedMs = this.nowMs();
@@ -123,17 +168,31 @@ export class Writes {
     if (error !== null) {
       this.failed = true;
       this.onFatal(error);
+      this.notePause();
       return;
     }
     for (const write of this.queue.splice(0, this.inFlight)) this.pendingBytes -= bytesOf(write);
     this.done += this.inFlight;
-    this.lastTookMs = this.waitedMs;
+    this.lastEndMs = this.nowMs();
+    this.earlierTookMs[0] = this.earlierTookMs[1] as number;
+    this.earlierTookMs[1] = this.lastTookMs;
+    this.lastTookMs = this.lastEndMs - this.startedMs;
     this.inFlight = 0;
     const { append } = this;
     // Start the next write first, so that the disk works while this one's results are processed.
-    const done = this.done;
     this.next();
-    this.onDurable(done, append);
+    if (this.isHeld) this.heldSinceMs ??= this.lastEndMs;
+    else this.report(append);
+    if (this.inFlight === 0 && this.onPaused.length > 0) this.notePause();
+  }
+
+  private report(append: AppendReport | null): void {
+    this.reported = this.done;
+    this.onDurable(this.done, append);
+  }
+
+  private notePause(): void {
+    for (const resolve of this.onPaused.splice(0)) resolve();
   }
 }
 

@@ -1,9 +1,11 @@
 import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
 import { claimKey } from '../../archive/claim.ts';
+import { findHidden, hiddenText } from '../../archive/hidden.ts';
 import type { History } from '../../archive/history.ts';
 import { WRITER_ID_BYTES } from '../../archive/names.ts';
 import type { Objects } from '../../archive/objects.ts';
+import { RetryingStore } from '../../archive/retrying-store.ts';
 import { Silence } from '../../archive/silence.ts';
 import { TUNING } from '../../archive/tuning.ts';
 import { hexOf } from '../../base/bytes.ts';
@@ -44,6 +46,11 @@ const UNREACHABLE =
   'bootstrap is waiting for the archive, which may have the data of this ensemble; check the store, or remove quoll.archive.url';
 const LOST = 'the archive is empty, but this ensemble or the ZooKeeper that it replaces had data';
 const WAITING = 'bootstrap is waiting until uploads to the archive have stopped';
+const HIDDEN = 'bootstrap is waiting because the archive has deleted objects that can be restored';
+const HIDDEN_ADVICE =
+  'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove URL --hidden --history ID"';
+const VERSIONS_UNKNOWN =
+  'cannot check whether the archive was deleted; allow s3:ListBucketVersions and s3:GetObjectVersion';
 const BLOCKED = 'bootstrap blocked: not starting an empty ensemble beside the archive';
 
 /** What a new history begins with. */
@@ -77,7 +84,8 @@ export class BootstrapGate implements CreationGate {
   private listings = 0;
   private checked: (ArchiveFacts['cleared'] & { readonly atMs: number }) | null = null;
   private nextCheckMs = Number.NEGATIVE_INFINITY;
-  private logged = { message: '', atMs: 0 };
+  private hiddenUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly loggedMs = new Map<string, number>();
   private isStopped = false;
 
   private constructor(config: BootstrapGate['config'], io: Io) {
@@ -195,6 +203,7 @@ export class BootstrapGate implements CreationGate {
     const archive = await this.list();
     if (origin === 'restore') return this.claimAbove(archive, request.epoch, watch);
     silence.listed(archive, io.clock.monotonicMs(), io.clock.wallMs());
+    if (await this.hasHidden(archive)) return null;
     const plan = planBootstrap({
       candidates: archive.candidates,
       obstacle: this.obstacleTo(request),
@@ -223,6 +232,19 @@ export class BootstrapGate implements CreationGate {
           (this.isStopped ? null : this.decide(request, watch))
         );
     }
+  }
+
+  /** Whether the archive only looks empty or incomplete because its objects were deleted. */
+  private async hasHidden(archive: Archive): Promise<boolean> {
+    const { clock } = this.io;
+    // A listing of all versions can take thousands of requests.
+    if (clock.monotonicMs() < this.hiddenUntilMs) return true;
+    const hidden = await findHidden(archive, clock.wallMs());
+    if (hidden.kind === 'unknown') this.log('warn', VERSIONS_UNKNOWN, hidden.reason);
+    if (hidden.kind !== 'found') return false;
+    this.log('error', HIDDEN, `${archive.name}: ${hiddenText(hidden.histories)}. ${HIDDEN_ADVICE}`);
+    this.hiddenUntilMs = clock.monotonicMs() + this.markMs;
+    return true;
   }
 
   /** Null if another restore has claimed the epoch meanwhile. */
@@ -267,7 +289,11 @@ export class BootstrapGate implements CreationGate {
   private async download(archive: Archive, history: History): Promise<Restored> {
     const { logger } = this.io;
     logger.warn({ history: history.id }, 'all voters are empty: restoring from the archive');
-    const from = archive.source(history);
+    // Only the download is retried: a listing that fails must restart the wait for silence.
+    const store = new RetryingStore(archive.objects.store, this.io.clock, (error) =>
+      this.report(error),
+    );
+    const from = archive.over(store).source(history);
     const restored = await restore({ ...this.io, from, into: null, above: archive.highestEpoch });
     for (const warning of restored.warnings) logger.warn({ warning }, 'the archive is damaged');
     const fields = { zxid: zxidText(restored.zxid), znodes: restored.state.tree.count };
@@ -287,8 +313,8 @@ export class BootstrapGate implements CreationGate {
 
   private log(level: 'warn' | 'error', message: string, reason: string): void {
     const atMs = this.io.clock.monotonicMs();
-    if (message === this.logged.message && atMs - this.logged.atMs < LOG_EVERY_MS) return;
-    this.logged = { message, atMs };
+    if (atMs - (this.loggedMs.get(message) ?? Number.NEGATIVE_INFINITY) < LOG_EVERY_MS) return;
+    this.loggedMs.set(message, atMs);
     this.io.logger[level]({ reason }, message);
   }
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import { HELD_UP_MS_MAX } from '../../replica/pipeline/writes.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Condition } from '../../server/service/state.ts';
 
 /** How often an operation that failed on a full disk is retried. */
 export const DISK_FULL_RETRY_MS = 1_000;
@@ -19,18 +19,34 @@ const LONG_STALL_WEIGHT = 10;
 const UNWRITTEN_SHARE_MAX = 0.5;
 /** A shorter write shows only that the followers were faster this time. */
 const SHORT_STALL_MS = 200;
+/** An idle server makes no new measurement, so the last one must expire. */
+const SLOW_MEMORY_MS = 30_000;
+
+/** What a member knows of the voters' disks. */
+export interface VoterDisks {
+  /** No write can be decided without a voter whose disk is full. */
+  readonly isQuorumFull: boolean;
+  /** On the leader: a voter that has disk space and can be elected, or null. */
+  readonly successorWithSpace: number | null;
+}
 
 export interface DiskPolicyOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
+  /** `Timeouts.diskStallMs`. The checks above are counted from then on. */
+  readonly stallMs: number;
   readonly tickTimeMs: number;
+  /** A disk is slow if three writes in a row take this long. */
+  readonly slowWriteMs: number;
   /** False while the disk is full. */
   readonly hasRoom: () => boolean;
   /** True while the log's reserve is used up too. */
   readonly isExhausted: () => boolean;
   /** True if another server leads and has disk space. */
   readonly leaderHasRoom: () => boolean;
+  /** Null on a server that is not a member. */
+  readonly voters: () => VoterDisks | null;
 }
 
 /** Decides what a full or hung disk means for writes, leadership and clients. */
@@ -39,16 +55,25 @@ export class DiskPolicy {
   private stalledChecks = 0;
   private heldUpChecks = 0;
   private lastTick: number;
+  /** Sampled by `check`, because every write asks for it. */
+  private isQuorumFull = false;
+  private lastFullDisk: DiskPolicy['fullDisk'] = null;
 
   constructor(options: DiskPolicyOptions) {
     this.options = options;
     this.lastTick = this.tick;
   }
 
-  /** A follower with a full disk accepts writes as long as its reserve can hold them. */
+  /** A full follower accepts writes while its reserve lasts, if a quorum has space for them. */
   get acceptsWrites(): boolean {
     const { hasRoom, isExhausted, leaderHasRoom } = this.options;
-    return hasRoom() || (!isExhausted() && leaderHasRoom());
+    return !this.isQuorumFull && (hasRoom() || (!isExhausted() && leaderHasRoom()));
+  }
+
+  /** Whose disk makes this server refuse writes; null if it accepts them. */
+  get fullDisk(): 'own' | 'quorum' | null {
+    if (this.acceptsWrites) return null;
+    return this.options.hasRoom() ? 'quorum' : 'own';
   }
 
   get isExhausted(): boolean {
@@ -57,7 +82,18 @@ export class DiskPolicy {
 
   /** The server may still serve from memory, but it adds nothing to a quorum. */
   get isStalled(): boolean {
-    return this.options.replica.runAhead.waitedMs > HELD_UP_MS_MAX && !this.isExhausted;
+    const { runAhead, writes } = this.options.replica;
+    return runAhead.waitedMs > this.options.stallMs && !this.isExhausted && !writes.isHeld;
+  }
+
+  get conditions(): Condition[] {
+    const { clock, replica, slowWriteMs } = this.options;
+    const { fastestRecentMs: tookMs, lastEndMs } = replica.writes;
+    const conditions: Condition[] = [];
+    if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
+    if (tookMs >= slowWriteMs && clock.monotonicMs() - lastEndMs < SLOW_MEMORY_MS)
+      conditions.push({ code: 'slow-disk', detail: `${Math.round(tookMs)} ms for a write` });
+    return conditions;
   }
 
   /** A server that cannot apply would serve increasingly stale reads and no watch events. */
@@ -68,13 +104,27 @@ export class DiskPolicy {
   /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
     const { logger, replica, hasRoom } = this.options;
+    this.checkQuorum();
     const { stalledMs } = replica.runAhead;
     const isFull = !hasRoom();
-    this.stalledChecks = stalledMs > HELD_UP_MS_MAX ? this.stalledChecks + 1 : 0;
-    if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0)
+    this.stalledChecks = stalledMs > this.options.stallMs ? this.stalledChecks + 1 : 0;
+    if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0 && this.isStalled)
       logger.warn({ stalledMs }, 'disk stalled: keeping new log entries in memory');
     this.checkClients(isFull);
     this.checkLeadership(isFull);
+  }
+
+  /** Storage logs the changes of this server's own disk. */
+  private checkQuorum(): void {
+    const { logger, voters } = this.options;
+    const before = this.lastFullDisk;
+    this.isQuorumFull = voters()?.isQuorumFull === true;
+    this.lastFullDisk = this.fullDisk;
+    if (before === this.lastFullDisk) return;
+    if (this.lastFullDisk === 'quorum')
+      logger.error({}, 'disk full: rejecting writes, because too few other voters have space');
+    else if (before === 'quorum' && this.lastFullDisk === null)
+      logger.info({}, 'disk space available on a quorum: accepting writes');
   }
 
   private checkClients(isFull: boolean): void {
@@ -83,7 +133,7 @@ export class DiskPolicy {
     const wasRefusing = this.refusesClients;
     // Without a leader no other server is better, and a full disk can still serve reads.
     const isLastResort = isFull && replica.paxos.leaderId === null;
-    if (heldUpMs <= HELD_UP_MS_MAX || isLastResort) this.heldUpChecks = 0;
+    if (heldUpMs <= this.options.stallMs || isLastResort) this.heldUpChecks = 0;
     else this.heldUpChecks += heldUpMs < LONG_STALL_MS ? 1 : LONG_STALL_WEIGHT;
     if (wasRefusing || !this.refusesClients) return;
     if (isFull)
@@ -92,17 +142,23 @@ export class DiskPolicy {
   }
 
   private checkLeadership(isFull: boolean): void {
-    const { logger, replica } = this.options;
+    const { logger, replica, voters } = this.options;
     const { tick } = this;
-    const isDue = isFull ? tick !== this.lastTick : this.shouldLeaveStalledDisk;
+    const isNewTick = tick !== this.lastTick;
     this.lastTick = tick;
-    if (!isDue || !replica.isLeading || !replica.handOver()) return;
+    if (!replica.isLeading) return;
+    const withSpace = isFull && isNewTick ? (voters()?.successorWithSpace ?? null) : null;
+    const isDue = withSpace !== null || this.shouldLeaveStalledDisk;
+    if (!isDue || !replica.handOver(withSpace ?? undefined)) return;
     const heldUpMs = replica.runAhead.stalledMs;
     if (isFull) logger.warn({}, 'disk full: transferring leadership');
     else logger.warn({ heldUpMs }, 'disk stalled: transferring leadership');
   }
 
-  /** A stalled disk cannot promise, so the followers must be an election quorum by themselves. */
+  /**
+   * Followers that decide without this leader are better than it, even with full disks: its own
+   * reserve may be used up. It cannot promise, so they must be an election quorum by themselves.
+   */
   private get shouldLeaveStalledDisk(): boolean {
     const { paxos, runAhead } = this.options.replica;
     const isShortOfMemory =

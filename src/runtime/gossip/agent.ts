@@ -1,6 +1,7 @@
 import { hexOf } from '../../base/bytes.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
+import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { isRoot, type Member, type Meta } from '../../gossip/member.ts';
 import { TUNING } from '../../gossip/options.ts';
@@ -243,9 +244,10 @@ export class GossipAgent {
     const { replicaId, clusterId } = storage.identity;
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
+    const timeouts = new PeerTimeouts(this.options.config.timeouts, nowMs);
     const driver = new GossipDriver({
       // Gossip encrypts its own packets and streams.
-      io: { network, checksums, turn: this.turn, logger, nowMs },
+      io: { network, checksums, turn: this.turn, logger, nowMs, timeouts },
       ...{ clock, datagrams, secrets, ciphers, keys, clusterId },
       chain: chainHash(checksums),
       incarnations: this.incarnations,

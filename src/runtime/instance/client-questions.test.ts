@@ -5,6 +5,7 @@ import { decodeProbeReply } from '../../cluster/reconciler/probe.ts';
 import { Asker } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
+import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
 import { silentLogger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -19,7 +20,7 @@ const OTHER_ID = new Uint8Array(16).fill(7);
 function newAsker(): Asker {
   const clock = new NodeClock();
   const io = { network: new NodeNetwork(), checksums: new NodeChecksums(), turn: new Turn(clock) };
-  return new Asker({ ...io, logger: silentLogger, nowMs: () => clock.monotonicMs() }, clock);
+  return new Asker({ ...io, logger: silentLogger, ...peerTime(() => clock.monotonicMs()) }, clock);
 }
 
 it("accepts operators' requests from a member, and not from its copy or an observer", async () => {

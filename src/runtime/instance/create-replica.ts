@@ -1,4 +1,5 @@
 import type { ServerConfig } from '../../config/server-config.ts';
+import { CALM_MS } from '../../config/timeouts.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
@@ -43,7 +44,8 @@ export function createReplica(
   const { state } = recovered;
   const sizes = io.messageSizes ?? MESSAGE_SIZES;
   const quotaWarnings = new QuotaWarnings(clock, logger);
-  const { serverId, timing } = role;
+  const { serverId } = role;
+  const { timeouts } = config;
   const levelMax = featureLevelMax(config, state);
   const warnIfAbove = featureLevelWarner(levelMax, logger);
   const replica: Replica = new Replica({
@@ -55,8 +57,12 @@ export function createReplica(
       id: serverId,
       chain: chainHash(checksums),
       random: (below) => Math.floor(randomFraction(secrets) * below),
-      heartbeatTicks: Math.ceil(timing.heartbeatIntervalMs / TICK_MS),
-      electionTicks: Math.ceil(timing.electionTimeoutMs / TICK_MS),
+      heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
+      electionTicks: Math.ceil(timeouts.election.normalMs / TICK_MS),
+      patience: {
+        syncTicks: Math.ceil(timeouts.syncLimitMs / TICK_MS),
+        calmTicks: CALM_MS / TICK_MS,
+      },
       chunkBytes: sizes.chunkBytes,
       retainBytes: role.isReplicated ? sizes.retainBytes : 0,
       state: recovered.hardState,
@@ -78,7 +84,7 @@ export function createReplica(
     // A dynamic observer's id does not fit in the top byte.
     sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
-    heartbeatMs: timing.heartbeatIntervalMs,
+    heartbeatMs: timeouts.heartbeatMs,
     flags: flagsOf(config),
     slowAppends: {
       thresholdMs: config.fsyncWarningThresholdMs,

@@ -2,7 +2,6 @@ import { Activity } from '../../admin/activity/activity.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceCounters } from '../../admin/sequence-counters.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
-import { saveHistory } from '../../datadir/history-file.ts';
 import { sleep } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
@@ -16,7 +15,10 @@ import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { handleCorruption } from '../disk/corruption.ts';
+import { FileWatch } from '../disk/file-watch.ts';
+import { HistoryBudget } from '../disk/history-budget.ts';
 import { DiskPolicy } from '../disk/policy.ts';
+import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
 import { GossipAgent } from '../gossip/agent.ts';
 import type { Availability } from '../roles/availability.ts';
 import type { Peering } from '../roles/peering.ts';
@@ -27,6 +29,7 @@ import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { featureLevelMax } from './feature-level.ts';
+import { PROGRESS_CHECK_MS, ProgressWatch } from './progress-watch.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
 import { startStopCheck } from './stop-check.ts';
@@ -56,6 +59,10 @@ export class ReplicaInstance {
   readonly peering: Peering;
   private readonly availability: Availability;
   private readonly drain: Drain;
+  private readonly files: FileWatch;
+  private readonly progress: ProgressWatch;
+  private readonly historyBudget: HistoryBudget;
+  private stopChecks: (() => void)[] = [];
   archiver: Archiver | null = null;
   private stopSweep: () => void = () => {};
   private stopAnswering: () => void = () => {};
@@ -70,7 +77,7 @@ export class ReplicaInstance {
 
   constructor(options: ReplicaInstanceOptions) {
     this.options = options;
-    const { config, io, storage, recovered, role, status, hasRoom } = options;
+    const { config, io, storage, recovered, role, status } = options;
     const { state, snapshotSlot } = recovered;
     const { clock, logger } = io;
     this.lastSlot = recovered.applied.slot;
@@ -82,7 +89,7 @@ export class ReplicaInstance {
       ...snapshots,
       onBacklog: () => this.snapshotIfDue(),
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
-      beforeWrite: () => this.peering.beforeSnapshot?.() ?? null,
+      beforeWrite: () => this.historyBudget.discard().then(() => this.peering.beforeSnapshot?.()),
     });
     const peering = this.createPeering();
     this.peering = peering;
@@ -91,16 +98,11 @@ export class ReplicaInstance {
     this.replica = replica;
     this.drain = new Drain(replica, io);
     this.reaper = new Reaper(replica, config.containers);
+    this.historyBudget = new HistoryBudget(options);
+    this.files = this.createFileWatch();
+    this.progress = new ProgressWatch(replica, config.timeouts.writeDelayMs);
     const { tickTimeMs } = config;
-    const disk = new DiskPolicy({
-      clock,
-      logger,
-      replica,
-      tickTimeMs,
-      hasRoom,
-      isExhausted: () => storage.log.isExhausted,
-      leaderHasRoom: () => peering.leaderHasRoom,
-    });
+    const disk = this.createDiskPolicy();
     const onLeader = (leader: number | null): void => this.onLeader(leader);
     this.availability = role.createAvailability({ replica, peering, disk, tickTimeMs, onLeader });
     this.gossip = this.createGossip();
@@ -113,8 +115,15 @@ export class ReplicaInstance {
       snapshotter: this.snapshotter,
       sequences: new SequenceCounters(replica.state.tree, logger),
       disk,
+      conditions: () => [
+        ...disk.conditions,
+        ...this.files.conditions,
+        ...this.progress.conditions,
+        ...(peering.slowConditions ?? []),
+      ],
       gossip: this.gossip,
       hasMembershipMismatch: () => peering.hasMembershipMismatch === true,
+      isBackedOff: () => peering.isBackedOff === true,
       isConnected: (id) => peering.isConnected(id),
       clientPort: () => options.listener.port,
       admission: () => peering.admissionStatus ?? null,
@@ -122,6 +131,37 @@ export class ReplicaInstance {
     });
     this.context = this.createContext(disk);
     this.clientPort = new ClientPort(this.context);
+  }
+
+  private createDiskPolicy(): DiskPolicy {
+    const { config, io, storage, hasRoom } = this.options;
+    const { replica, peering } = this;
+    return new DiskPolicy({
+      clock: io.clock,
+      logger: io.logger,
+      replica,
+      tickTimeMs: config.tickTimeMs,
+      stallMs: config.timeouts.diskStallMs,
+      slowWriteMs: config.timeouts.diskSlowMs,
+      hasRoom,
+      isExhausted: () => storage.log.isExhausted,
+      leaderHasRoom: () => peering.leaderHasRoom,
+      voters: () => peering.voterDisks ?? null,
+    });
+  }
+
+  private createFileWatch(): FileWatch {
+    const { io, storage } = this.options;
+    return new FileWatch({
+      clock: io.clock,
+      logger: io.logger,
+      storage,
+      replica: this.replica,
+      snapshotter: this.snapshotter,
+      // Also during a shutdown, whose requests may be waiting for the repair.
+      startSnapshot: () => this.offerSnapshot(),
+      onFatal: (error) => this.fail(error),
+    });
   }
 
   private createContext(disk: DiskPolicy): ServerContext {
@@ -137,8 +177,8 @@ export class ReplicaInstance {
       localToken: io.localToken ?? null,
       memory: io.memory,
       descriptorsMax: status.maxFileDescriptors(),
-      hasRoom: () => disk.acceptsWrites,
-      isExhausted: () => disk.isExhausted,
+      hasRoom: () => disk.acceptsWrites && !this.files.isDetached,
+      isExhausted: () => disk.isExhausted || this.files.isDetached,
       openBackup: (client) => this.openBackup(client),
       fourLetterWord: listener.fourLetterWord,
       answerOperator: listener.answerOperator,
@@ -150,7 +190,10 @@ export class ReplicaInstance {
   async open(): Promise<void> {
     const { config, io, listener, role } = this.options;
     this.options.storage.watchSpace({
-      onMeasured: () => this.snapshotIfDue(),
+      onMeasured: () => {
+        if (!this.options.hasRoom()) void this.historyBudget.discard();
+        this.snapshotIfDue();
+      },
       onFailure: (error) => this.fail(error),
     });
     // A standalone server leads as soon as its first fsync completes.
@@ -174,22 +217,35 @@ export class ReplicaInstance {
     const gossip = () => status.gossip;
     const activity = new Activity({ context, questions, gossip, logger: io.logger });
     context.surveyPolicy = (policy) => activity.check(policy);
+    context.surveyUse = (detail) => activity.use(detail);
     status.clients = { context, storage, controls, lookup, activity, stopCheck, accept };
     this.peering.start(this.replica, config, this.gossip);
     role.lineage?.attach({
       replica: this.replica,
       storage: this.options.storage,
       peering: this.peering,
-      hasHadClients: () => this.context.counters.connectRequests > 0,
       startOver: (request) => this.startOver(request),
     });
     this.gossip?.start();
     this.followMembership();
     this.availability.start((which) => this.clientPort.drop(which), this.context.service);
     this.options.storage.scrub((damage) => this.onCorruption(damage));
+    this.startChecks();
     this.reaper.start();
     this.startArchiver();
     this.stopSweep = startSessionSweep(this.replica, io.clock, config.tickTimeMs);
+  }
+
+  private startChecks(): void {
+    const { storage, io } = this.options;
+    const { clock } = io;
+    const { snapshotter, replica } = this;
+    const writeSnapshot = (): void => this.requestSnapshot();
+    this.files.start();
+    this.stopChecks = [
+      clock.every(PROGRESS_CHECK_MS, () => this.progress.check()),
+      startSnapshotRetry({ clock, storage, snapshotter, state: replica.state, writeSnapshot }),
+    ];
   }
 
   /** Resolves once there is a leader. */
@@ -227,6 +283,8 @@ export class ReplicaInstance {
     // Entries that peers sent before the links were cut may still be on their way to the disk.
     const isWritten = isDrained && (await this.drain.diskWrites());
     const archived = this.archiver?.flush().finally(() => this.archiver?.stop());
+    if (isWritten) await this.files.finish();
+    else void this.files.stop();
     if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
     await io.clientNetwork?.whenSent?.();
     this.clientPort.close();
@@ -247,16 +305,15 @@ export class ReplicaInstance {
   }
 
   private async saveHistory(): Promise<void> {
-    const { config, io, storage, recovered, hasRoom } = this.options;
+    const { recovered, hasRoom } = this.options;
     const point = this.snapshotPoint();
     if (recovered.history === null || point === null || !hasRoom()) return;
-    const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
-    await saveHistory(place, recovered.history, point);
+    await this.historyBudget.save(recovered.history, point);
   }
 
-  /** Null in the middle of a slot. */
+  /** Null in the middle of a slot, and if the data directory is gone. */
   private snapshotPoint(): { slot: number; hash: Uint8Array } | null {
-    if (!this.replica.isQuiet) return null;
+    if (!this.replica.isQuiet || !this.files.takesSnapshots) return null;
     return { slot: this.replica.state.slot, hash: this.lastHash };
   }
 
@@ -265,6 +322,7 @@ export class ReplicaInstance {
     if (this.ended) return;
     this.ended = true;
     this.stopTimers();
+    void this.files.stop();
     this.archiver?.stop();
     this.peering.stop();
     this.options.listener.detach();
@@ -314,7 +372,8 @@ export class ReplicaInstance {
    */
   private mayRestart(): boolean {
     if (this.isClosing) this.drain.cancel();
-    return !this.ended && this.restarting === null;
+    // The next instance would create the directory again.
+    return !this.ended && this.restarting === null && !this.files.isDetached;
   }
 
   /**
@@ -329,6 +388,9 @@ export class ReplicaInstance {
     this.clientPort.close();
     await this.gossip?.stop();
     this.peering.disconnect();
+    await this.files.stop();
+    // No client or peer is connected, so this acknowledges nothing.
+    if (this.replica.writes.isHeld) this.replica.writes.release();
     await new Promise<void>((resolve) => this.replica.whenWritten(resolve));
     await this.snapshotter.settled();
   }
@@ -371,7 +433,9 @@ export class ReplicaInstance {
       this.gossip?.membersChanged();
       this.followMembership();
     }
-    if (this.restarting === null) this.snapshotter.applied(entry.slot, entry.hash);
+    // The replica may apply entries while it is created, before the files are watched.
+    const takesSnapshots = this.restarting === null && this.files?.takesSnapshots !== false;
+    if (takesSnapshots) this.snapshotter.applied(entry.slot, entry.hash);
   }
 
   /** Skips the outdated configurations that a new server replays while it catches up. */
@@ -406,7 +470,8 @@ export class ReplicaInstance {
   private openBackup(client: string): Promise<SnapshotHandle> {
     const { snapshotter, replica } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
-    const isEnded = (): boolean => this.ended || this.restarting !== null;
+    const isEnded = (): boolean =>
+      this.ended || this.restarting !== null || !this.files.takesSnapshots;
     const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
     return openBackupSnapshot(
       { ...this.options, snapshotter, writeSnapshot, isEnded },
@@ -416,9 +481,13 @@ export class ReplicaInstance {
   }
 
   private snapshotIfDue(): void {
+    if (!this.ended) this.offerSnapshot();
+  }
+
+  private offerSnapshot(): void {
     const { slot } = this.replica.state;
     // The next instance may be about to put a peer's snapshot in its place.
-    if (slot === 0 || this.ended || this.restarting !== null) return;
+    if (slot === 0 || this.restarting !== null || !this.files.takesSnapshots) return;
     if (!this.replica.isApplying) this.snapshotter.applied(slot, this.lastHash);
   }
 
@@ -447,6 +516,7 @@ export class ReplicaInstance {
     this.reaper.stop();
     this.availability.stop();
     this.stopSweep();
+    for (const stop of this.stopChecks) stop();
     this.stopAnswering();
   }
 }

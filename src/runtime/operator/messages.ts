@@ -18,7 +18,11 @@ export type OperatorCommand =
   | { readonly command: 'transfer-leadership'; readonly to: number | null }
   /** `confirmed` is the `fingerprint` of the plan that the operator has seen. */
   | { readonly command: 'recover'; readonly confirmed: string; readonly keep?: 'this' | undefined }
-  | { readonly command: 'resolve'; readonly keep: 'old' | 'new' | 'this' };
+  /** `confirmed` is the `fingerprint` of the status that the operator has seen. */
+  | { readonly command: 'resolve'; readonly keep: Keep; readonly confirmed?: string | undefined };
+
+export const KEEP_CHOICES = ['old', 'new', 'this', 'other'] as const;
+export type Keep = (typeof KEEP_CHOICES)[number];
 
 /** As in an auth packet. */
 export interface OperatorCredential {
@@ -34,6 +38,8 @@ export interface OperatorStatus {
   readonly conflict: EnsembleConflict | null;
   /** Of the conflict, this server's first. Absent from version 0.2.0. */
   readonly sides?: readonly Side[];
+  /** Identifies the running servers in `sides`. Absent from versions before 0.4.0. */
+  readonly fingerprint?: string;
   readonly setAside: readonly string[];
   /** Why the last `recover` has failed. */
   readonly failure: string | null;

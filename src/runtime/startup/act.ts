@@ -180,7 +180,7 @@ class RoleStart {
           config.peersOnLoopback ? this.unguardedIo : io,
         );
         this.role = new StandaloneRole(io, port);
-        this.process.lineage.current = port?.lineage ?? null;
+        this.process.lineage.attach(port?.lineage ?? null);
         if (offer !== null) await seedStandalone(config, io, this.role, offer, this.gate);
         return this.role;
       }
@@ -190,7 +190,7 @@ class RoleStart {
       case 'member': {
         const member = await MemberRole.open(io, plan.ensemble, config, this.gate);
         this.role = member;
-        this.process.lineage.current = member.lineage;
+        this.process.lineage.attach(member.lineage);
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();
         if (offer !== null) await seedMember(config, io, member, offer);
@@ -218,7 +218,7 @@ class RoleStart {
     const { config, io, process, found } = this;
     const { status } = process;
     const gossips = io.datagrams !== undefined && usesGossip(config, role);
-    // A standalone successor has a quorum port too, at which a caller can contest it.
+    // A standalone successor has a quorum port too, at which a caller can pose as its ancestor.
     const hasPeerPort = gossips || role.isReplicated || role.lineage !== null;
     if (hasPeerPort && !config.authenticatesPeers) {
       io.logger.warn({}, UNENCRYPTED);

@@ -1,0 +1,169 @@
+import { errorOf } from '../../base/error-of.ts';
+import type { Clock } from '../../io/clock.ts';
+import { DiskError } from '../../io/disk.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
+import type { Condition } from '../../server/service/state.ts';
+import type { Losses } from '../../storage/needed-files.ts';
+import type { Storage } from '../../storage/storage.ts';
+
+/** A check takes about twenty file system calls. */
+const CHECK_MS = 5_000;
+/** Between the steps of a repair. An `rm -r` in progress ends before the first one. */
+const REPAIR_STEP_MS = 100;
+const FILES_LOGGED_MAX = 8;
+
+const MISSING = 'files needed for a restart are missing; exclude the data directory from cleanup';
+const DETACHED =
+  'data directory was removed, emptied or unmounted: acknowledging no writes until it is back';
+
+export interface FileWatchOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly storage: Storage;
+  readonly replica: Replica;
+  readonly snapshotter: Snapshotter;
+  /** Starts a requested snapshot, unless a slot is being applied. */
+  readonly startSnapshot: () => void;
+  readonly onFatal: (error: Error) => void;
+}
+
+/**
+ * Checks that the files which a restart needs still exist, and repairs them from memory. While the
+ * log is broken it holds the replica's writes, so that none is acknowledged. To the rest of the
+ * server, that looks like a stalled disk.
+ */
+export class FileWatch {
+  private readonly options: FileWatchOptions;
+  /** Null while nothing is missing. */
+  private losses: Losses | null = null;
+  /** A snapshot was requested for the current losses. */
+  private hasRequested = false;
+  private hasFailed = false;
+  private checking: Promise<void> = Promise.resolve();
+  private cancelTimer: () => void = () => {};
+  private isStopped = false;
+
+  constructor(options: FileWatchOptions) {
+    this.options = options;
+  }
+
+  get isDetached(): boolean {
+    return this.losses?.isDetached === true;
+  }
+
+  get takesSnapshots(): boolean {
+    return this.losses?.takesSnapshots !== false;
+  }
+
+  get conditions(): Condition[] {
+    if (this.losses === null) return [];
+    if (this.isDetached) return [{ code: 'data-directory-lost' }];
+    return [{ code: this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing' }];
+  }
+
+  start(): void {
+    this.checkAfter(0);
+  }
+
+  /** Resolves when no check is running. Held writes stay held. */
+  stop(): Promise<void> {
+    this.isStopped = true;
+    this.cancelTimer();
+    return this.checking;
+  }
+
+  /** The last check of a shutdown. The final snapshot completes its repair. */
+  async finish(): Promise<void> {
+    await this.stop();
+    await this.check(true);
+  }
+
+  private checkAfter(delayMs: number): void {
+    if (this.isStopped) return;
+    this.cancelTimer = this.options.clock.after(delayMs, () => {
+      this.checking = this.check(false).then(() => {
+        const isRepairing = this.losses !== null && !this.isDetached && !this.hasFailed;
+        this.checkAfter(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
+      });
+    });
+  }
+
+  private async check(isLast: boolean): Promise<void> {
+    const { logger, onFatal } = this.options;
+    try {
+      const found = await this.inspect();
+      if (this.isStopped && !isLast) return;
+      if (this.isIntact(found)) this.end();
+      else if (!this.note(found) || isLast) await this.repair(found);
+      this.hasFailed = false;
+    } catch (error) {
+      // The process must go on, because its memory may hold the only copy.
+      if (!(error instanceof DiskError)) onFatal(errorOf(error));
+      else if (!this.hasFailed) logger.warn({ error }, 'cannot check or restore the data files');
+      this.hasFailed = true;
+    }
+  }
+
+  /** Only an inspection between two writes is certain. */
+  private async inspect(): Promise<Losses> {
+    const { storage, replica } = this.options;
+    const found = await storage.neededFiles.inspect();
+    if (!found.isLogBroken || replica.writes.isHeld) return found;
+    await replica.writes.hold();
+    return storage.neededFiles.inspect();
+  }
+
+  private isIntact({ paths, isLogBroken }: Losses): boolean {
+    const { replica, snapshotter } = this.options;
+    const isDue = this.losses?.needsSnapshot === true && !this.isDetached && replica.state.slot > 0;
+    const awaitsSnapshot = isDue && (!this.hasRequested || snapshotter.owesRepair);
+    return paths.length === 0 && !isLogBroken && !awaitsSnapshot;
+  }
+
+  /** True if the losses are new. */
+  private note(found: Losses): boolean {
+    const before = this.losses;
+    const isNew = before === null || before.isDetached !== found.isDetached;
+    // An inspection reports a missing snapshot only once.
+    const needsSnapshot = found.needsSnapshot || (!isNew && before.needsSnapshot);
+    this.losses = { ...found, needsSnapshot };
+    if (!isNew) return false;
+    this.hasRequested = false;
+    const files = found.paths.slice(0, FILES_LOGGED_MAX);
+    this.options.logger.error({ files }, found.isDetached ? DETACHED : MISSING);
+    return true;
+  }
+
+  private async repair(found: Losses): Promise<void> {
+    const { storage, replica, snapshotter, startSnapshot } = this.options;
+    await storage.neededFiles.restore(found);
+    if (this.wantsSnapshot(found)) {
+      this.hasRequested = true;
+      snapshotter.requestRepair();
+    }
+    if (this.isStopped) return;
+    if (snapshotter.owesRepair) startSnapshot();
+    if (replica.writes.isHeld && !found.isDetached) await replica.runAhead.storeForWaiters();
+  }
+
+  /** In a detached directory, one snapshot saves the data for `quoll restore`. */
+  private wantsSnapshot(found: Losses): boolean {
+    const { storage, replica, snapshotter } = this.options;
+    const { slot } = replica.state;
+    if (slot === 0 || (found.isDetached && !found.takesSnapshots)) return false;
+    if (!this.hasRequested) return this.losses?.needsSnapshot === true;
+    // A lost segment may have entries that were not applied when the last snapshot began.
+    const isBehind = found.needsSnapshot && slot > storage.snapshots.newestSlot;
+    return isBehind && !found.isDetached && !snapshotter.owesRepair;
+  }
+
+  private end(): void {
+    const { logger, replica } = this.options;
+    if (this.losses !== null) logger.info({}, 'the files needed for a restart are complete again');
+    this.losses = null;
+    this.hasRequested = false;
+    if (replica.writes.isHeld) replica.writes.release();
+  }
+}

@@ -1,0 +1,39 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { discardHistory, saveHistory } from '../../datadir/history-file.ts';
+import type { History } from '../../history/history.ts';
+import type { Anchor } from '../../paxos/entry.ts';
+import { historyBytesFor } from '../../storage/space-budget.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Io } from '../io.ts';
+
+export interface HistoryBudgetOptions {
+  readonly config: Pick<ServerConfig, 'dataDir'>;
+  readonly io: Io;
+  readonly storage: Storage;
+}
+
+/** Keeps the `change-history` file within the space budget of its volume. */
+export class HistoryBudget {
+  private readonly options: HistoryBudgetOptions;
+  private discarded: Promise<void> | null = null;
+
+  constructor(options: HistoryBudgetOptions) {
+    this.options = options;
+  }
+
+  /** Removes the last process's file. Call it before a snapshot, and when the disk is full. */
+  discard(): Promise<void> {
+    const { io, config } = this.options;
+    // A file that stays only takes space.
+    this.discarded ??= discardHistory({ disk: io.disk, dataDir: config.dataDir }).catch(() => {});
+    return this.discarded;
+  }
+
+  async save(history: History, applied: Anchor): Promise<void> {
+    const { io, config, storage } = this.options;
+    await this.discard();
+    const bytesMax = historyBytesFor(await storage.spareBytes().catch(() => 0));
+    const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
+    await saveHistory(place, history, applied, bytesMax);
+  }
+}

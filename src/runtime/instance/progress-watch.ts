@@ -1,0 +1,52 @@
+import type { Replica } from '../../replica/replica.ts';
+import type { Condition } from '../../server/service/state.ts';
+
+export const PROGRESS_CHECK_MS = 500;
+
+type Watched = Pick<Replica, 'hasLeader' | 'hasOwnCommands' | 'ownProgress'> & {
+  readonly paxos: { readonly lastSlot: number };
+  readonly state: { readonly slot: number };
+};
+
+/**
+ * Measures whether writes complete, whatever may keep them from it. A new session is a write, so a
+ * server is not ready just because it has a leader. Time is counted in checks, so that a pause of
+ * this process is not taken for a delay.
+ */
+export class ProgressWatch {
+  private readonly replica: Watched;
+  private readonly limitMs: number;
+  private awaited = '';
+  private waitedMs = 0;
+
+  constructor(replica: Watched, limitMs: number) {
+    this.replica = replica;
+    this.limitMs = limitMs;
+  }
+
+  /** Call every `PROGRESS_CHECK_MS`. */
+  check(): void {
+    const awaited = this.awaitedNow();
+    const isSame = awaited !== '' && awaited === this.awaited;
+    this.waitedMs = isSame ? this.waitedMs + PROGRESS_CHECK_MS : 0;
+    this.awaited = awaited;
+  }
+
+  get conditions(): Condition[] {
+    const { replica, waitedMs } = this;
+    const isDelayed = waitedMs >= this.limitMs && this.awaitedNow() === this.awaited;
+    // Without a leader, the server reports that instead.
+    if (!isDelayed || !replica.hasLeader) return [];
+    return [{ code: 'writes-delayed', detail: `for ${Math.floor(waitedMs / 1_000)} s` }];
+  }
+
+  /**
+   * Names the write that must complete next; empty if there is none. Its clients' writes come
+   * first, because leaders that keep changing complete their own first entries and nothing else.
+   */
+  private awaitedNow(): string {
+    const { hasOwnCommands, ownProgress, paxos, state } = this.replica;
+    if (hasOwnCommands) return `chunk ${ownProgress}`;
+    return paxos.lastSlot > state.slot ? `slot ${state.slot}` : '';
+  }
+}
