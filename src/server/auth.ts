@@ -1,7 +1,9 @@
 import { equalBytes } from '../base/bytes.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { type Identities, type Identity, URI_SCHEME } from '../state/identities.ts';
+import { ANY_SASL_USER, type Identities, type Identity, URI_SCHEME } from '../state/identities.ts';
+
+const IDENTITY_CHARS_MAX = 256;
 
 /** Appears in no ACL, because no ZooKeeper provider has this scheme. */
 const LOCAL: Identity = { scheme: 'local', id: 'operator' };
@@ -94,6 +96,14 @@ export class Authenticator {
 export function visibleUser(identity: Identity): string {
   if (identity.scheme === 'digest') return identity.id.split(':', 1)[0] ?? '';
   return identity.scheme === 'super' ? '' : identity.id;
+}
+
+/** Names a client in logs and reports: without its address, and without the hash of a digest. */
+export function identityText({ list }: Identities): string {
+  const names = list
+    .filter(({ scheme }) => scheme !== 'ip' && scheme !== ANY_SASL_USER)
+    .map((one) => `${one.scheme}:${visibleUser(one)}`.replace(/:$/, ''));
+  return names.join(' ').slice(0, IDENTITY_CHARS_MAX) || '(anonymous)';
 }
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';

@@ -1,9 +1,12 @@
+import type { Reader } from '../base/reader.ts';
 import type { Attachment, Client } from '../replica/sessions/attachment.ts';
 import type { Identities } from '../state/identities.ts';
 import type { Asker } from '../state/query.ts';
+import type { Failure } from '../state/trial.ts';
 import type { Certificate } from './auth.ts';
 import type { Pending } from './pending.ts';
 import type { Account } from './policy/accounts.ts';
+import type { ClientRecord } from './policy/use-record.ts';
 import type { Replies } from './replies.ts';
 import type { Services } from './services.ts';
 
@@ -29,6 +32,16 @@ export interface SaslProgress {
 /** Charges a connection's tenant for what a request costs beyond its first token. */
 export interface Meter {
   charge(kind: 'reads' | 'writes', tokens: number): void;
+  /** The connection asks for a new session. Returns how long that must wait. */
+  opening(timeoutMs: number): number;
+  /** The admitted write is now the newest pending request. */
+  submitted(): void;
+}
+
+/** Keeps the data of refused writes out of the log. */
+export interface Screen {
+  /** How the write that is being handled fails, if it is large and certain to; otherwise null. */
+  check(opcode: number, body: Reader): Failure | null;
 }
 
 /** The shared services, and the server's other connections. */
@@ -51,6 +64,10 @@ export interface Caller extends Client, Asker {
   /** Both are null without a tenant policy. */
   account: Account | null;
   readonly meter: Meter | null;
+  /** Null until the first large request. */
+  readonly screen: Screen | null;
+  /** Its entry in the record of use; null for an operator. */
+  readonly use: ClientRecord | null;
   /** A read-only session is local to this server and never logged; null for other sessions. */
   readOnlySession: SessionInfo | null;
   identities: Identities;

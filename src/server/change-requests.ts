@@ -15,6 +15,7 @@ import { Err } from '../protocol/constants.ts';
 import { isValidPath } from '../protocol/paths.ts';
 import type { Caller } from './caller.ts';
 import type { Handler } from './handlers.ts';
+import { recordWatch } from './policy/record-use.ts';
 import { exceedsStreamLimit } from './watch-limits.ts';
 
 const ANNOUNCEMENT = utf8Encode(CHANGES_PATH);
@@ -68,6 +69,7 @@ function startSubscription(caller: Caller, reader: Reader): number {
   if (!isValidPath(reader.bytes, from, to)) return Err.badArguments;
   if (exceedsStreamLimit(caller, subscriptions, to - from)) return Err.throttledOp;
   const selection = new Selection(utf8Decode(reader.bytes, from, to), scope);
+  recordWatch(caller, utf8Decode(reader.bytes, from, to), true);
   const withData = (flags & SubscribeFlag.withoutData) === 0;
   const writeDetails: DetailsWriter | undefined =
     (flags & SubscribeFlag.withDetails) === 0

@@ -19,6 +19,9 @@ import { Output } from './output.ts';
 import { Pending } from './pending.ts';
 import type { Account } from './policy/accounts.ts';
 import { TenantGate } from './policy/gate.ts';
+import { recordOutcome } from './policy/record-use.ts';
+import type { WriteScreen } from './policy/screen.ts';
+import type { ClientRecord } from './policy/use-record.ts';
 import { Replies, type ReplyOwner } from './replies.ts';
 import type { PortServices } from './services.ts';
 import type { Traffic } from './stats.ts';
@@ -53,8 +56,13 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   hasReadKeeperFlags = false;
   isPrompt = false;
   isBulk = false;
+  private isInputEnded = false;
   private knownTenant: Tenant | null = null;
   private knownTenantOf: Identities | null = null;
+  /** What `use` has returned last. */
+  knownUse: ClientRecord | null = null;
+  private knownUseAt = 0;
+  private knownUseOf: Identities | null = null;
   private readonly handshake: Handshake;
   private readonly frames: FrameReader;
   private readonly output: Output;
@@ -108,6 +116,27 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     return this.frames.gate;
   }
 
+  get screen(): WriteScreen | null {
+    return this.frames.screen;
+  }
+
+  get use(): ClientRecord | null {
+    const { knownUse } = this;
+    const isValid = knownUse !== null && !knownUse.isDropped && this.knownUseOf === this.identities;
+    return isValid ? knownUse : this.findUse();
+  }
+
+  /** A full record is asked again only in the next second. */
+  private findUse(): ClientRecord | null {
+    const { record } = this.context.policyMonitor;
+    const isAsked = this.knownUseOf === this.identities && this.knownUseAt === record.second;
+    if (isAsked && this.knownUse === null) return null;
+    this.knownUseOf = this.identities;
+    this.knownUseAt = record.second;
+    this.knownUse = record.of(this.identities, this.remoteAddress);
+    return this.knownUse;
+  }
+
   followPolicy(): void {
     const { frames } = this;
     const tenant = this.phase === 'closed' ? null : this.tenant;
@@ -119,7 +148,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   refused(refusal: Refusal): void {
-    this.context.policyMonitor.refused(refusal, this.remoteAddress);
+    this.context.policyMonitor.refused(refusal, this);
   }
 
   get traffic(): Traffic {
@@ -140,6 +169,15 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.output.drained();
     // Output that has accumulated meanwhile goes through the usual end-of-turn checks.
     this.markDirty();
+  }
+
+  /** A probe closes its output after the request, and still reads. */
+  onEnd(): void {
+    this.isInputEnded = true;
+    // Without a leader, the client has more likely given up. It must not count against the limits.
+    const hasSession = this.phase === 'opening' || this.attachment !== null;
+    if (hasSession && this.context.leaderlessMs() > 0) this.stream.destroy();
+    else this.endIfAnswered();
   }
 
   onClose(): void {
@@ -173,8 +211,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     // A connection that is closing has had its last reply, and has nothing pending.
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     const { xid, extra: arrivedUs } = this.pending;
+    this.frames.gate?.applied(outcome);
     this.pending.pop();
-    this.replies.outcome(xid, arrivedUs, outcome);
+    recordOutcome(this, outcome);
+    this.replies.outcome(xid, arrivedUs, this.frames.screen?.replyTo(outcome) ?? outcome);
     if (outcome.refusals.length > 0) for (const refusal of outcome.refusals) this.refused(refusal);
     if (outcome.closedSession) this.leave();
     else drainPending(this, this.frames.reader, this.context.replica.appliedMs);
@@ -186,7 +226,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
 
   onBarrier(): void {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
-    this.pending.passBarrier();
+    if (this.frames.screen?.passBarrier() !== true) this.pending.passBarrier();
     drainPending(this, this.frames.reader, this.context.replica.clock.monotonicMs());
     // A write that follows it can be read now, at the end of the turn.
     this.markDirty();
@@ -264,7 +304,19 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
       drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
     this.frames.resume();
     this.context.subscriptions?.resume(this);
+    if (this.isInputEnded) this.endIfAnswered();
     return sent;
+  }
+
+  private endIfAnswered(): void {
+    if (this.phase !== 'closed' && !this.owesReplies) this.stream.end();
+  }
+
+  /** Requests that a tenant's limit holds do not count: their client may be gone. */
+  private get owesReplies(): boolean {
+    const { phase, frames } = this;
+    if (phase === 'opening' || this.handshake.isOperator || this.sasl?.isBusy === true) return true;
+    return this.pending.count > 0 || this.output.bytes > 0 || (frames.isPaused && !frames.isHeld);
   }
 
   markDirty(): void {

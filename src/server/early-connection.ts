@@ -36,6 +36,12 @@ export class EarlyConnection implements StreamHandler {
     this.successor?.onDrain();
   }
 
+  /** A reply that is being prepared ends the stream itself. */
+  onEnd(): void {
+    if (this.successor?.onEnd !== undefined) this.successor.onEnd();
+    else if (!this.isFinished) this.close();
+  }
+
   onClose(): void {
     if (this.successor === null) this.options.onDone();
     else this.successor.onClose();

@@ -4,6 +4,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
 import { EXACT_PATH, type ExactAnnouncement } from '../protocol/exact.ts';
 import { isWriteAt } from '../protocol/traits.ts';
+import { CommandFlag } from '../state/command.ts';
 import { SEE } from '../state/policy/place.ts';
 import type { Caller } from './caller.ts';
 
@@ -23,9 +24,11 @@ export function announceExact(caller: Caller, path: Uint8Array, from: number, to
 function writeAnnouncement(caller: Caller): void {
   const { state } = caller.context;
   const { tree, acls } = state;
-  // A name is shown only to a client that may read that znode, or the one above it.
+  // A name is shown only to a client that may read that znode, or the one above it. The local
+  // user can read the whole tree from the data directory.
   const guards = state.guards.filter((guard) => {
     const { tenant } = caller;
+    if (caller.identities.isLocal) return true;
     if (tenant !== null && !tenant.policy.places.of(guard.path).allows(tenant, SEE)) return false;
     return [guard.path, guard.path.slice(0, guard.path.lastIndexOf('/'))].some((one) => {
       const bytes = utf8Encode(one);
@@ -33,7 +36,11 @@ function writeAnnouncement(caller: Caller): void {
       return state.permits(acl, Perm.read, caller.identities, caller.flags);
     });
   });
-  const announcement: ExactAnnouncement = { writes: isWriteAt(Op.guard, state.level), guards };
+  const announcement: ExactAnnouncement = {
+    writes: isWriteAt(Op.guard, state.level),
+    guards,
+    enforcesQuota: (caller.flags & CommandFlag.enforceQuota) !== 0,
+  };
   const data = utf8Encode(JSON.stringify(announcement));
   const { writer } = caller.replies;
   writer.buffer(data);

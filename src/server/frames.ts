@@ -9,6 +9,7 @@ import type { Handshake } from './handshake.ts';
 import { Input } from './input.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
+import { SCREENED_BYTES_MIN, WriteScreen } from './policy/screen.ts';
 
 /** What a request counts towards its connection's share of a turn, in addition to its size. */
 const REQUEST_COST_BYTES = 256;
@@ -19,6 +20,8 @@ export class FrameReader implements HeldInput {
   readonly reader: Reader = new Reader();
   /** Null without a tenant policy. */
   gate: TenantGate | null = null;
+  /** Null until the first large request. */
+  screen: WriteScreen | null = null;
   private readonly caller: Caller;
   private readonly stream: Stream;
   private readonly handshake: Handshake;
@@ -27,7 +30,7 @@ export class FrameReader implements HeldInput {
   private large: LargeFrame | null = null;
   private paused = false;
   /** The gate holds the next request. Unlike a paused connection, a held one keeps reading. */
-  private isHeld = false;
+  isHeld = false;
   private stopped = false;
   /** The turn in which `requestBytes` were handled. */
   private turnNumber = 0;
@@ -162,11 +165,14 @@ export class FrameReader implements HeldInput {
       }
       const { gate } = this;
       const isGated = gate !== null && this.caller.phase === 'ready' && length - skipped >= 8;
-      if (isGated && !this.admit(gate, view.getInt32(at + 8 + skipped))) break;
+      const isLarge = length > SCREENED_BYTES_MIN && this.caller.phase === 'ready';
+      if (isLarge && this.isScreened(bytes, view, at + 8 + skipped, end)) break;
+      if (isGated && !this.admitWhole(gate, bytes, view, at + 8 + skipped, end)) break;
       this.requestBytes += length + REQUEST_COST_BYTES;
       at = end + trailer;
       if (isGated) this.handleCharged(gate, bytes, view, end - length, end);
       else this.handleFrame(bytes, view, end - length, end);
+      if (isLarge) this.screen?.reset();
     }
     return at;
   }
@@ -174,6 +180,30 @@ export class FrameReader implements HeldInput {
   private admit(gate: TenantGate, opcode: number): boolean {
     this.isHeld = !gate.admits(opcode);
     return !this.isHeld;
+  }
+
+  /** Like `admit`, for a request whose body has arrived. Its opcode is at `at`. */
+  private admitWhole(
+    gate: TenantGate,
+    bytes: Uint8Array,
+    view: DataView,
+    at: number,
+    to: number,
+  ): boolean {
+    const opcode = view.getInt32(at);
+    if (!this.admit(gate, opcode)) return false;
+    const verdict = gate.judgeGrowth(opcode, bytes, at + 4, to);
+    if (verdict === 'paused') this.pause();
+    this.isHeld = verdict === 'held';
+    return verdict === 'admitted';
+  }
+
+  /** The next reply or barrier resumes the connection. */
+  private isScreened(bytes: Uint8Array, view: DataView, at: number, to: number): boolean {
+    this.screen ??= new WriteScreen(this.caller);
+    if (!this.screen.holds(bytes, view, at, to)) return false;
+    this.pause();
+    return true;
   }
 
   private handleCharged(

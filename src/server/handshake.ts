@@ -44,7 +44,7 @@ export class Handshake {
   private readOnlyByte = false;
   private askedMs = 0;
   /** An operator request is being answered; further input is ignored. */
-  private isOperator = false;
+  isOperator = false;
   /** Null unless the client has asked for a session that needs a leader. */
   private timeoutMs: number | null = null;
 
@@ -163,8 +163,19 @@ export class Handshake {
     if (!isNew) counters.revalidations++;
     this.password = isNew ? secrets.randomBytes(PASSWORD_BYTES) : password;
     const hash = secrets.sha256(this.password);
-    if (isNew) replica.openSession(caller, timeoutMs, hash);
+    if (isNew) this.open(timeoutMs, hash);
     else replica.attachSession(caller, high, low, timeoutMs, hash);
+  }
+
+  private open(timeoutMs: number, passwordHash: Uint8Array): void {
+    const { caller } = this;
+    const { replica } = caller.context;
+    const delayMs = caller.meter?.opening(timeoutMs) ?? 0;
+    const open = (): void => {
+      if (caller.phase === 'opening') replica.openSession(caller, timeoutMs, passwordHash);
+    };
+    if (delayMs > 0) replica.clock.after(Math.ceil(delayMs), open);
+    else open();
   }
 
   /** Sends the client its session, or reports that it has expired. */

@@ -78,7 +78,7 @@ function own(name: string, handler: Handler): Operation {
 /** Quoll's own requests that have no row in `TRAITS`. */
 const OWN: ReadonlyMap<number, Operation> = new Map([
   [OP_BACKUP, own('backup', serveBackup)],
-  [OP_GET_POLICY, own('policy', replyWith(getPolicy))],
+  [OP_GET_POLICY, own('policy', getPolicy)],
   [OP_CHECK_POLICY, own('policy', checkPolicy)],
   [OP_SUBSCRIBE, own('changes', subscribe)],
   [OP_ADJUST_SUBSCRIPTION, own('changes', replyWith(adjustSubscription))],

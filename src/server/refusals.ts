@@ -5,6 +5,7 @@ import { Seldom } from '../io/seldom.ts';
 /** Clients that keep reconnecting must not fill the disk with log lines. */
 const LOG_EVERY_MS = 60_000;
 const REASONS_MAX = 1_000;
+const CLIENTS_MAX = 200;
 
 const TOO_LONG =
   'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer';
@@ -31,6 +32,8 @@ export class Refusals {
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly reasons = new Map<string, Seldom>();
+  private readonly clients = new Map<string, Seldom>();
+  private clientsSinceMs = 0;
 
   constructor(clock: Clock, logger: Logger) {
     this.clock = clock;
@@ -48,6 +51,24 @@ export class Refusals {
     }
     const unsaid = reason.ask();
     if (unsaid !== null) this.logger.warn({ from, ...fields, unsaid }, message);
+  }
+
+  /**
+   * Like `log`, but each client has its own rate, so that a busy one does not hide the others.
+   * Beyond a number of clients in a minute, the further ones share that of the subject.
+   */
+  logClient(message: string, from: string, fields: LogFields, subject: string, name: string): void {
+    const { clients, clock } = this;
+    const key = `${message} ${subject} ${from} ${name}`;
+    if (!clients.has(key)) {
+      if (clients.size >= CLIENTS_MAX && clock.monotonicMs() - this.clientsSinceMs >= LOG_EVERY_MS)
+        clients.clear();
+      if (clients.size === 0) this.clientsSinceMs = clock.monotonicMs();
+      if (clients.size < CLIENTS_MAX) clients.set(key, new Seldom(clock, LOG_EVERY_MS));
+    }
+    const unsaid = clients.get(key)?.ask();
+    if (unsaid === undefined) this.log(message, from, fields, subject);
+    else if (unsaid !== null) this.logger.warn({ from, ...fields, unsaid }, message);
   }
 
   /** Logs why a frame of length `bytes` was rejected. `isFirst`: it was to be the handshake. */

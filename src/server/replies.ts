@@ -27,6 +27,8 @@ const SHARED_BYTES_MIN = 16_384;
 /** What change streams may buffer for a connection when the server has much unread output. */
 const SCARCE_PAGE_BYTES = 16_384;
 
+export type WriteReply = Pick<Outcome, 'opcode' | 'zxid' | 'error' | 'body'>;
+
 /** What `Replies` needs of its connection. */
 export interface ReplyOwner extends Sender {
   readonly context: Services;
@@ -36,6 +38,8 @@ export interface ReplyOwner extends Sender {
   readonly meter: {
     chargeReply(kind: 'reads' | 'writes', bytes: number, sharedBytes: number): void;
   } | null;
+  /** Counts tokens for the record of use. */
+  readonly use: { reads: number; writes: number } | null;
   /** Schedules a flush at the end of the turn. */
   markDirty(): void;
   close(): void;
@@ -183,7 +187,7 @@ export class Replies implements BodyWriter {
   }
 
   /** The reply to a write that arrived at `arrivedUs` and has just been applied. */
-  outcome(xid: number, arrivedUs: number, outcome: Outcome): void {
+  outcome(xid: number, arrivedUs: number, outcome: WriteReply): void {
     const { replica, counters } = this.owner.context;
     if (outcome.error === Err.ok || outcome.opcode === Op.multi)
       counters.operations.add(outcome.opcode);
@@ -260,12 +264,17 @@ export class Replies implements BodyWriter {
     this.recordReply(xid, zxid);
     const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
     this.encodedBytes += bytes;
-    if (bytes + this.sharedBytes >= TOKEN_BYTES)
-      this.owner.meter?.chargeReply(kind, bytes, this.sharedBytes);
+    if (bytes + this.sharedBytes >= TOKEN_BYTES) this.chargeLargeReply(kind, bytes);
     if (this.isBulk) this.owner.context.sendQueue.addBulk(this.owner);
     else this.owner.markDirty();
     this.finishFrame(xid, zxid, error);
     this.owner.context.counters.responseBytes.record(bytes + this.sharedBytes);
+  }
+
+  private chargeLargeReply(kind: 'reads' | 'writes', bytes: number): void {
+    const { meter, use } = this.owner;
+    meter?.chargeReply(kind, bytes, this.sharedBytes);
+    if (use !== null) use[kind] += Math.floor((bytes + this.sharedBytes) / TOKEN_BYTES);
   }
 
   private recordReply(xid: number, zxid: number): void {

@@ -32,6 +32,8 @@ export class ClientPort {
   start(): void {
     const { clock } = this.context.replica;
     this.stopSweep = everyWithStalls(clock, HANDSHAKE_SWEEP_MS, (stalledMs) => {
+      this.context.policyMonitor.record.tick(this.context.connections);
+      this.context.accounts.brakes.measure();
       // After a local stall, the clients' requests are still in the sockets.
       if (stalledMs > 0) return;
       this.sweepHandshakes();

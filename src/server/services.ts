@@ -4,6 +4,7 @@ import type { Reader } from '../base/reader.ts';
 import type { Subscriptions } from '../history/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { PolicySurvey } from '../protocol/policy.ts';
+import type { EnsembleUse, UseDetail } from '../protocol/use.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { Policy } from '../state/policy/policy.ts';
@@ -88,6 +89,8 @@ export interface Services {
   onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
   /** What a policy would do to the clients of all servers. Set when the client port opens. */
   surveyPolicy?: ((policy: Policy) => Promise<PolicySurvey>) | null;
+  /** The record of use of all servers. Set with `surveyPolicy`. */
+  surveyUse?: ((detail: UseDetail) => Promise<EnsembleUse>) | null;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
   /** False once even the disk reserve is exhausted, so new connections get no session. */

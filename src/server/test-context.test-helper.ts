@@ -85,7 +85,7 @@ export function createServerContext(
     inFlight: new InFlight(),
     throttle: new ConnectionThrottle(THROTTLE_OFF, 0, () => 1),
     refusals,
-    policyMonitor: new PolicyMonitor(refusals),
+    policyMonitor: new PolicyMonitor(refusals, replica.clock),
     accounts: new Accounts(replica, 2_000),
     writable: () => true,
     attachable: () => true,

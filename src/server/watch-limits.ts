@@ -15,6 +15,8 @@ const EVICTED =
 const STREAM_REJECTED = 'subscription refused: too many change streams';
 
 const LOGGED_PATH_CHARS_MAX = 512;
+/** Each connection may hold these beyond its tenant's limit, so that elections and locks work. */
+const RESERVED_WATCHES = 8;
 /** About 15 streams. */
 const FEW_STREAMS_BYTES = 16_384;
 /** A connection with a smaller share of the memory has not caused its shortage. */
@@ -48,8 +50,10 @@ export function tenantWatchError(caller: Caller, paths: readonly string[]): numb
   );
   if (account === null || added.size === 0 || !isAtTenantLimit(caller, added.size)) return Err.ok;
   const { tenant } = account;
+  const isFew = caller.watched.size + added.size <= Math.min(RESERVED_WATCHES, tenant.watches);
+  if (isFew && account.watches + added.size <= 2 * tenant.watches) return Err.ok;
   const path = paths[0]?.slice(0, LOGGED_PATH_CHARS_MAX);
-  context.policyMonitor.overLimit(tenant, 'watches', caller.remoteAddress, path);
+  context.policyMonitor.overLimit(tenant, 'watches', caller, path);
   return tenant.isDryRun ? Err.ok : tenant.limitError;
 }
 

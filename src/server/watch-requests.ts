@@ -5,6 +5,7 @@ import { WatchMode } from '../replica/watches.ts';
 import { SEE } from '../state/policy/place.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { Caller } from './caller.ts';
+import { recordWatch } from './policy/record-use.ts';
 import {
   admitRestoredWatches,
   exceedsWatchLimit,
@@ -15,6 +16,8 @@ import {
 
 /** Catch-up events carry no transaction of their own. */
 const NO_ZXID = -1;
+/** Of each list of a setWatches. Recording costs a lookup, and a sample shows the subtrees. */
+const RECORDED_MAX = 64;
 
 export function addWatch(caller: Caller, reader: Reader): number {
   const path = reader.ustring();
@@ -28,6 +31,7 @@ export function addWatch(caller: Caller, reader: Reader): number {
   if (exceedsWatchLimit(caller, 1, path.length)) return WATCH_REFUSED;
   const { watches } = caller.context.replica;
   watches.add(caller, path, recursive ? WatchMode.recursive : WatchMode.persistent);
+  recordWatch(caller, path, recursive);
   caller.replies.writer.i32(Err.ok);
   return Err.ok;
 }
@@ -90,6 +94,8 @@ export function setWatches(caller: Caller, reader: Reader, opcode: number): numb
   const { watches } = caller.context.replica;
   for (const path of persistent) watches.add(caller, path, WatchMode.persistent);
   for (const path of recursive) watches.add(caller, path, WatchMode.recursive);
+  for (const paths of [data, exist, child, persistent, recursive])
+    for (const path of paths.slice(0, RECORDED_MAX)) recordWatch(caller, path, paths === recursive);
   // One of the events may have closed the connection of a client that does not read.
   if (caller.phase === 'closed') watches.drop(caller);
   return Err.ok;

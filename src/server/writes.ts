@@ -6,6 +6,8 @@ import { inspectMulti, multiLength, subtreeZnodes } from '../state/write-request
 import type { Caller } from './caller.ts';
 import { exceedsMemory } from './full-tree.ts';
 import { PendingKind } from './pending.ts';
+import { recordWrite } from './policy/record-use.ts';
+import { exceedsLevel } from './policy/requests.ts';
 
 /** About the size of a delete in a multi. */
 const DELETE_BYTES = 48;
@@ -24,6 +26,8 @@ export function submitExtension(caller: Caller, reader: Reader, xid: number, opc
   const { state, limits } = caller.context;
   if (!isWriteAt(opcode, state.level)) refuse(caller, xid, Err.unimplemented);
   else if (!wellFormedWrite(opcode, reader)) refuse(caller, xid, Err.marshallingError);
+  else if (opcode === Op.setPolicy && exceedsLevel(reader, state.level))
+    refuse(caller, xid, Err.unimplemented);
   else if (opcode === Op.multi && !limits.keeperExtensions)
     submit(caller, reader, xid, opcode, 0, Err.marshallingError);
   else {
@@ -68,14 +72,25 @@ function submit(
     const parts = opcode === Op.multi ? Math.max(multiLength(reader) - 1, 0) : 0;
     caller.meter?.charge('writes', parts + extraBytes / DELETE_BYTES);
   }
+  caller.meter?.submitted();
+  recordWrite(caller, opcode, reader);
   const { commands } = context.replica;
-  if (error !== Err.ok) commands.reject(attachment, opcode, xid, error);
-  else if (context.memoryFull() && exceedsMemory(caller, opcode, reader)) {
-    commands.reject(attachment, opcode, xid, Err.quotaExceeded);
-  } else commands.write(attachment, opcode, xid, caller.identities, reader.view, from, end);
+  const code = error === Err.ok ? rejectionOf(caller, opcode, reader) : error;
+  if (code !== Err.ok) commands.reject(attachment, opcode, xid, code);
+  else commands.write(attachment, opcode, xid, caller.identities, reader.view, from, end);
   audit?.submitted(caller, attachment, opcode, bytes.subarray(from, end));
   // Nothing after a closeSession is answered; the connection closes with its outcome.
   if (opcode === Op.closeSession) caller.phase = 'finishing';
+}
+
+/** The error of a write whose data need not be logged, or ok. */
+function rejectionOf(caller: Caller, opcode: number, reader: Reader): number {
+  if (caller.context.memoryFull() && exceedsMemory(caller, opcode, reader))
+    return Err.quotaExceeded;
+  const failure = caller.screen?.check(opcode, reader) ?? null;
+  if (failure === null) return Err.ok;
+  for (const refusal of failure.refusals) caller.refused(refusal);
+  return failure.cause;
 }
 
 /** A refusal that never reaches the log: no zxid, but the reply keeps its place. */

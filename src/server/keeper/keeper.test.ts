@@ -138,8 +138,8 @@ describe('listings', () => {
   it('filter by kind, and set a child watch', () => {
     const zk = tree();
     const names = (filter) => zk.call(Op.filteredList, list('/p', { filter, watch: true }));
-    expect(names(ListFilter.all).body.children).toEqual(['box', 'session', 'kept']);
-    expect(names(ListFilter.persistent).body.children).toEqual(['box', 'kept']);
+    expect(names(ListFilter.all).body.children).toEqual(['kept', 'session', 'box']);
+    expect(names(ListFilter.persistent).body.children).toEqual(['kept', 'box']);
     expect(names(ListFilter.ephemeral).body).toMatchObject({
       children: ['session'],
       stat: { numChildren: 3 },
@@ -152,9 +152,9 @@ describe('listings', () => {
   it('return only the Stats and data that were asked for', () => {
     const zk = tree();
     const { body } = zk.call(Op.listWithData, list('/p', { withStat: true }));
-    expect([body.stats.map((stat) => stat.numChildren), body.data]).toEqual([[0, 0, 1], []]);
+    expect([body.stats.map((stat) => stat.numChildren), body.data]).toEqual([[1, 0, 0], []]);
     const other = zk.call(Op.listWithData, list('/p', { withData: true })).body;
-    expect([other.stats, other.data.map(text)]).toEqual([[], ['', 's', 'k']]);
+    expect([other.stats, other.data.map(text)]).toEqual([[], ['k', 's', '']]);
   });
 
   it('need READ on every child for more than its name', () => {

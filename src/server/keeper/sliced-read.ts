@@ -38,6 +38,7 @@ export class KeeperSlicedRead implements SlicedRead {
       identities,
       flags,
       readTraffic: caller.readTraffic,
+      use: caller.use,
       // The policy may change between two slices.
       get tenant() {
         return context.state.policy?.tenantOf(identities) ?? null;

@@ -1,7 +1,10 @@
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
+import type { State } from '../../state/state.ts';
+import { Brakes } from './brakes.ts';
 import { type RateName, RateQueue, TurnQueue } from './queues.ts';
+import { SilentSessions } from './silent-sessions.ts';
 
 /** A held connection is looked after this often in the shortest session timeout. */
 const SWEEPS_PER_TIMEOUT = 24;
@@ -75,11 +78,17 @@ export class Accounts {
   readonly clock: Clock;
   readonly turn: Turn;
   readonly held: Set<HeldConnection> = new Set();
+  readonly brakes: Brakes;
+  readonly silentSessions: SilentSessions = new SilentSessions();
   private byName = new Map<string, Account>();
   private readonly sweepMs: number;
   private stopSweep: (() => void) | null = null;
 
-  constructor({ clock, turn }: { clock: Clock; turn: Turn }, minSessionTimeoutMs: number) {
+  constructor(
+    { clock, turn, state }: { clock: Clock; turn: Turn; state: State },
+    minSessionTimeoutMs: number,
+  ) {
+    this.brakes = new Brakes(state, clock);
     this.clock = clock;
     this.turn = turn;
     this.sweepMs = Math.min(Math.ceil(minSessionTimeoutMs / SWEEPS_PER_TIMEOUT), SWEEP_MS_MAX);
@@ -94,6 +103,7 @@ export class Accounts {
 
   /** Takes the limits of a new policy. Every connection must then find its account again. */
   follow(policy: Policy | null): void {
+    this.brakes.follow();
     const before = this.byName;
     this.byName = new Map();
     for (const tenant of policy?.tenants ?? []) {

@@ -1,17 +1,22 @@
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import { Op } from '../../protocol/constants.ts';
+import type { Outcome } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import type { Caller, Meter } from '../caller.ts';
 import { operationOf } from '../opcodes.ts';
 import { WRITE_COST_BYTES } from '../send-queue.ts';
 import type { Account, HeldConnection } from './accounts.ts';
 import { Backlog } from './backlog.ts';
-import type { RateQueue, Waiter, WaitQueue } from './queues.ts';
+import { Brake } from './brake.ts';
+import { GrowthGate } from './growth-gate.ts';
+import { RateQueue, type Waiter, type WaitQueue } from './queues.ts';
 
 /** Keeps a refused client from opening sessions in a tight loop, and lets an old session go. */
 const SESSION_DELAY_MS = 1_000;
-/** The log has its own rate, but asking it for each request would cost more than the request. */
-const LOG_CHECK_MS = 1_000;
+/** Recording each delay would cost more than its request. */
+const REPORT_EVERY_MS = 1_000;
+/** A session's opening and its closing are one write each. */
+const SESSION_TOKENS = 2;
 const NO_BODY = new DataView(new ArrayBuffer(0));
 
 /** The frame stage of the connection. */
@@ -42,6 +47,20 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   /** What the admitted request pays from. */
   private rate: RateQueue | null = null;
   private turnNumber = -1;
+  /** Null until it writes under a policy with `slowFrom`. */
+  private growth: GrowthGate | null = null;
+  /** Its next write has had to wait for a brake's allowance. */
+  private isSlowed = false;
+  /** The connection has opened its session, and has not yet paid its tenant for that. */
+  private owesSession = false;
+  /** Null unless the connection has opened a new session under a policy. */
+  private openedMs: number | null = null;
+  /** Who has opened the session, until its first request. */
+  private silentSource: string | null = null;
+  /** What it was last reported to wait for, and its delays since. */
+  private reported: RateQueue | Brake | null = null;
+  private reportedMs = 0;
+  private unreported = 0;
 
   /** A session that is older than the policy is admitted. */
   constructor(caller: Caller, input: HeldInput, tenant: Tenant) {
@@ -64,8 +83,19 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   close(): void {
     if (this.waitsFor !== null) this.input.releaseLater();
     this.stopWaiting();
-    this.pass = null;
+    this.pass = this.reported = null;
     this.count(-1);
+    this.growth?.close();
+    if (this.caller.phase === 'closed') this.chargeSilence();
+  }
+
+  opening(timeoutMs: number): number {
+    const { tenant, remoteAddress, nowMs, context } = this.caller;
+    // A certificate tells a named tenant from the others at its address.
+    this.silentSource = `${tenant?.name} ${remoteAddress}`;
+    const delayMs = context.accounts.silentSessions.delayMs(this.silentSource, timeoutMs, nowMs);
+    this.openedMs = nowMs + delayMs;
+    return delayMs;
   }
 
   /** Whether the next request may run now. If not, the input is released to ask again later. */
@@ -78,6 +108,8 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.isAuthHeld = kind === 'auth';
     if (!this.hasSession && kind !== 'auth' && !this.admitsSession(opcode))
       return this.wait('session');
+    if (this.owesSession && kind !== 'auth' && !isFree(opcode) && !this.paysSession(kind))
+      return false;
     const rate = kind === 'write' ? account.writes : account.reads;
     this.rate = rate === null || kind === 'auth' || isFree(opcode) ? null : rate;
     if (this.rate !== null) {
@@ -91,11 +123,49 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     return isBehind || turns.isUsedUp ? this.wait(turns) : true;
   }
 
+  /** For a request that `admits` has passed, whose body is `bytes[from, to)`. */
+  judgeGrowth(
+    opcode: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): 'admitted' | 'held' | 'paused' {
+    const { caller } = this;
+    if (this.growth === null && caller.context.accounts.brakes.isEmpty) return 'admitted';
+    if (operationOf(opcode).kind !== 'write' || caller.attachment === null) return 'admitted';
+    this.growth ??= new GrowthGate(caller, this.openedMs);
+    const braked = this.growth.examine(opcode, bytes, from, to);
+    // The estimate is exact only after the connection's earlier writes, whose replies resume it.
+    if (braked?.brake.isDryRun === false && caller.pending.count > 0) return 'paused';
+    if (braked?.isSlowed) {
+      const count = Number(!this.isSlowed);
+      braked.brake.delayedRequests += count;
+      this.report(braked.brake, count);
+    }
+    if (braked === null || braked.brake.isDryRun) {
+      this.isSlowed = false;
+      return 'admitted';
+    }
+    this.isSlowed ||= braked.isSlowed;
+    braked.brake.setRank(this, braked.rank);
+    this.wait(braked.brake);
+    return 'held';
+  }
+
+  submitted(): void {
+    this.growth?.submitted();
+  }
+
+  applied(outcome: Outcome): void {
+    this.growth?.applied(outcome);
+  }
+
   /** Charges the admitted request, before it runs. */
   chargeRequest(bytes: number): void {
     const { rate } = this;
     if (rate === null) return;
     if (this.pass === rate) rate.delayedRequests++;
+    if (this.owesSession) this.chargeSession(rate);
     this.spend(rate, 1 + Math.floor(bytes / TOKEN_BYTES));
   }
 
@@ -142,6 +212,8 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   sweep(nowMs: number, stalledMs: number): void {
     const { account, waitsFor } = this;
     if (waitsFor === null || this.caller.phase !== 'ready') return;
+    if (waitsFor instanceof RateQueue || (waitsFor instanceof Brake && this.isSlowed))
+      this.report(waitsFor, 0);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
     else this.backlog.keepAlive(account, nowMs, stalledMs, !this.isAuthHeld);
@@ -176,18 +248,51 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
         this.refuseAtMs = Math.min(this.refuseAtMs, caller.nowMs + SESSION_DELAY_MS);
         return false;
       }
-      caller.context.policyMonitor.overLimit(tenant, 'sessions', caller.remoteAddress);
+      caller.context.policyMonitor.overLimit(tenant, 'sessions', caller);
     }
     this.hasSession = true;
+    this.owesSession = caller.attachment?.generation === 1;
     this.refuseAtMs = Number.POSITIVE_INFINITY;
     account.addSessions(1);
     return true;
   }
 
+  /**
+   * The first request of a new session waits for the write rate, whatever its kind. A write does so
+   * anyway, and pays for the session with its own tokens.
+   */
+  private paysSession(kind: string): boolean {
+    const { writes } = this.account;
+    if (writes !== null && kind === 'write') return true;
+    if (writes !== null && this.pass !== writes && !this.hasToken(writes)) return this.wait(writes);
+    if (writes !== null && this.pass === writes) writes.delayedRequests++;
+    this.chargeSession(writes);
+    return true;
+  }
+
+  private chargeSession(writes: RateQueue | null): void {
+    this.owesSession = false;
+    this.silentSource = null;
+    if (writes !== null) this.spend(writes, SESSION_TOKENS);
+  }
+
+  /** A flood of such sessions must not put the tenant in a debt that outlasts it. */
+  private chargeSilence(): void {
+    const { tenant, context } = this.caller;
+    if (this.silentSource === null || tenant === null) return;
+    const { writes } = context.accounts.of(tenant);
+    if (writes === null) return;
+    const nowMs = context.accounts.clock.monotonicMs();
+    // A client that has given up waiting got no session, and must not prolong the delay.
+    if (nowMs < (this.openedMs ?? 0)) return;
+    if (writes.bucket.hasToken(nowMs)) writes.bucket.spend(SESSION_TOKENS);
+    if (!tenant.isDryRun) context.accounts.silentSessions.ended(this.silentSource, nowMs);
+  }
+
   private endSession(): void {
     const { caller } = this;
     const { attachment, context, identities } = caller;
-    context.policyMonitor.overLimit(this.account.tenant, 'sessions', caller.remoteAddress);
+    context.policyMonitor.overLimit(this.account.tenant, 'sessions', caller);
     if (attachment !== null && context.attachable())
       context.replica.commands.write(attachment, Op.closeSession, 0, identities, NO_BODY, 0, 0);
     caller.close();
@@ -197,12 +302,26 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { caller } = this;
     if (rate.bucket.hasToken(caller.nowMs) && rate.waiters.size === 0) return true;
     const { tenant } = this.account;
-    if (caller.nowMs >= rate.logAtMs) {
-      rate.logAtMs = caller.nowMs + LOG_CHECK_MS;
-      caller.context.policyMonitor.delayed(tenant, rate.name, caller.remoteAddress);
-    }
+    this.report(rate, 1);
     if (tenant.isDryRun) rate.delayedRequests++;
     return tenant.isDryRun;
+  }
+
+  /** `count` more requests wait for the limit. */
+  private report(limit: RateQueue | Brake, count: number): void {
+    const { accounts, policyMonitor } = this.caller.context;
+    const nowMs = accounts.clock.monotonicMs();
+    this.unreported += count;
+    if (limit === this.reported && nowMs - this.reportedMs < REPORT_EVERY_MS) return;
+    const { name: tenant, isDryRun } = this.account.tenant;
+    const what =
+      limit instanceof Brake
+        ? ({ tenant, entry: limit.entry, reason: 'slowFrom', isDryRun: limit.isDryRun } as const)
+        : { tenant, entry: tenant, reason: limit.name, isDryRun };
+    policyMonitor.delayed(what, this.caller, this.unreported);
+    this.reported = limit;
+    this.reportedMs = nowMs;
+    this.unreported = 0;
   }
 
   private spend(rate: RateQueue, tokens: number): void {
@@ -225,14 +344,15 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   }
 
   private stopWaiting(): void {
-    const { waitsFor, rate } = this;
+    const { waitsFor } = this;
     if (waitsFor === null) return;
     const { accounts } = this.caller.context;
     this.waitsFor = null;
     this.backlog.count(this.account, 0);
     accounts.held.delete(this);
     if (waitsFor !== 'session') waitsFor.waiters.delete(this);
-    if (waitsFor === rate) rate.delayMs += accounts.clock.monotonicMs() - this.heldMs;
+    if (waitsFor instanceof RateQueue || (waitsFor instanceof Brake && this.isSlowed))
+      waitsFor.delayMs += accounts.clock.monotonicMs() - this.heldMs;
   }
 }
 

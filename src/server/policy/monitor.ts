@@ -1,56 +1,111 @@
+import type { Clock } from '../../io/clock.ts';
+import { CURRENT_MS, type DelayReason, isDelay } from '../../protocol/use.ts';
+import type { Identities } from '../../state/identities.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { Refusal } from '../../state/policy/refusal.ts';
+import { identityText } from '../auth.ts';
 import type { Refusals } from '../refusals.ts';
+import { type ClientRecord, type Restricted, UseRecord } from './use-record.ts';
 
 const REFUSED = 'request refused by the tenant policy';
 const DRY_RUN = 'dry run: the tenant policy would refuse this request';
 const DELAYED = "requests delayed by the tenant's rate limit";
 const DRY_RUN_DELAYED = "dry run: the tenant's rate limit would delay requests";
+const SLOWED = 'writes delayed because their subtree is near its limit; delete znodes, or raise it';
+const DRY_RUN_SLOWED = 'dry run: slowFrom would delay writes';
+
+/** Each is a series of the metrics. */
+const CURRENT_MAX = 1_000;
 
 export interface RefusalCount extends Pick<Refusal, 'entry' | 'reason' | 'isDryRun'> {
   count: number;
 }
 
-/** Counts and logs what the tenant policy does to one server's clients. */
+/** An entry that has refused or delayed a tenant within `CURRENT_MS`. */
+export type Current = Pick<Restricted, 'tenant' | 'entry' | 'reason' | 'isDryRun'>;
+
+/** What the monitor reads of a connection. */
+export interface Subject {
+  readonly remoteAddress: string;
+  readonly identities: Identities;
+  readonly use: ClientRecord | null;
+}
+
+/** Counts, records and logs what the tenant policy does to one server's clients. */
 export class PolicyMonitor {
   refusedCount = 0;
   dryRunCount = 0;
   /** Connections that were closed because they were held for too long. */
   backlogsDropped = 0;
+  readonly record: UseRecord;
   private readonly log: Refusals;
   private readonly counts = new Map<string, RefusalCount>();
+  private readonly latest = new Map<string, { what: Current; at: number }>();
 
-  constructor(log: Refusals) {
+  constructor(log: Refusals, clock: Clock) {
     this.log = log;
+    this.record = new UseRecord(clock);
   }
 
   get refusals(): Iterable<RefusalCount> {
     return this.counts.values();
   }
 
-  refused({ tenant, entry, reason, isDryRun, path }: Refusal, from: string): void {
+  get current(): Current[] {
+    const oldest = this.record.second - CURRENT_MS / 1_000;
+    for (const [key, { at }] of this.latest) if (at < oldest) this.latest.delete(key);
+    return Array.from(this.latest.values(), ({ what }) => what);
+  }
+
+  refused(refusal: Refusal, from: Subject): void {
+    const { entry, reason, isDryRun } = refusal;
     const key = `${reason} ${isDryRun} ${entry}`;
     const counted = this.counts.get(key) ?? { entry, reason, isDryRun, count: 0 };
     if (counted.count++ === 0) this.counts.set(key, counted);
     if (isDryRun) this.dryRunCount++;
     else this.refusedCount++;
-    const message = isDryRun ? DRY_RUN : REFUSED;
-    // For each tenant and entry, or one noisy tenant would hide what a dry run finds of the others.
-    this.log.log(message, from, { tenant, entry, reason, path }, `${tenant} ${key}`);
+    this.note(refusal, from, 1);
   }
 
-  overLimit(tenant: Tenant, reason: 'sessions' | 'watches', from: string, path = ''): void {
+  overLimit(tenant: Tenant, reason: 'sessions' | 'watches', from: Subject, path = ''): void {
     const { name, isDryRun } = tenant;
     this.refused({ tenant: name, entry: name, reason, isDryRun, path }, from);
   }
 
-  delayed({ name, isDryRun }: Tenant, limit: string, from: string): void {
-    this.log.log(isDryRun ? DRY_RUN_DELAYED : DELAYED, from, { tenant: name, limit }, name + limit);
+  /** `count` requests have begun to wait since the last call for this connection. */
+  delayed(what: Current & { reason: DelayReason }, from: Subject, count: number): void {
+    this.note({ ...what, path: '' }, from, count);
   }
 
   forgetEntriesExcept(policy: Policy | null): void {
     const names = policy?.tenants.map(({ name }) => name) ?? [];
     const entries = new Set(['/', ...(policy?.entries ?? []), ...names]);
     for (const [key, { entry }] of this.counts) if (!entries.has(entry)) this.counts.delete(key);
+    // The new policy may have cured them. Those that go on are noted again.
+    this.latest.clear();
   }
+
+  private note(what: Restricted, { use, identities, remoteAddress }: Subject, count: number): void {
+    const { tenant, entry, reason, isDryRun, path } = what;
+    const key = `${tenant} ${reason} ${isDryRun} ${entry}`;
+    if (this.latest.size < CURRENT_MAX || this.latest.has(key))
+      this.latest.set(key, { what, at: this.record.second });
+    if (use !== null) this.record.restricted(use, what, `${key} ${topOf(path)}`, count);
+    const identity = use?.identity ?? identityText(identities);
+    const fields = isDelay(reason)
+      ? { identity, tenant, entry, limit: reason }
+      : { identity, tenant, entry, reason, path };
+    this.log.logClient(messageOf(what), remoteAddress, fields, key, identity);
+  }
+}
+
+function messageOf({ reason, isDryRun }: Restricted): string {
+  if (reason === 'slowFrom') return isDryRun ? DRY_RUN_SLOWED : SLOWED;
+  if (isDelay(reason)) return isDryRun ? DRY_RUN_DELAYED : DELAYED;
+  return isDryRun ? DRY_RUN : REFUSED;
+}
+
+function topOf(path: string): string {
+  const end = path.indexOf('/', 1);
+  return end < 0 ? path : path.slice(0, end);
 }

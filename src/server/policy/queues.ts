@@ -29,7 +29,6 @@ export class RateQueue implements WaitQueue {
   delayedRequests = 0;
   /** The total time that connections have waited. */
   delayMs = 0;
-  logAtMs = 0;
   private readonly clock: Clock;
   private cancelTimer: (() => void) | null = null;
 

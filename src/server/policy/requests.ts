@@ -3,18 +3,22 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import {
+  decodePolicy,
+  levelOfPolicy,
   type PolicyStatus,
-  type PolicySurvey,
   RULES_PATH,
   type SubtreeRules,
+  USE_DETAILS,
 } from '../../protocol/policy.ts';
 import { isWriteAt } from '../../protocol/traits.ts';
+import type { EnsembleUse } from '../../protocol/use.ts';
 import { SEE } from '../../state/policy/place.ts';
 import { isWithin } from '../../state/policy/places.ts';
 import { Policy, type Tenant } from '../../state/policy/policy.ts';
 import { findPath, protectorIn } from '../../state/policy/subtrees.ts';
+import { writeRules } from '../../state/policy/write-rules.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import type { Caller } from '../caller.ts';
+import type { Caller, ServerView } from '../caller.ts';
 import { currentUsage, pathUsage } from './usage.ts';
 
 const RULES_PREFIX = utf8Encode(`${RULES_PATH}/`);
@@ -24,34 +28,75 @@ const ENTRIES_MAX = 20;
 /** Looking at an entry takes about as long as encoding this many bytes. */
 const ENTRY_COST_BYTES = 32;
 
-export function getPolicy({ context, replies }: Caller): number {
-  const { policy, tree } = context.state;
-  const status: PolicyStatus = {
+/** With a detail, the reply waits for the other servers, as that of `checkPolicy` does. */
+export function getPolicy(caller: Caller, reader: Reader, xid: number): void {
+  const { context } = caller;
+  const asked = reader.remaining > 0 ? reader.ustring() : null;
+  const detail = USE_DETAILS.find((known) => known === asked);
+  if (detail === undefined || !context.surveyUse) {
+    replyJson(caller, xid, context.state.zxid, statusOf(context));
+    return;
+  }
+  const withUse = (use: EnsembleUse): PolicyStatus => {
+    const paths = new Set(use.clients.flatMap((client) => client.paths.map(({ path }) => path)));
+    const sizes = [...withAncestors(paths)].map((path) => pathUsage(context.state.tree, path));
+    return { ...statusOf(context), use, sizes };
+  };
+  replyLater(caller, xid, context.surveyUse(detail).then(withUse));
+}
+
+function statusOf(context: ServerView): PolicyStatus {
+  const { policy, previousPolicy, tree, level } = context.state;
+  const encoded = previousPolicy?.encoded;
+  return {
     version: policy?.version ?? 0,
     document: policy?.document ?? null,
     paths: (policy?.entries ?? []).map((path) => pathUsage(tree, path)),
     tenants: policy === null ? [] : currentUsage(policy, context),
+    level,
+    ...(encoded !== undefined && { previous: encoded && decodePolicy(encoded) }),
   };
-  replies.writer.ustring(JSON.stringify(status));
-  return Err.ok;
+}
+
+function withAncestors(paths: Set<string>): Set<string> {
+  for (const path of paths) paths.add(path.slice(0, path.lastIndexOf('/')) || '/');
+  return paths;
 }
 
 /** The reply waits for the other servers, so those to later requests may overtake it. */
 export function checkPolicy(caller: Caller, reader: Reader, xid: number): void {
   const { context, replies } = caller;
   const policy = readPolicy(reader);
-  const isOffered = isWriteAt(Op.setPolicy, context.state.level);
-  if (!isOffered || !context.surveyPolicy || policy === null) {
+  const { level } = context.state;
+  const isOffered =
+    isWriteAt(Op.setPolicy, level) && (policy === null || levelOfPolicy(policy.document) <= level);
+  if (!isOffered || !context.surveyPolicy || policy === null)
     replies.header(xid, context.state.zxid, isOffered ? Err.badArguments : Err.unimplemented);
-    return;
-  }
-  const reply = (survey: PolicySurvey | null): void => {
-    if (caller.phase !== 'ready') return;
-    const writer = replies.begin();
-    if (survey !== null) writer.ustring(JSON.stringify(survey));
-    replies.end(xid, 0, survey === null ? Err.systemError : Err.ok);
+  else replyLater(caller, xid, context.surveyPolicy(policy));
+}
+
+function replyLater(caller: Caller, xid: number, result: Promise<object>): void {
+  const reply = (value: object | null): void => {
+    if (caller.phase === 'ready') replyJson(caller, xid, 0, value);
   };
-  context.surveyPolicy(policy).then(reply, () => reply(null));
+  result.then(reply, () => reply(null));
+}
+
+function replyJson({ replies }: Caller, xid: number, zxid: number, value: object | null): void {
+  const writer = replies.begin();
+  if (value !== null) writer.ustring(JSON.stringify(value));
+  replies.end(xid, zxid, value === null ? Err.systemError : Err.ok);
+}
+
+/**
+ * Whether a setPolicy has fields of a later feature level. It must then stay out of the log, which
+ * servers of an earlier version read. Does not move the reader.
+ */
+export function exceedsLevel(body: Reader, level: number): boolean {
+  const { at } = body;
+  const policy = readPolicy(body);
+  body.at = at;
+  return policy !== null && levelOfPolicy(policy.document) > level;
 }
 
 /** Null if it is malformed or invalid. */
@@ -107,5 +152,6 @@ function subtreeRules(tenant: Tenant, tree: Tree, path: string): SubtreeRules | 
     entries: entries
       .filter((entry) => isWithin(entry, path) && isSeen(entry))
       .slice(0, ENTRIES_MAX),
+    writes: writeRules(tenant, tree, place),
   };
 }

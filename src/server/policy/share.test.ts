@@ -1,16 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { BACKLOG_BYTES_MAX, CONNECTION_BYTES_PER_TURN } from '../../base/limits.ts';
-import { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { InstantPeer } from '../../io/memory/instant-network.ts';
-import { decodeRecord } from '../../protocol/codec.ts';
-import { Err, KEEP_ALIVE_ZXID, Op, Xid } from '../../protocol/constants.ts';
-import { encodePolicy, type TenantEntry } from '../../protocol/policy.ts';
-import type { ServerLimits } from '../context.ts';
-import { createRequest, encoded, withKeeperWrites } from '../keeper/keeper.test-helper.ts';
+import { Err, Op, Xid } from '../../protocol/constants.ts';
+import { encodePolicy } from '../../protocol/policy.ts';
+import { createRequest, encoded } from '../keeper/keeper.test-helper.ts';
 import {
-  type ConnectOptions,
-  connectRequest,
   createBody,
   pathBody,
   rawFrames,
@@ -18,86 +13,20 @@ import {
   request,
   setBody,
 } from '../server.test-helper.ts';
-import { concat, TestServer } from '../test-server.test-helper.ts';
-
-const TIMEOUT_MS = 6_000;
-const [A, B] = ['10.0.0.1', '10.0.0.2'];
-const READ = request(1, Op.exists, pathBody('/', false));
-const WRITE = request(1, Op.setData, setBody('/n', ''));
-const PING = request(Xid.ping, Op.ping);
-
-type Limits = Omit<TenantEntry, 'name'>;
-
-const times = (count: number, frame: Uint8Array) => concat(new Array(count).fill(frame));
-const answers = (peer: InstantPeer) => replies(peer).filter(({ xid }) => xid > 0);
-const keepAlives = (peer: InstantPeer) =>
-  replies(peer).filter(({ xid, zxid }) => xid === Xid.ping && zxid === KEEP_ALIVE_ZXID);
-const watch = (path: string) => request(1, Op.exists, pathBody(path, true));
-const auth = (scheme: string, text: string) =>
-  encoded(Op.auth, { type: 0, scheme, auth: utf8Encode(text) }, Xid.auth);
-
-/** Tenant `a` has the limits, and `b` has none. */
-class Shared extends TestServer {
-  constructor(limits: Limits, serverLimits: Partial<ServerLimits> = {}) {
-    super({ frameBytesMax: 2 ** 20, ...serverLimits });
-    withKeeperWrites(this);
-    this.operate(request(1, Op.create, createBody('/n', '')));
-    this.apply(limits);
-  }
-
-  operate(frame: Uint8Array): void {
-    const close = request(2, Op.closeSession);
-    const frames = this.exchange(this.client(), auth('local', 'a token'), frame, close);
-    expect(frames.map(({ err }) => err)).toEqual([0, 0, 0]);
-  }
-
-  apply(limits: Limits | null): void {
-    const tenants = [
-      { name: 'a', members: [`ip:${A}`], ...limits },
-      { name: 'b', members: [`ip:${B}`] },
-    ];
-    const policy = limits && encodePolicy({ tenants, paths: {} });
-    this.operate(encoded(Op.setPolicy, { policy, version: -1 }));
-  }
-
-  open(address: string, options: ConnectOptions = {}): InstantPeer {
-    const peer = this.network.dial(address);
-    this.exchange(peer, connectRequest({ timeoutMs: TIMEOUT_MS, ...options }));
-    return peer;
-  }
-
-  /** A session that its tenant has counted. */
-  use(address: string): InstantPeer {
-    const peer = this.open(address);
-    this.exchange(peer, READ);
-    return peer;
-  }
-
-  resume(old: InstantPeer, address = A): InstantPeer {
-    const { sessionId, passwd } = sessionOf(old);
-    const [high, low] = [Number(sessionId >> 32n), Number(BigInt.asIntN(32, sessionId))];
-    return this.open(address, { high, low, password: passwd as Uint8Array });
-  }
-
-  hasSession(peer: InstantPeer): boolean {
-    const id = sessionOf(peer).sessionId;
-    return this.state.sessions.get(Number(id >> 32n), Number(BigInt.asIntN(32, id))) !== undefined;
-  }
-
-  get account() {
-    const tenant = this.state.policy?.tenants[0];
-    if (tenant === undefined) throw new Error('no policy');
-    return this.context.accounts.of(tenant);
-  }
-
-  get refusals() {
-    return [...this.context.policyMonitor.refusals];
-  }
-}
-
-function sessionOf(peer: InstantPeer) {
-  return decodeRecord(new Reader(rawFrames(peer)[0] as Uint8Array), 'ConnectResponse');
-}
+import {
+  A,
+  answers,
+  auth,
+  B,
+  keepAlives,
+  PING,
+  READ,
+  Shared,
+  TIMEOUT_MS,
+  times,
+  WRITE,
+  watch,
+} from './shared.test-helper.ts';
 
 describe('sessions', () => {
   it('ends a new session above the limit after a delay, without running its request', () => {
@@ -157,13 +86,24 @@ describe('watches', () => {
     const [one, two, other] = [server.open(A), server.open(A), server.open(B)];
     expect(errors(server, one, '/n', '/')).toEqual([Err.ok, Err.ok]);
     expect(errors(server, one, '/n', '/x')).toEqual([Err.ok, Err.quotaExceeded]);
-    expect(errors(server, two, '/n')).toEqual([Err.quotaExceeded]);
+    expect(errors(server, two, '/n', '/')).toEqual([Err.ok, Err.ok]);
+    const three = server.open(A);
+    expect(errors(server, three, '/n')).toEqual([Err.quotaExceeded]);
     expect(errors(server, other, '/n')).toEqual([Err.ok]);
     server.exchange(other, WRITE);
-    expect(errors(server, two, '/n', '/')).toEqual([Err.ok, Err.quotaExceeded]);
+    expect(errors(server, three, '/n')).toEqual([Err.ok]);
     one.hangUp();
-    expect(errors(server, two, '/')).toEqual([Err.ok]);
     expect(server.account.watches).toBe(2);
+  });
+
+  it('lets each connection hold eight beyond the limit, up to twice the limit', () => {
+    const server = new Shared({ watches: 20 });
+    const paths = Array.from({ length: 21 }, (_, i) => `/w${i}`);
+    const peers = Array.from({ length: 5 }, () => server.open(A));
+    const set = (peer: InstantPeer) =>
+      errors(server, peer, ...paths).filter((err) => err === Err.noNode);
+    expect(peers.map((peer) => set(peer).length)).toEqual([20, 8, 8, 4, 0]);
+    expect(peers.filter(({ closed }) => closed)).toEqual([]);
   });
 
   it('refuses addWatch, gives old clients SystemError, and never refuses setWatches', () => {
@@ -186,20 +126,25 @@ describe('watches', () => {
 
 describe('rates', () => {
   it.each([
-    ['readsPerSecond', READ, WRITE],
-    ['writesPerSecond', WRITE, READ],
-  ])('%s delays requests after a burst of one second, and refuses none', (key, limited, free) => {
-    const server = new Shared({ [key]: 100 });
-    const peer = server.open(A);
-    expect(server.exchange(peer, times(350, limited))).toHaveLength(100);
-    expect(server.exchange(server.open(A), times(200, free))).toHaveLength(200);
-    expect(server.exchange(server.open(B), times(200, limited))).toHaveLength(200);
-    server.clock.advance(1_005);
-    expect(answers(peer)).toHaveLength(200);
-    server.clock.advance(1_600);
-    expect(answers(peer).filter(({ err }) => err === Err.ok)).toHaveLength(350);
-    expect((server.account.reads ?? server.account.writes)?.delayedRequests).toBe(250);
-  });
+    ['readsPerSecond', READ, WRITE, 0],
+    ['writesPerSecond', WRITE, READ, 4],
+  ])(
+    '%s delays requests after a burst of one second, and refuses none',
+    (key, limited, free, sessions) => {
+      const server = new Shared({ [key]: 100 });
+      const peer = server.open(A);
+      const second = server.open(A);
+      server.exchange(second, free);
+      expect(server.exchange(peer, times(350, limited))).toHaveLength(100 - sessions);
+      expect(server.exchange(second, times(199, free))).toHaveLength(200);
+      expect(server.exchange(server.open(B), times(200, limited))).toHaveLength(200);
+      server.clock.advance(1_005);
+      expect(answers(peer)).toHaveLength(200 - sessions);
+      server.clock.advance(1_600);
+      expect(answers(peer).filter(({ err }) => err === Err.ok)).toHaveLength(350);
+      expect((server.account.reads ?? server.account.writes)?.delayedRequests).toBe(250 + sessions);
+    },
+  );
 
   it('lets waiting connections take turns', () => {
     const server = new Shared({ readsPerSecond: 100 });
@@ -224,7 +169,7 @@ describe('rates', () => {
     for (const path of ['/big/1', '/big/2'])
       server.operate(encoded(Op.create, createRequest(path)));
     expect(server.exchange(server.open(A), frame)).toMatchObject([{ err: Err.ok }]);
-    expect(server.account[kind]?.bucket.tokens).toBe(1 - tokens);
+    expect(server.account[kind]?.bucket.tokens).toBe(1 - tokens - (kind === 'writes' ? 2 : 0));
   });
 
   it('answers pings, auth and closeSession while the tenant is in debt', () => {
@@ -246,6 +191,88 @@ describe('rates', () => {
       expect([answers(peer).length, server.context.accounts.held.size]).toEqual([50, 0]);
     },
   );
+});
+
+describe('the write rate of sessions', () => {
+  const CLOSE = request(2, Op.closeSession);
+  const SHOP = { members: ['digest:shop:5457CW5Mj0p8DvrpvRV7An+GZNQ='] };
+  const isOpen = (peer: InstantPeer) => rawFrames(peer).length > 0;
+
+  /** One session after another for ten seconds. Returns the zxids that they took. */
+  function churn(server: Shared, address: string, ...frames: Uint8Array[]): number {
+    const [before, untilMs] = [server.state.zxid, server.clock.monotonicMs() + 10_000];
+    for (let i = 0; i < 1_000 && server.clock.monotonicMs() < untilMs; i++) {
+      const peer = server.open(address);
+      while (!isOpen(peer)) server.clock.advance(10);
+      server.exchange(peer, ...frames, CLOSE);
+      while (!peer.closed && answers(peer).at(-1)?.xid !== 2) server.clock.advance(10);
+    }
+    return server.state.zxid - before;
+  }
+
+  it.each([
+    ['read', READ],
+    ['write', WRITE],
+  ])('holds for a client that opens a session for each %s', (_name, frame) => {
+    const zxids = churn(new Shared({ writesPerSecond: 10 }), A, frame);
+    expect(zxids).toBeGreaterThan(100);
+    expect(zxids).toBeLessThan(120);
+  });
+
+  it('delays the openings from an address whose sessions send no request, and no others', () => {
+    const server = new Shared({ writesPerSecond: 10 });
+    const old = server.use(A);
+    expect(churn(server, A) / 2).toBeLessThan(125);
+    expect([server.open(A), server.open(B), server.resume(old)].map(isOpen)).toEqual([
+      false,
+      true,
+      true,
+    ]);
+    server.clock.advance(3_000);
+    expect(server.exchange(server.open(A), WRITE)).toHaveLength(1);
+  });
+
+  it('delays an opening by at most a tenth of its timeout, and not for those that gave up', () => {
+    const server = new Shared({ writesPerSecond: 10 });
+    for (const peer of Array.from({ length: 50 }, () => server.open(A))) peer.hangUp();
+    const waiting = server.open(A);
+    server.clock.advance(TIMEOUT_MS / 10 - 50);
+    expect(isOpen(waiting)).toBe(false);
+    server.clock.advance(60);
+    expect(isOpen(waiting)).toBe(true);
+    for (let i = 0; i < 50; i++) server.open(A).hangUp();
+    server.clock.advance(500);
+    expect(isOpen(server.open(A))).toBe(true);
+  });
+
+  it('delays no opening of a tenant without a write rate', () => {
+    const server = new Shared({ readsPerSecond: 1 });
+    for (let i = 0; i < 50; i++) server.exchange(server.open(A), CLOSE);
+    expect(isOpen(server.open(A))).toBe(true);
+  });
+
+  it('delays neither a resumed session nor a close', () => {
+    const server = new Shared({ writesPerSecond: 1 });
+    const [old, fresh] = [server.use(A), server.use(A)];
+    expect(answers(fresh)).toHaveLength(0);
+    expect(server.exchange(server.resume(old), READ, CLOSE)).toHaveLength(2);
+  });
+
+  it('does not hold up a named tenant for the debt of default at the same address', () => {
+    const server = new Shared({});
+    const tenants = [
+      { name: 'shop', ...SHOP, writesPerSecond: 100 },
+      { name: 'default', writesPerSecond: 1 },
+    ];
+    server.operate(
+      encoded(Op.setPolicy, { policy: encodePolicy({ tenants, paths: {} }), version: -1 }),
+    );
+    for (let i = 0; i < 30; i++) server.exchange(server.open(A), WRITE);
+    expect(server.context.accounts.held.size).toBe(29);
+    const peer = server.open(A);
+    server.exchange(peer, auth('digest', 'shop:s3cret'), WRITE);
+    expect(answers(peer)).toHaveLength(1);
+  });
 });
 
 describe('a held connection', () => {

@@ -90,7 +90,7 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   },
   'change-history': {
     ...BACK_PRESSURE,
-    subject: 'the change history',
+    subject: 'the change buffer',
     effect: 'change streams that lag have to start over',
     advice: 'Speed up the reader, slow down the busiest writer, or raise quoll.historyBytes.',
   },

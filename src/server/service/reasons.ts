@@ -22,6 +22,8 @@ export interface ReasonRow {
   readonly clients: ClientHandling;
   readonly acceptsWrites: boolean;
   readonly countsForQuorum: boolean;
+  /** Handshakes are accepted but do not complete, so the server is not ready. */
+  readonly delaysSessions?: boolean;
   /** The code in `quoll status --json`, where a released one differs from the reason's. */
   readonly finding?: string;
   /** Set if nothing else logs it. The server then logs when it begins and ends. */
@@ -54,11 +56,13 @@ const DISCONNECTS = { ...NOT_SERVING, clients: 'disconnected' } as const;
 const CHECK_PEERS =
   'If this lasts, check its log and that it can reach the quorum ports of the voters.';
 const FREE_SPACE = 'Free space in its dataDir and dataLogDir, or enlarge the volume.';
-const RECOVER =
-  'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
-const RESOLVE =
-  'Run "quoll resolve --keep old" or "quoll resolve --keep new" on a server of the new ensemble.';
-const KEEP_THIS = 'Run "quoll resolve --keep this" on a server of the ensemble to keep.';
+/** One server cannot tell lost data from a partition, so only that command suggests a recovery. */
+const RUN_STATUS = 'If that does not help, run "quoll status" for the next step.';
+const IF_STALE_DNS = 'If a stale DNS record or a wrong server line connects the two, correct that.';
+const RESOLVE = `${IF_STALE_DNS} Otherwise run "quoll resolve --keep old" or "quoll resolve --keep new".`;
+const KEEP_THIS = `${IF_STALE_DNS} Otherwise run "quoll resolve --keep this" on a server of the ensemble to keep.`;
+const STOP_CLEANER =
+  'Exclude dataDir and dataLogDir from cleaners of old files, such as systemd-tmpfiles.';
 const CORRECT_LINES = 'Correct the server lines on all servers, and restart them.';
 
 export type ReasonCode =
@@ -99,9 +103,18 @@ export type ReasonCode =
   | 'low-disk'
   | 'snapshot-failed'
   | 'disk-full'
+  | 'quorum-disks-full'
   | 'disk-exhausted'
+  | 'slow-link'
+  | 'slow-peers'
+  | 'starved-cpu'
   | 'disk-stalled'
+  | 'slow-disk'
   | 'cannot-apply'
+  | 'files-missing'
+  | 'log-missing'
+  | 'data-directory-lost'
+  | 'writes-delayed'
   | 'subtree-guarded'
   | 'guard-abandoned'
   | 'sequence-near-end'
@@ -109,7 +122,10 @@ export type ReasonCode =
   | 'archive-failing'
   | 'archive-missing'
   | 'archive-restore-blocked'
+  | 'archive-retention-overdue'
   | 'quota-not-enforced'
+  | 'tenant-refused'
+  | 'tenant-delayed'
   | 'io-saturated'
   | LimitReasonCode;
 
@@ -144,6 +160,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'rejecting clients, because its messages do not reach the leader',
     advice: "Check that it can connect to the leader's quorum port.",
   },
+  'writes-delayed': {
+    ...WARNING,
+    isLogged: true,
+    delaysSessions: true,
+    message: 'writes and new sessions do not complete, although there is a leader',
+    advice: 'Run "quoll status" to find a slow link, a starved CPU, or a slow or full disk.',
+  },
   'leader-serves-no': {
     ...NOTE,
     clients: 'disconnected',
@@ -154,7 +177,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   // Why there is no leader (`admin/diagnosis.ts`).
   'conflicting-history': {
     ...LEADERLESS,
-    message: 'no leader: voters have conflicting histories',
+    message: 'no leader: voters have conflicting logs',
     advice: 'Start all voters, and stop any that runs on a copied data directory.',
   },
   'unlisted-address': {
@@ -170,7 +193,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'rolled-back': {
     ...LEADERLESS,
     message: 'no leader to repair this server, whose data directory was rolled back',
-    advice: `Start all voters. If the intact ones are no quorum, ${RECOVER}.`,
+    advice: `Start all voters. ${RUN_STATUS}`,
   },
   'unresolved-names': {
     ...LEADERLESS,
@@ -180,23 +203,25 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'no-quorum': {
     ...LEADERLESS,
     message: 'no quorum of the current voters',
-    advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. If their data is lost, ${RECOVER}.`,
+    advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. ${RUN_STATUS}`,
   },
   'corrupt-log': {
     ...LEADERLESS,
     message: 'no leader to repair the corrupt log of this server',
-    advice: `Start all voters. If the intact ones are no quorum, ${RECOVER}.`,
+    advice: `Start all voters. ${RUN_STATUS}`,
   },
   'no-election': {
     ...LEADERLESS,
     message: 'no leader, although a quorum of the voters is reachable',
-    advice: `Run "quoll status" to see which voters have a corrupt log or a full disk, or cannot connect back. If the intact ones are no quorum, ${RECOVER}.`,
+    advice:
+      'Run "quoll status" to see which voters have a slow link, too little CPU time, a slow or full disk, or a corrupt log, or cannot connect back.',
   },
 
   // Other ensembles and stray servers.
   'replaced-ensemble': {
     ...NEEDS_OPERATOR,
-    message: 'a rescued or restored copy of this ensemble runs at a listed address',
+    message:
+      'a rescued or restored copy of this ensemble runs at a listed address, or lists this server',
     advice: RESOLVE,
   },
   'contested-ensemble': {
@@ -207,7 +232,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'old-server': {
     ...NEEDS_OPERATOR,
     message: 'a server of the ensemble that this one replaced is running, and keeps its data',
-    advice: 'Stop it, or run "quoll resolve --keep new" to make it set its data aside.',
+    advice: `${IF_STALE_DNS} Otherwise stop it, or run "quoll resolve --keep new" to make it set its data aside.`,
   },
   'sibling-ensemble': {
     ...NEEDS_OPERATOR,
@@ -240,7 +265,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'awaiting-admission': {
     ...LEADERLESS,
     message: 'its data directory is empty, and no leader has admitted it yet',
-    advice: `Check myid, and start the other voters. If a majority has lost its data, ${RECOVER}.`,
+    advice: `Check myid, and start the other voters. ${RUN_STATUS}`,
   },
   'bootstrap-blocked': {
     ...LEADERLESS,
@@ -294,7 +319,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...WARNING,
     message: 'its last snapshot found no disk space, so the log is not trimmed',
     advice:
-      'Free space in its dataDir, or raise its disk quota. The next snapshot clears this; "quoll backup" from this server writes one.',
+      'Free space in its dataDir, or raise its disk quota. It then tries again by itself; "quoll backup" from this server does so at once.',
   },
   'disk-full': {
     ...WARNING,
@@ -304,11 +329,37 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'refusing writes because its disk is full',
     advice: FREE_SPACE,
   },
+  'quorum-disks-full': {
+    ...WARNING,
+    acceptsWrites: false,
+    finding: 'writes-refused',
+    message: 'refusing writes because too few voters have disk space',
+    advice: 'Free space on the voters whose disks are full, and start any that are stopped.',
+  },
   'disk-exhausted': {
     ...NOT_SERVING,
     clients: 'existing-only',
     message: 'refusing new sessions, because the reserve of its full disk is used up',
     advice: FREE_SPACE,
+  },
+  'slow-link': {
+    ...NOTE,
+    isLogged: true,
+    message: 'data from other servers arrives over a slow link',
+    advice:
+      'Check the bandwidth between the servers. Raise syncLimit if the leader keeps changing.',
+  },
+  'slow-peers': {
+    ...NOTE,
+    isLogged: true,
+    message: 'messages from other servers keep arriving late, so it waits longer for them',
+    advice: 'Check for packet loss and latency between the servers, and for CPU limits on them.',
+  },
+  'starved-cpu': {
+    ...NOTE,
+    isLogged: true,
+    message: 'it gets too little CPU time for its load',
+    advice: 'Raise its CPU limit, or reduce the load on the server and its machine.',
   },
   'disk-stalled': {
     ...WARNING,
@@ -316,10 +367,34 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its disk is stalled',
     advice: 'Check its volume, and stop no other voter meanwhile.',
   },
+  'slow-disk': {
+    ...NOTE,
+    isLogged: true,
+    message: 'its disk is slow',
+    advice:
+      'Check the latency of its volume and what else uses it. A dataLogDir on a device of its own helps.',
+  },
   'cannot-apply': {
     ...DISCONNECTS,
     message: 'rejecting clients, because a full or stalled disk keeps it from applying writes',
     advice: 'Check its volume and free space. It serves again when the disk accepts writes.',
+  },
+  'files-missing': {
+    ...WARNING,
+    message: 'files that it needs for a restart were deleted, and are not rewritten yet',
+    advice: `Do not restart it until this ends. Its log names the files. ${STOP_CLEANER}`,
+  },
+  'log-missing': {
+    ...WARNING,
+    countsForQuorum: false,
+    message: 'acknowledging no writes until it has replaced deleted log or snapshot files',
+    advice: `Do not restart it until this ends, and free disk space if it lasts. ${STOP_CLEANER}`,
+  },
+  'data-directory-lost': {
+    ...NOT_SERVING,
+    clients: 'existing-only',
+    message: 'its data directory was removed, emptied or unmounted while it was running',
+    advice: `Mount the directory or move it back. If its files are lost, replace a member as after a lost disk, and restore a standalone server from its newest snapshot or a backup. ${STOP_CLEANER}`,
   },
 
   // The tree.
@@ -369,6 +444,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     advice:
       'Add the missing key or permission, or delete the other histories with "quoll archive list" and "quoll archive remove".',
   },
+  'archive-retention-overdue': {
+    ...WARNING,
+    isLogged: true,
+    message: 'the archive keeps objects beyond quoll.archive.retention',
+    advice:
+      'Another server marks an old position as still in use. Run "quoll archive list" to see the hosts that upload, give a copy of the ensemble its own prefix, and check the clocks.',
+  },
 
   // Limits that clients share.
   ...limitReasons(),
@@ -377,6 +459,16 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'client sockets saturate the event loop while CPU cores are free',
     advice: 'Set quoll.ioThreads=2, or 1 if only one core is free, and restart the server.',
+  },
+  'tenant-refused': {
+    ...NOTE,
+    message: 'the tenant policy has refused requests in the last two minutes',
+    advice: 'Run "quoll tenants show", which names the entries and the clients.',
+  },
+  'tenant-delayed': {
+    ...NOTE,
+    message: 'the tenant policy has delayed requests in the last two minutes',
+    advice: 'Run "quoll tenants show", which names the entries and the clients.',
   },
   'quota-not-enforced': {
     ...NOTE,

@@ -49,6 +49,7 @@ export interface ArchiveFacts {
   readonly error?: string | null;
   readonly isMissing?: boolean;
   readonly restoreObstacle?: string | null;
+  readonly isRetentionOverdue?: boolean;
 }
 
 export interface ServiceFacts extends ReplicationFacts {
@@ -127,7 +128,7 @@ export function serviceState(facts: ServiceFacts): ServiceState {
   const clients = rows[0]?.clients ?? 'served';
   const isInterrupted = clients === 'disconnected' || rows.some((row) => row.clients === 'waiting');
   return {
-    acceptsSessions: clients === 'served',
+    acceptsSessions: clients === 'served' && !rows.some((row) => row.delaysSessions),
     acceptsWrites: rows.every((row) => row.acceptsWrites),
     countsForQuorum: facts.isVoter && rows.every((row) => row.countsForQuorum),
     servesReads: clients === 'read-only' || !isInterrupted,
@@ -186,7 +187,10 @@ function archiveConditions({ archive }: ServiceFacts): Condition[] {
   const failing: Condition[] = error === null ? [] : [{ code: 'archive-failing' }];
   const blocked: Condition[] =
     restoreObstacle === null ? [] : [{ code: 'archive-restore-blocked', detail: restoreObstacle }];
-  return [...failing, ...behind, ...blocked];
+  const overdue: Condition[] = archive.isRetentionOverdue
+    ? [{ code: 'archive-retention-overdue' }]
+    : [];
+  return [...failing, ...behind, ...blocked, ...overdue];
 }
 
 function rank(code: ReasonCode): number {
@@ -210,4 +214,9 @@ export function reasonText({ message, detail, servers = [] }: Reason): string {
 
 export function hasReason({ reasons }: ServiceState, code: ReasonCode): boolean {
   return reasons.some((reason) => reason.code === code);
+}
+
+/** Writes fail because of a full disk, either this server's or other voters'. */
+export function lacksDiskSpace(service: ServiceState): boolean {
+  return hasReason(service, 'disk-full') || hasReason(service, 'quorum-disks-full');
 }

@@ -1,0 +1,221 @@
+import type { Clock } from '../../io/clock.ts';
+import type { PathEntry } from '../../protocol/policy.ts';
+import { bytesIn, findPath, znodesIn } from '../../state/policy/subtrees.ts';
+import type { State } from '../../state/state.ts';
+import type { Waiter, WaitQueue } from './queues.ts';
+import { type Newcomer, Successions } from './successions.ts';
+
+/** An hour, and a margin for writes that several servers admit at the same moment. */
+const LASTS_MS = 4_000_000;
+/** The share of the rest that is available at once. */
+const BURST_SHARE = 0.1;
+/** Enough for a few locks and markers, unless that is over half of the rest. */
+const BURST_MIN = { znodes: 16, bytes: 16_384 };
+/** For this long, the room that a delete frees is kept from sessions that have grown much. */
+const REFUND_MS = 10_000;
+const POLL_MS = 100;
+
+type Resource = keyof typeof BURST_MIN;
+
+/** What one session has done to a subtree since that passed its threshold. */
+interface Tab {
+  grown: number;
+  /** What it has deleted, and not yet used again. */
+  credit: number;
+}
+
+/** Whose write it is. */
+export interface Grower {
+  readonly session: object;
+  /** Null if the session is older than the connection or the policy. */
+  readonly newcomer: Newcomer | null;
+}
+
+interface BrakeEntry extends PathEntry {
+  readonly path: string;
+  readonly slowFrom: number;
+}
+
+/**
+ * Slows the growth of one subtree in one resource. Usage may not pass a ceiling that rises at a
+ * fixed rate. Every server compares its ceiling with the replicated usage, so all share one
+ * allowance without a message. A session must leave as much of it free as it has grown itself, up
+ * to half of the burst, so a runaway writer on any server cannot take what the others need.
+ */
+export class Brake implements WaitQueue {
+  readonly entry: string;
+  readonly resource: Resource;
+  readonly isDryRun: boolean;
+  readonly limit: number;
+  readonly threshold: number;
+  readonly waiters: Set<Waiter> = new Set();
+  /** Writes that waited beyond the threshold, or that would have without the dry run. */
+  delayedRequests = 0;
+  delayMs = 0;
+  used = 0;
+  /** The growth of the writes that this server has submitted and not yet applied. */
+  private inFlight = 0;
+  private readonly state: State;
+  private readonly clock: Clock;
+  private readonly burst: number;
+  private readonly perMs: number;
+  private ceiling: number = Number.POSITIVE_INFINITY;
+  private measuredMs = 0;
+  /** The highest usage of about the last `REFUND_MS`. */
+  private peak = 0;
+  private peakMs = 0;
+  /** A waiting write that is too large for the burst, for which the allowance must add up. */
+  private savingFor = 0;
+  private savingMs = 0;
+  private tabs: WeakMap<object, Tab> | null = null;
+  private successions: Successions | null = null;
+  private readonly ranks = new WeakMap<Waiter, number>();
+  /** No write of a higher rank may pass, because one of this rank waits. */
+  private firstRank: number = Number.POSITIVE_INFINITY;
+  private cancelTimer: (() => void) | null = null;
+  private isDue = false;
+
+  constructor(entry: BrakeEntry, resource: Resource, state: State, clock: Clock) {
+    this.entry = entry.path;
+    this.resource = resource;
+    this.isDryRun = entry.dryRun === true;
+    this.limit = entry[resource] as number;
+    this.threshold = Math.round(entry.slowFrom * this.limit);
+    this.state = state;
+    this.clock = clock;
+    const rest = this.limit - this.threshold;
+    this.burst = Math.max(rest * BURST_SHARE, Math.min(rest / 2, BURST_MIN[resource]));
+    this.perMs = Math.max(rest - this.burst, 1) / LASTS_MS;
+    this.measure();
+  }
+
+  /** Reads the usage, and moves the ceiling. */
+  measure(): void {
+    const nowMs = this.clock.monotonicMs();
+    const { tree } = this.state;
+    this.used = (this.resource === 'znodes' ? znodesIn : bytesIn)(tree, findPath(tree, this.entry));
+    if (this.used >= this.peak || nowMs - this.peakMs >= REFUND_MS) {
+      this.peak = this.used;
+      this.peakMs = nowMs;
+    }
+    const risen = this.ceiling + (nowMs - this.measuredMs) * this.perMs;
+    const saved = nowMs - this.savingMs < REFUND_MS ? this.savingFor : 0;
+    const top = Math.max(this.threshold, this.peak) + this.burst + saved;
+    // Operators are not slowed, and what they add must not stop all others for an hour.
+    this.ceiling = Math.max(Math.min(risen, top), this.used - this.burst);
+    this.measuredMs = nowMs;
+    if (this.peak + this.inFlight < this.threshold) this.tabs = this.successions = null;
+  }
+
+  equals({ resource, limit, threshold, isDryRun }: Brake): boolean {
+    const isSameLimit = resource === this.resource && limit === this.limit;
+    return isSameLimit && threshold === this.threshold && isDryRun === this.isDryRun;
+  }
+
+  private isBeyond(growth: number): boolean {
+    return this.used + this.inFlight + growth > this.threshold;
+  }
+
+  /**
+   * When a write may be submitted; `soon` is after writes in flight. Call `measure` first.
+   * `isSettled`: the connection has no pending request.
+   */
+  judge(grower: Grower, growth: number, isSettled: boolean): 'now' | 'soon' | 'slowed' {
+    const { used, inFlight, ceiling } = this;
+    // Apply refuses it, unless an earlier write of the connection makes room.
+    if (used + growth > this.limit) return isSettled ? 'now' : 'soon';
+    // The other servers' writes in flight are unknown, so each takes only a part of the room.
+    const servers = this.state.membership?.members.length ?? 0;
+    if (inFlight > 0 && 2 * servers * inFlight > ceiling - used && !this.isDryRun) return 'soon';
+    if (!this.isBeyond(growth)) return 'now';
+    const rank = this.rankOf(grower, growth);
+    const reserve = this.burst / 2;
+    const grown = Math.max(rank - growth, 0);
+    const needed = grown < reserve ? used + grown : this.peak + reserve;
+    if (needed + growth > ceiling) {
+      if (growth > reserve && rank <= this.firstRank) {
+        this.savingFor = growth;
+        this.savingMs = this.measuredMs;
+      }
+      return 'slowed';
+    }
+    if (needed + inFlight + growth > ceiling) return this.isDryRun ? 'slowed' : 'soon';
+    return rank > this.firstRank ? 'slowed' : 'now';
+  }
+
+  /** What the session will have grown. 0 if its deletes pay for the write. */
+  rankOf({ session, newcomer }: Grower, growth: number): number {
+    const tab = this.tabs?.get(session);
+    const isPaid = (tab?.credit ?? 0) >= growth && this.used + growth <= this.ceiling;
+    const inherited = newcomer && this.successions?.inheritedBy(newcomer, this.measuredMs);
+    return isPaid ? 0 : (inherited ?? 0) + (tab?.grown ?? 0) + growth;
+  }
+
+  /** A connection has closed, and its session leaves this growth behind. */
+  ended(newcomer: Newcomer, growth: number): void {
+    if (this.tabs === null || growth === 0) return;
+    this.successions ??= new Successions();
+    this.successions.ended(newcomer, growth, this.clock.monotonicMs());
+  }
+
+  /** A write is submitted. Returns what to call with whether it has succeeded. */
+  charge(session: object, growth: number): (hasSucceeded: boolean) => void {
+    const tab = this.isBeyond(Math.max(growth, 0)) ? this.tabOf(session) : { grown: 0, credit: 0 };
+    const added = Math.max(growth, 0);
+    const spent = Math.min(tab.credit, added);
+    this.inFlight += added;
+    tab.grown += added;
+    tab.credit -= spent;
+    return (hasSucceeded) => {
+      this.inFlight -= added;
+      const refund = hasSucceeded ? added - growth : added;
+      tab.grown = Math.max(tab.grown - refund, 0);
+      tab.credit += hasSucceeded ? refund : spent;
+      if (this.waiters.size > 0 && !this.isDue) this.schedule(true);
+    };
+  }
+
+  /** Call it before `add`. */
+  setRank(waiter: Waiter, rank: number): void {
+    this.ranks.set(waiter, rank);
+  }
+
+  add(waiter: Waiter): void {
+    this.waiters.add(waiter);
+    this.firstRank = Math.min(this.firstRank, this.ranks.get(waiter) ?? 0);
+    if (this.cancelTimer === null) this.schedule(false);
+  }
+
+  private tabOf(session: object): Tab {
+    this.tabs ??= new WeakMap();
+    const tab = this.tabs.get(session) ?? { grown: 0, credit: 0 };
+    this.tabs.set(session, tab);
+    return tab;
+  }
+
+  private schedule(isDue: boolean): void {
+    this.cancelTimer?.();
+    this.isDue = isDue;
+    this.cancelTimer = this.clock.after(isDue ? 0 : POLL_MS, () => this.serve());
+  }
+
+  /** Lets the waiters ask again, lowest rank first, until one makes no progress. */
+  private serve(): void {
+    const { waiters, ranks } = this;
+    const rankOf = (waiter?: Waiter): number =>
+      waiter === undefined ? Number.POSITIVE_INFINITY : (ranks.get(waiter) ?? 0);
+    const sorted = [...waiters].sort((a, b) => rankOf(a) - rankOf(b));
+    this.isDue = false;
+    this.cancelTimer = null;
+    this.measure();
+    for (const [i, waiter] of sorted.entries()) {
+      const [rank, inFlight] = [rankOf(waiter), this.inFlight];
+      this.firstRank = rankOf(sorted[i + 1]);
+      if (waiters.has(waiter)) waiter.release(this, 0);
+      if (waiters.has(waiter) && rankOf(waiter) === rank && this.inFlight === inFlight) break;
+    }
+    this.firstRank = Number.POSITIVE_INFINITY;
+    for (const waiter of waiters) this.firstRank = Math.min(this.firstRank, rankOf(waiter));
+    if (waiters.size > 0 && this.cancelTimer === null) this.schedule(false);
+  }
+}

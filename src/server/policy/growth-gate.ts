@@ -1,0 +1,96 @@
+import { Reader } from '../../base/reader.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { isNodeWrite } from '../../protocol/traits.ts';
+import type { Outcome } from '../../state/outcome.ts';
+import { identityText } from '../auth.ts';
+import type { Caller } from '../caller.ts';
+import type { Brake, Grower } from './brake.ts';
+import { growthOf } from './growth.ts';
+import type { Newcomer } from './successions.ts';
+
+/** A write that a brake does not admit now. */
+export interface Braked {
+  readonly brake: Brake;
+  readonly rank: number;
+  /** It waits for the allowance, and not only for writes in flight. */
+  readonly isSlowed: boolean;
+}
+
+/** Puts one connection's writes before the brakes, and settles them when they are applied. */
+export class GrowthGate {
+  private readonly caller: Caller;
+  /** Of the write that was examined last. */
+  private charges: { brake: Brake; growth: number; lasting: number }[] = [];
+  private readonly newcomer: Newcomer | null;
+  /** What its writes have added, without ephemeral znodes. */
+  private readonly left = new Map<Brake, number>();
+  /** Oldest first. `number` counts the connection's pending requests. */
+  private readonly inFlight: { number: number; settle: (hasSucceeded: boolean) => void }[] = [];
+
+  /** `openedMs` is null unless the connection has opened its session. */
+  constructor(caller: Caller, openedMs: number | null) {
+    this.caller = caller;
+    const source = `${caller.remoteAddress} ${identityText(caller.identities)}`;
+    this.newcomer = openedMs === null ? null : { source, openedMs };
+  }
+
+  /** Null if the write may go ahead. A brake that is enforced comes before a dry run. */
+  examine(opcode: number, bytes: Uint8Array, from: number, to: number): Braked | null {
+    const { caller } = this;
+    const { tenant, context } = caller;
+    this.charges = [];
+    if (tenant === null || tenant.isOperator || context.accounts.brakes.isEmpty) return null;
+    if (opcode !== Op.multi && !isNodeWrite(opcode)) return null;
+    const { places, dryRunPlaces } = tenant.policy;
+    const body = new Reader(bytes.subarray(from, to));
+    let found: Braked | null = null;
+    for (const all of growthOf(caller, dryRunPlaces ?? places, opcode, body)) {
+      for (const brake of context.accounts.brakes.of(all.limit.entry)) {
+        const growth = all[brake.resource];
+        if (growth === 0) continue;
+        brake.measure();
+        this.charges.push({ brake, growth, lasting: all.lasting[brake.resource] });
+        if (growth < 0 || found?.brake.isDryRun === false) continue;
+        const grower: Grower = { session: this.session, newcomer: this.newcomer };
+        const verdict = brake.judge(grower, growth, caller.pending.count === 0);
+        if (verdict === 'now' || (brake.isDryRun && verdict === 'soon')) continue;
+        found = { brake, rank: brake.rankOf(grower, growth), isSlowed: verdict === 'slowed' };
+      }
+    }
+    return found;
+  }
+
+  /** The examined write is now the connection's newest pending request. */
+  submitted(): void {
+    const number = this.caller.pending.pushed - 1;
+    for (const { brake, growth, lasting } of this.charges.splice(0)) {
+      const settleTab = brake.charge(this.session, growth);
+      const settle = (hasSucceeded: boolean): void => {
+        settleTab(hasSucceeded);
+        if (hasSucceeded) this.left.set(brake, (this.left.get(brake) ?? 0) + lasting);
+      };
+      this.inFlight.push({ number, settle });
+    }
+  }
+
+  /** The outcome of the connection's oldest pending request. */
+  applied({ error, changes }: Outcome): void {
+    const { pushed, count } = this.caller.pending;
+    while (this.inFlight[0]?.number === pushed - count)
+      this.inFlight.shift()?.settle(error === Err.ok && changes.count > 0);
+  }
+
+  /** No more outcomes arrive. */
+  close(): void {
+    for (const { settle } of this.inFlight.splice(0)) settle(true);
+    if (this.caller.phase === 'closed' && this.newcomer !== null)
+      for (const [brake, growth] of this.left) brake.ended(this.newcomer, growth);
+    this.left.clear();
+  }
+
+  /** A client that has waited for long reconnects, which must not make it a new writer. */
+  private get session(): object {
+    const { attachment, context } = this.caller;
+    return (attachment && context.state.sessions.get(attachment.high, attachment.low)) ?? this;
+  }
+}

@@ -1,0 +1,72 @@
+// Reports writes and watches to the record of use. Reads report themselves in `state/query.ts`.
+import { TOKEN_BYTES } from '../../base/limits.ts';
+import type { Reader } from '../../base/reader.ts';
+import { utf8Encode } from '../../base/utf8.ts';
+import { Op, Perm } from '../../protocol/constants.ts';
+import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
+import { ChangeKind, type Outcome } from '../../state/outcome.ts';
+import { SEE, TRAVERSE } from '../../state/policy/place.ts';
+import { neededBy } from '../../state/policy/writes.ts';
+import { MULTI_HEADER_BYTES } from '../../state/write-request.ts';
+import type { Caller } from '../caller.ts';
+import { TRIED_SHIFT } from './use-tree.ts';
+
+/** Records the attempt, and for a multi that of its first operation. Does not move the reader. */
+export function recordWrite(caller: Caller, opcode: number, body: Reader): void {
+  const { use } = caller;
+  const { bytes, view, at, end } = body;
+  const from = at + 4 + (opcode === Op.multi ? MULTI_HEADER_BYTES : 0);
+  if (use === null || from > end) return;
+  use.writes += 1 + Math.floor((end - at) / TOKEN_BYTES);
+  const type = opcode === Op.multi ? view.getInt32(at) : opcode;
+  const to = from + view.getInt32(from - 4);
+  if (!isNodeWrite(type) || to <= from || to > end) return;
+  const needed = neededBy(type as NodeWriteOpcode);
+  const perms = needed === SEE ? TRAVERSE : needed;
+  // A setACL leaves no change in its outcome.
+  const isDone = type === Op.setACL && mayUse(caller, perms, bytes, from, to);
+  use.paths.add(isDone ? perms : perms << TRIED_SHIFT, bytes, from, to);
+}
+
+/** Records what a write has changed. */
+export function recordOutcome({ use }: Caller, { changes, closedSession }: Outcome): void {
+  if (use === null || closedSession) return;
+  const { count } = changes;
+  if (count > 1) use.writes += count - 1;
+  for (let i = 0; i < count; i++) {
+    if (changes.isDeferred(i)) continue;
+    const kind = changes.kind(i);
+    const perm =
+      kind === ChangeKind.dataChanged
+        ? Perm.write
+        : kind === ChangeKind.created
+          ? Perm.create
+          : Perm.delete;
+    use.paths.add(perm, changes.pathBuffer(i), changes.pathFrom(i), changes.pathTo(i));
+  }
+}
+
+/** Records a watch or a change stream that no read has set. */
+export function recordWatch(caller: Caller, path: string, isRecursive: boolean): void {
+  const { use } = caller;
+  if (use === null) return;
+  const bytes = utf8Encode(path);
+  const perms = isRecursive ? Perm.read : TRAVERSE;
+  const bits = mayUse(caller, Perm.read, bytes, 0, bytes.length) ? perms : perms << TRIED_SHIFT;
+  if (isRecursive) use.paths.addSubtree(bits, bytes);
+  else use.paths.add(bits, bytes, 0, bytes.length);
+}
+
+function mayUse(
+  caller: Caller,
+  perm: number,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): boolean {
+  const { context, tenant, identities, flags } = caller;
+  const { state } = context;
+  const row = state.find(bytes, from, to);
+  if (row === 0 || tenant?.may(perm, bytes, from, to) === false) return false;
+  return state.permits(state.acls.get(state.tree.acl(row)), perm, identities, flags);
+}

@@ -1,0 +1,121 @@
+import { Reader } from '../../base/reader.ts';
+import { Op, Perm } from '../../protocol/constants.ts';
+import { lastSlash } from '../../protocol/paths.ts';
+import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
+import type { Outcome } from '../../state/outcome.ts';
+import { neededBy } from '../../state/policy/writes.ts';
+import type { Failure } from '../../state/trial.ts';
+import type { WriteRequest } from '../../state/write-request.ts';
+import type { Caller, Screen } from '../caller.ts';
+import type { WriteReply } from '../replies.ts';
+import { forEachOperation, growthOf } from './growth.ts';
+import { pathUsage } from './usage.ts';
+
+/** A smaller write costs the log about as much as its rejection would. */
+export const SCREENED_BYTES_MIN = 4_096;
+
+/**
+ * Keeps the data of refused writes out of the log. A large write that the local state would refuse
+ * waits for the connection's earlier writes and for a read index, since either may bring the
+ * permission. If it still fails then, that failure is as valid as one at apply.
+ */
+export class WriteScreen implements Screen {
+  /** Of the connection's oldest pending write, which is a rejection in the log. */
+  private failure: Failure | null = null;
+  private readonly caller: Caller;
+  /** Of the frame that is next. */
+  private phase: 'unseen' | 'awaitsWrites' | 'awaitsIndex' | 'current' = 'unseen';
+
+  constructor(caller: Caller) {
+    this.caller = caller;
+  }
+
+  /** Whether the request, whose opcode is at `at`, must stay unread for now. */
+  holds(bytes: Uint8Array, view: DataView, at: number, to: number): boolean {
+    const { caller } = this;
+    if (this.phase === 'unseen') {
+      const opcode = view.getInt32(at);
+      const isScreened = opcode === Op.multi || isNodeWrite(opcode);
+      if (!isScreened || caller.attachment === null) return false;
+      const body = new Reader();
+      body.reset(bytes, view, at + 4, to);
+      if (!mayBeRefused(caller, opcode, body)) return false;
+      this.phase = 'awaitsWrites';
+    }
+    if (this.phase === 'awaitsWrites' && caller.pending.count === 0) {
+      const { replica } = caller.context;
+      this.phase = replica.paxos.isAlone ? 'current' : 'awaitsIndex';
+      if (this.phase === 'awaitsIndex') replica.requestBarrier(caller);
+    }
+    return this.phase !== 'current';
+  }
+
+  /** Returns whether the barrier was this screen's. No other is pending beside one of those. */
+  passBarrier(): boolean {
+    if (this.phase !== 'awaitsIndex') return false;
+    this.phase = 'current';
+    return true;
+  }
+
+  /** The frame has been handled. */
+  reset(): void {
+    this.phase = 'unseen';
+  }
+
+  check(opcode: number, { bytes, at, end }: Reader): Failure | null {
+    const { attachment: session, identities, flags, context } = this.caller;
+    if (this.phase !== 'current' || session === null) return null;
+    if (context.state.sessions.get(session.high, session.low) === undefined) return null;
+    const body = bytes.subarray(at, end);
+    this.failure = context.state.failureOf({ opcode, body, session, identities, flags });
+    return this.failure;
+  }
+
+  /** A rejection in the log has only a code, but a multi fails with a list of results. */
+  replyTo(outcome: Outcome): WriteReply {
+    const { failure } = this;
+    if (failure === null) return outcome;
+    this.failure = null;
+    return { ...failure, opcode: outcome.opcode, zxid: outcome.zxid };
+  }
+}
+
+/** A cheap guess, which spares nearly all valid writes the wait and the trial. */
+function mayBeRefused(caller: Caller, opcode: number, body: Reader): boolean {
+  let isDenied = false;
+  const isWellFormed = forEachOperation(opcode, body, (one) => {
+    isDenied ||= denies(caller, one, body.bytes);
+  });
+  if (isDenied || !isWellFormed) return true;
+  const { tenant, context } = caller;
+  if (tenant === null || tenant.isOperator) return false;
+  return growthOf(caller, tenant.policy.places, opcode, body).some(({ limit, znodes, bytes }) => {
+    const used = pathUsage(context.state.tree, limit.entry);
+    return (
+      (znodes > 0 && used.znodes + znodes > limit.znodes) ||
+      (bytes > 0 && used.bytes + bytes > limit.bytes)
+    );
+  });
+}
+
+function denies(caller: Caller, one: WriteRequest, bytes: Uint8Array): boolean {
+  const { tenant, identities, flags } = caller;
+  const { state } = caller.context;
+  const { pathFrom: from, pathTo: to } = one;
+  const needed = neededBy(one.opcode as NodeWriteOpcode);
+  const parentEnd = Math.max(lastSlash(bytes, from, to), from);
+  if (tenant !== null) {
+    const place = tenant.policy.places.at(bytes, from, to);
+    if (!place.allows(tenant, needed)) return true;
+    if (needed === Perm.delete && place.protectedBy !== null) return true;
+    if (
+      one.isSequential &&
+      !tenant.policy.places.at(bytes, from, parentEnd).below.allows(tenant, needed)
+    )
+      return true;
+  }
+  const isOfParent = needed === Perm.create || needed === Perm.delete;
+  const row = state.find(bytes, from, isOfParent ? parentEnd : to);
+  if (row === 0) return false;
+  return !state.permits(state.acls.get(state.tree.acl(row)), needed & Perm.all, identities, flags);
+}
