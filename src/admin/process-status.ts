@@ -83,16 +83,18 @@ export interface InstanceSource {
   readonly recovered: Recovered;
   readonly sequences: SequenceCounters;
   readonly disk: {
-    readonly acceptsWrites: boolean;
+    readonly fullDisk: 'own' | 'quorum' | null;
     readonly isExhausted: boolean;
     readonly isStalled: boolean;
   };
+  readonly conditions: ConditionSource;
   readonly availability: { readonly mode: ServerMode; readonly facts: ReplicationFacts };
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
   /** Null if gossip is disabled. */
   readonly gossip: GossipSource | null;
   readonly hasMembershipMismatch: () => boolean;
+  readonly isBackedOff?: () => boolean;
   readonly admission?: EnsembleStatus['admission'];
   readonly isConnected: (serverId: number) => boolean;
   /** The bound port; the configured one may be 0. */
@@ -255,13 +257,14 @@ export class ProcessStatus implements ServerStatus {
     };
     if (instance === null) return serviceState({ ...HEALTHY, ...facts, hasLeader: false });
     const { disk } = instance;
+    conditions.push(...instance.conditions());
     const { guarding } = instance.replica.state;
     if (guarding !== 'none')
       conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });
     return serviceState({
       ...instance.availability.facts,
       ...facts,
-      isDiskFull: !disk.acceptsWrites,
+      isDiskFull: disk.fullDisk === 'own',
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
       hasSnapshotFailed: instance.snapshotter.isFailing,
@@ -269,6 +272,10 @@ export class ProcessStatus implements ServerStatus {
       sequenceCounter: instance.sequences.highest,
       hasMembershipMismatch: instance.hasMembershipMismatch(),
     });
+  }
+
+  isBackedOff(): boolean {
+    return this.instance?.isBackedOff?.() === true;
   }
 
   serving(): boolean {

@@ -167,7 +167,7 @@ export interface Controls {
  * wait, so figures that need the disk are sampled in advance.
  */
 export interface ServerStatus {
-  /** `3.9.5-quoll-0.1.0, built on 2026-11-23 05:36 UTC`; see `versionText`. */
+  /** `3.10.0-quoll-0.1.0, built on 2026-11-23 05:36 UTC`; see `versionText`. */
   readonly version: string;
   /** Names of the words that answer. */
   readonly whitelist: readonly string[];
@@ -197,6 +197,8 @@ export interface ServerStatus {
   replicaFacts?(): ReplicaFacts | null;
   readonly enforcesQuota?: boolean;
   limitUsage?(): readonly LimitUsage[];
+  /** True while a timeout for peers is longer than configured. */
+  isBackedOff?(): boolean;
   /** Short for `service().servesReads`. */
   serving(): boolean;
   /** The most urgent reason that needs an operator, in the form that releases read. */
@@ -229,7 +231,7 @@ export function usedBytesOf(
 }
 
 /** The ZooKeeper whose behaviour this server has, as far as clients look at versions. */
-const COMPATIBLE_WITH = '3.9.5';
+const COMPATIBLE_WITH = '3.10.0';
 
 /**
  * A version that clients and dashboards parse as ZooKeeper's, and people recognise as ours.

@@ -2,6 +2,7 @@ import type { ClientQuestions, QuestionSender } from '../../cluster/client-quest
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { encodePolicy, type PolicyDocument, type PolicySurvey } from '../../protocol/policy.ts';
+import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { countImported, impactOf } from '../../server/policy/impact.ts';
@@ -12,6 +13,7 @@ import { localLoad, localSessions, SESSIONS_MAX } from './local.ts';
 import { type Gossip, type Poll, pollServers, type Reply } from './poll.ts';
 import type { Coverage, ServerLoad, SessionList, SessionRow } from './report.ts';
 import { sampleRequests, type Window } from './sampler.ts';
+import { mergeRestrictions, mergeUse } from './use.ts';
 
 const END_WAIT_MS = 1_500;
 const END_POLL_MS = 20;
@@ -21,6 +23,7 @@ type Question =
   | { readonly about: 'load' }
   | { readonly about: 'sessions'; readonly match: string }
   | { readonly about: 'policy'; readonly document: PolicyDocument }
+  | { readonly about: 'use'; readonly detail: UseDetail }
   | ({ readonly about: 'end' } & SessionId);
 
 export interface ActivityOptions {
@@ -37,6 +40,7 @@ export class Activity {
   private readonly options: ActivityOptions;
   private window: Promise<Window> | null = null;
   private gathering: Promise<ServerLoad & Coverage> | null = null;
+  private readonly uses = new Map<UseDetail, Promise<EnsembleUse>>();
 
   constructor(options: ActivityOptions) {
     this.options = options;
@@ -65,6 +69,7 @@ export class Activity {
         ...coverage,
         clients: answers.flatMap(({ result }) => result.clients),
         subtrees: answers.flatMap(({ result }) => result.subtrees),
+        restrictions: mergeRestrictions(answers.flatMap(({ result }) => result.restrictions ?? [])),
       }))
       .finally(() => {
         this.gathering = null;
@@ -114,6 +119,20 @@ export class Activity {
     };
   }
 
+  /** The record of use of all servers. Concurrent callers share the answers. */
+  use(detail: UseDetail): Promise<EnsembleUse> {
+    const merged =
+      this.uses.get(detail) ??
+      this.poll<ServerUse>({ about: 'use', detail })
+        .then(({ answers, ...coverage }) => ({
+          ...coverage,
+          ...mergeUse(answers.map(({ result }) => result)),
+        }))
+        .finally(() => this.uses.delete(detail));
+    this.uses.set(detail, merged);
+    return merged;
+  }
+
   /** Has the leader expire the session. Returns why it has not ended, or null. */
   async end(id: SessionId): Promise<string | null> {
     const { state, replica } = this.context;
@@ -159,6 +178,8 @@ export class Activity {
     if (question.about === 'load') return localLoad(context, await this.sample());
     if (question.about === 'sessions') return localSessions(context, String(question.match));
     if (question.about === 'policy') return localImpact(context, question.document);
+    if (question.about === 'use')
+      return context.policyMonitor.record.report(question.detail, context.connections);
     if (question.about === 'end' && from !== null) return this.endFor(from, question);
     throw new Error('unknown question');
   }

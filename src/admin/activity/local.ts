@@ -1,8 +1,7 @@
 // What one server knows of its own clients.
-import { visibleUser } from '../../server/auth.ts';
+import { identityText } from '../../server/auth.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { ANY_SASL_USER } from '../../state/identities.ts';
 import { sessionHex } from '../four-letter/format.ts';
 import {
   addLoad,
@@ -16,7 +15,6 @@ import {
 import type { Window } from './sampler.ts';
 
 export const SESSIONS_MAX = 10_000;
-const IDENTITY_CHARS_MAX = 256;
 const PATH_CHARS_MAX = 256;
 const CLIENT_ROWS_MAX = 2_000;
 const SUBTREE_ROWS_MAX = 1_000;
@@ -27,14 +25,12 @@ const OTHERS = '(others)';
 
 /** Without the address, and without the hash of a digest. */
 export function identityOf({ identities }: Connection): string {
-  const names = identities.list
-    .filter(({ scheme }) => scheme !== 'ip' && scheme !== ANY_SASL_USER)
-    .map((one) => `${one.scheme}:${visibleUser(one)}`.replace(/:$/, ''));
-  return names.join(' ').slice(0, IDENTITY_CHARS_MAX) || '(anonymous)';
+  return identityText(identities);
 }
 
 export function localLoad(context: ServerContext, window: Window): ServerLoad {
-  return { clients: clientLoads(window), subtrees: subtreeLoads(context, window) };
+  const { restrictions } = context.policyMonitor.record.report('current');
+  return { clients: clientLoads(window), subtrees: subtreeLoads(context, window), restrictions };
 }
 
 /** The quietest groups are summed by tenant, so that the tenants' totals stay exact. */

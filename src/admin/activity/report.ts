@@ -1,3 +1,5 @@
+import type { Restriction } from '../../protocol/use.ts';
+
 /** What clients use. Rates are per second. */
 export interface Load {
   sessions: number;
@@ -24,6 +26,8 @@ export interface SubtreeLoad extends Load {
 export interface ServerLoad {
   readonly clients: ClientLoad[];
   readonly subtrees: SubtreeLoad[];
+  /** The current ones. Version 0.3.0 omits them. */
+  readonly restrictions?: readonly Restriction[];
 }
 
 /** The servers that an answer covers, and those that it lacks. */
@@ -40,7 +44,10 @@ export const DIMENSIONS = ['tenant', 'identity', 'address', 'subtree'] as const;
 export type Dimension = (typeof DIMENSIONS)[number];
 
 /** The busiest rows of each dimension. There are no tenants without a policy. */
-export interface Top extends Coverage, Readonly<Record<Dimension, LoadRow[]>> {}
+export interface Top extends Coverage, Readonly<Record<Dimension, LoadRow[]>> {
+  /** What the policy has refused or delayed lately. Version 0.3.0 omits it. */
+  readonly restrictions?: readonly Restriction[];
+}
 
 export interface SessionClient {
   readonly id: string;
@@ -104,5 +111,6 @@ export function summarize(load: ServerLoad & Coverage, limit: number): Top {
     identity: by(load.clients, ({ identity }) => identity),
     address: by(load.clients, ({ address }) => address),
     subtree: by(load.subtrees, ({ path }) => path),
+    restrictions: load.restrictions?.slice(0, limit) ?? [],
   };
 }

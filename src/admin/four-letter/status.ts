@@ -1,6 +1,6 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { hasReason } from '../../server/service/state.ts';
+import { hasReason, lacksDiskSpace } from '../../server/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ServerStatus } from '../status.ts';
 import { connectionLines } from './connections.ts';
@@ -64,5 +64,5 @@ export function resetServer(status: ServerStatus, connection: Pick<Connection, '
 export function readOnlyText(status: ServerStatus): string {
   const service = status.service();
   if (!service.servesReads) return 'null';
-  return hasReason(service, 'read-only') || hasReason(service, 'disk-full') ? 'ro' : 'rw';
+  return hasReason(service, 'read-only') || lacksDiskSpace(service) ? 'ro' : 'rw';
 }

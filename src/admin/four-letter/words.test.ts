@@ -4,7 +4,7 @@ import { createBody, pathBody, request } from '../../server/server.test-helper.t
 import { versionText } from '../status.ts';
 import { ask, received, send, statusWith, WORDS, wordServer } from './words.test-helper.ts';
 
-const VERSION = '3.9.5-quoll-0.1.0, built on 2026-11-23 05:36 UTC';
+const VERSION = '3.10.0-quoll-0.1.0, built on 2026-11-23 05:36 UTC';
 
 /** Joins lines as ZooKeeper prints them, each with a newline. */
 const text = (...lines: string[]): string => lines.map((line) => `${line}\n`).join('');
@@ -219,7 +219,7 @@ describe('hash', () => {
 describe('the version', () => {
   it('begins like a release of ZooKeeper and ends with the minute of the build', () => {
     expect(versionText('1.2.3-rc.1', '2027-01-02T03:04:59Z')).toBe(
-      '3.9.5-quoll-1.2.3-rc.1, built on 2027-01-02 03:04 UTC',
+      '3.10.0-quoll-1.2.3-rc.1, built on 2027-01-02 03:04 UTC',
     );
   });
 });

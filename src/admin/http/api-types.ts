@@ -106,8 +106,30 @@ export interface PolicyUsage {
     perms: string;
     znodes: Usage;
     bytes: Usage;
+    /** The share of the limits beyond which growth is delayed. */
+    slowFrom: number | null;
     protect: boolean;
     dryRun: boolean;
+  }[];
+}
+
+/** GET /restrictions: whom the policy has refused or delayed in the ensemble, the latest first. */
+export interface Restrictions {
+  /** The servers that did not answer. */
+  missing: readonly string[];
+  /** How far back the record reaches. */
+  reachMs: number;
+  hasDropped: boolean;
+  items: {
+    entry: string;
+    reason: string;
+    effect: 'refuses' | 'delays';
+    dryRun: boolean;
+    tenant: string;
+    identity: string;
+    address: string;
+    count: number;
+    agoMs: number;
   }[];
 }
 
@@ -279,7 +301,7 @@ export interface SessionLocation extends SessionConnection {
   serverId: number | null;
 }
 
-/** An item of GET /sessions?cursor&limit&locate. */
+/** An item of GET /sessions?cursor&limit&locate&identify&match. */
 export interface SessionSummary {
   id: string;
   timeoutMs: number;
@@ -288,6 +310,8 @@ export interface SessionSummary {
   connection: SessionConnection | null;
   /** Only with `locate=true`. Null if the client is disconnected, or its server did not answer. */
   location?: SessionLocation | null;
+  /** Only with `identify=true`, and null in the same cases. The identity may be `(hidden)`. */
+  client?: { tenant: string | null; identity: string } | null;
 }
 
 /** GET /session?id&locate. Paths that the caller may not list are omitted. */

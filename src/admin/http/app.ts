@@ -13,8 +13,8 @@ import { consoleFile } from './console-files.ts';
 import { asHttpError, HttpError, notServing } from './errors.ts';
 import { checkHost, checkOrigin } from './guards.ts';
 import type { HttpHost } from './host.ts';
-import { metricsResponse } from './prometheus.ts';
-import { sendJson } from './send.ts';
+import { metricsResponse, TEXT_FORMAT } from './prometheus.ts';
+import { send, sendJson } from './send.ts';
 
 export type App = Hono<{ Bindings: HttpBindings }>;
 
@@ -29,6 +29,20 @@ export function metricsApp(host: HttpHost): App {
   const app = createApp(host);
   if (accessOf('route', 'GET /metrics') === 'open')
     app.get('/metrics', ({ env }) => metricsResponse(host, env.outgoing));
+  return rejectOtherMethods(app);
+}
+
+/** Like the exporter before version 1, it serves the metrics at every path. */
+export function jmxApp(host: HttpHost, scrape: () => Promise<string | null>): App {
+  const app = createApp(host);
+  if (accessOf('route', 'GET /metrics') === 'open') {
+    app.get('/-/healthy', ({ env }) => send(env.outgoing, 'text/plain', 'Exporter is healthy.\n'));
+    app.get('*', async ({ env }) => {
+      const text = await scrape();
+      if (text !== null) return send(env.outgoing, TEXT_FORMAT, text);
+      return send(env.outgoing, 'text/plain', 'The rules file needs authentication or TLS.\n', 503);
+    });
+  }
   return rejectOtherMethods(app);
 }
 

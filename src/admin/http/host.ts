@@ -15,9 +15,11 @@ export interface HttpHost {
   readonly status: ProcessStatus;
   readonly writer: Writer;
   readonly emitMetrics: typeof emitMetrics;
+  /** The text for the JMX exporter's port; null without that port. */
+  readonly scrapeJmx: (() => Promise<string | null>) | null;
 }
 
-export type PortName = 'admin' | 'metrics';
+export type PortName = 'admin' | 'metrics' | 'jmx';
 
 export interface HttpService {
   accept(port: PortName, stream: Stream): StreamHandler;

@@ -12,6 +12,7 @@ import { emitMetrics } from '../metrics/series.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { oldestOfBusiestAddress } from './busiest-address.ts';
 import type { HttpBundle, HttpControl, HttpService, PortName } from './host.ts';
+import { JmxExporter } from './jmx/exporter.ts';
 
 const CONNECTIONS_MAX = 256;
 const RETRY_MS = 5_000;
@@ -19,6 +20,7 @@ const PORT_KEYS = {
   admin: 'admin.serverPort',
   metrics: 'metricsProvider.httpPort',
   secureMetrics: 'metricsProvider.httpsPort',
+  jmx: 'quoll.metrics.jmxExporter',
 };
 type ListenerName = keyof typeof PORT_KEYS;
 
@@ -30,8 +32,8 @@ export interface HttpIo extends TlsIo {
 }
 
 /**
- * The listening sockets, and the only code of this folder in the server's own bundle. On the
- * default port the first connection loads the rest, so it costs no time or memory until it is used.
+ * The listening sockets. Of this folder, only they and `jmx/` are in the server's own bundle. On
+ * the default port the first connection loads the rest, so it costs nothing until it is used.
  */
 export class HttpPorts implements HttpControl {
   private readonly config: ServerConfig;
@@ -41,12 +43,15 @@ export class HttpPorts implements HttpControl {
   /** The least recently used comes first. */
   private readonly streams = new Set<Stream>();
   private readonly tls = new Map<ListenerName, TlsContext>();
+  private readonly jmx: JmxExporter | null;
   private status: ProcessStatus | null = null;
   private service: Promise<HttpService | null> | null = null;
 
   constructor(config: ServerConfig, io: HttpIo) {
     this.config = config;
     this.io = io;
+    const { jmxExporter } = config.http;
+    this.jmx = jmxExporter && new JmxExporter(jmxExporter, io.logger);
   }
 
   get url(): string | null {
@@ -58,15 +63,17 @@ export class HttpPorts implements HttpControl {
   }
 
   async open(status: ProcessStatus): Promise<void> {
-    const { admin, metrics, secureMetrics } = this.config.http;
+    const { admin, metrics, secureMetrics, jmxExporter } = this.config.http;
     this.status = status;
     if (metrics !== null) await this.listen('metrics', metrics, true);
     if (secureMetrics !== null) await this.listen('secureMetrics', secureMetrics, true);
     if (admin !== null && (admin.isExplicit || this.io.opensByDefault)) {
       await this.listen('admin', admin, admin.isExplicit);
     }
+    // The clients do not wait for the rules file.
+    if (jmxExporter !== null) void this.listen('jmx', jmxExporter, true);
     // Loading blocks the event loop, which is harmless before the server has clients.
-    if (metrics !== null || secureMetrics !== null || admin?.isExplicit)
+    if (metrics !== null || secureMetrics !== null || jmxExporter !== null || admin?.isExplicit)
       this.service ??= this.load(status);
   }
 
@@ -90,11 +97,13 @@ export class HttpPorts implements HttpControl {
     const { clock, logger } = this.io;
     const { host, port } = address;
     try {
+      if (name === 'jmx') await this.jmx?.load();
       const network = await this.networkOf(name);
-      const served = name === 'admin' ? name : 'metrics';
+      const served = name === 'secureMetrics' ? 'metrics' : name;
       // In Java, 0.0.0.0 includes IPv6.
       const options = { host: isWildcardHost(host) ? undefined : host, port, backlog: undefined };
       this.listeners.set(name, await network.listen(options, (one) => this.accept(served, one)));
+      if (name === 'jmx') logger.info({ ...address }, 'JMX exporter port opened');
     } catch (error) {
       const fields = { host, port, key: PORT_KEYS[name], reason: errorOf(error).message };
       if (!this.retries.has(name))
@@ -106,7 +115,7 @@ export class HttpPorts implements HttpControl {
   }
 
   private async networkOf(name: ListenerName): Promise<Network> {
-    const tls = name === 'metrics' ? null : this.config.http[name]?.tls;
+    const tls = name === 'metrics' || name === 'jmx' ? null : this.config.http[name]?.tls;
     if (tls == null) return this.io.network;
     const context = this.tls.get(name) ?? (await TlsContext.open(tls, this.io));
     this.tls.set(name, context);
@@ -140,6 +149,7 @@ export class HttpPorts implements HttpControl {
         void ready.then((handler) => handler?.onData(copy));
       },
       onDrain: () => void ready.then((handler) => handler?.onDrain()),
+      onEnd: () => void ready.then((handler) => handler?.onEnd?.()),
       onClose: () => {
         streams.delete(stream);
         void ready.then((handler) => handler?.onClose());
@@ -148,7 +158,7 @@ export class HttpPorts implements HttpControl {
   }
 
   private async load(status: ProcessStatus): Promise<HttpService | null> {
-    const { config } = this;
+    const { config, jmx } = this;
     const { logger } = this.io;
     try {
       const bundle = await this.io.loadBundle();
@@ -158,6 +168,7 @@ export class HttpPorts implements HttpControl {
         logger,
         status,
         emitMetrics,
+        scrapeJmx: jmx && (() => jmx.scrape(status, config)),
         writer: new Writer(),
       });
     } catch (error) {

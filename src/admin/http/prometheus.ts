@@ -9,6 +9,7 @@ import type { HttpHost } from './host.ts';
 import { send } from './send.ts';
 import type { HttpSocket } from './socket.ts';
 
+export const TEXT_FORMAT = 'text/plain; version=0.0.4; charset=utf-8';
 const QUANTILES = [0.5, 0.9, 0.99];
 
 /** `/metrics`. It also answers without a leader, when alerts need it most. */
@@ -52,7 +53,7 @@ export function metricsResponse(
     emitMetrics(status, context, sink);
     emitPolicyEntries(context, reader, sink);
   }
-  return send(outgoing, 'text/plain; version=0.0.4; charset=utf-8', sink.toString());
+  return send(outgoing, TEXT_FORMAT, sink.toString());
 }
 
 /** Not prom-client, whose summaries cannot be set from values that are already aggregated. */
@@ -85,6 +86,8 @@ class PrometheusText implements MetricsSink, LabelledSink {
 
   counter(name: string, value: number): void {
     this.sample(name, 'counter', '', value);
+    // ZooKeeper's provider has this suffix from 3.10. Older dashboards need the plain name.
+    if (!/^(quoll|gossip)_|_total$/.test(name)) this.sample(`${name}_total`, 'counter', '', value);
   }
 
   summary(name: string, { count, sum }: Summary): void {

@@ -7,7 +7,7 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
-import { type App, adminApp, metricsApp } from './app.ts';
+import { type App, adminApp, jmxApp, metricsApp } from './app.ts';
 import { type Call, IN_FLIGHT_MAX } from './call.ts';
 import { badRequest, HttpError } from './errors.ts';
 import type { HttpHost, HttpService } from './host.ts';
@@ -25,6 +25,7 @@ export function createService(host: HttpHost, consoleDirectory: URL): HttpServic
   const inFlight = new Slots<Call>(host.status, 'http-requests', IN_FLIGHT_MAX);
   const servers = {
     metrics: serverOf(metricsApp(host)),
+    jmx: host.scrapeJmx && serverOf(jmxApp(host, host.scrapeJmx)),
     admin: admin && serverOf(adminApp({ ...host, admin, pool, inFlight }, consoleDirectory)),
   };
   return {
@@ -51,6 +52,8 @@ function serverOf(app: App): Server {
       else void handle(app, request, response);
     },
   );
+  // Without this field, Node.js drops the requests of a caller that has closed its output.
+  Object.assign(server, { httpAllowHalfOpen: true });
   return server.on('clientError', rejectMalformed);
 }
 

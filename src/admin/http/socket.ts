@@ -1,6 +1,9 @@
 import { Duplex } from 'node:stream';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 
+/** How long a caller that has closed its output waits for a response. It may be gone. */
+const HALF_CLOSED_MS_MAX = 1_000;
+
 /** Presents a `Stream` to `node:http`, so that HTTPS shares the TLS code of the client port. */
 export class HttpSocket extends Duplex implements StreamHandler {
   readonly stream: Stream;
@@ -45,6 +48,13 @@ export class HttpSocket extends Duplex implements StreamHandler {
     const { onWritten } = this;
     this.onWritten = null;
     onWritten?.();
+  }
+
+  /** A probe still gets its response. Tasks and streams stop, as for a caller that has left. */
+  onEnd(): void {
+    this.push(null);
+    this.aborter.abort();
+    setTimeout(() => this.stream.end(), this.slowTasks > 0 ? 0 : HALF_CLOSED_MS_MAX).unref();
   }
 
   onClose(): void {

@@ -1,4 +1,5 @@
-import { PATH_LIMITS, TENANT_LIMITS } from '../../protocol/policy.ts';
+import { aliasOf, PATH_LIMITS, TENANT_LIMITS } from '../../protocol/policy.ts';
+import { isDelay } from '../../protocol/use.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { currentUsage, pathUsage } from '../../server/policy/usage.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
@@ -65,16 +66,33 @@ export function emitPolicyEntries(
   }
   for (const { entry, reason, isDryRun, count } of context.policyMonitor.refusals)
     sink.labelled('quoll_policy_refusals', 'counter', labelsOf(entry, isDryRun, { reason }), count);
+  for (const { entry, resource, isDryRun, threshold, delayedRequests, delayMs } of context.accounts
+    .brakes.all) {
+    const labels = labelsOf(entry, isDryRun, { resource });
+    sink.labelled('quoll_policy_slow_from', 'gauge', labels, threshold);
+    sink.labelled('quoll_policy_delayed_requests', 'counter', labels, delayedRequests);
+    sink.labelled('quoll_policy_delay_seconds', 'counter', labels, delayMs / 1_000);
+  }
+  // A gauge, because `increase` misses the first refusal, with which a counter's series begins.
+  for (const { tenant, entry, reason, isDryRun } of context.policyMonitor.current) {
+    const labels = labelsOf(entry, isDryRun, { reason, tenant: aliases?.get(tenant) ?? tenant });
+    sink.labelled(
+      isDelay(reason) ? 'quoll_policy_delaying' : 'quoll_policy_refusing',
+      'gauge',
+      labels,
+      1,
+    );
+  }
 }
 
-/** No path or tenant can have such a name. */
-function aliasesFor(reader: Tenant): Map<string, string> {
+/** For the entries that `reader` may not see. */
+export function aliasesFor(reader: Tenant): Map<string, string> {
   const { entries, tenants } = reader.policy;
   const aliases = new Map<string, string>();
   for (const [i, path] of entries.entries())
-    if (path !== '/' && !reader.seesPath(path)) aliases.set(path, `path#${i + 1}`);
+    if (path !== '/' && !reader.seesPath(path)) aliases.set(path, aliasOf('path', i));
   for (const tenant of reader.readsEverything ? [] : tenants)
     if (tenant !== reader && !tenant.isDefault)
-      aliases.set(tenant.name, `tenant#${tenant.index + 1}`);
+      aliases.set(tenant.name, aliasOf('tenant', tenant.index));
   return aliases;
 }

@@ -1,4 +1,4 @@
-import { hasReason, type ServiceState } from '../../server/service/state.ts';
+import { hasReason, lacksDiskSpace, type ServiceState } from '../../server/service/state.ts';
 import type { LimitUsage } from '../limit-usage.ts';
 import type { MetricsSink } from './sink.ts';
 
@@ -8,7 +8,7 @@ export function emitService(service: ServiceState, sink: MetricsSink): void {
   sink.gauge('quoll_accepts_writes', Number(service.acceptsWrites));
   sink.gauge('quoll_counts_for_quorum', Number(service.countsForQuorum));
   sink.gauge('quoll_warnings', warnings.length);
-  sink.gauge('quoll_writes_refused', Number(hasReason(service, 'disk-full')));
+  sink.gauge('quoll_writes_refused', Number(lacksDiskSpace(service)));
   sink.gauge('quoll_disk_stalled', Number(hasReason(service, 'disk-stalled')));
 }
 

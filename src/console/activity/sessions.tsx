@@ -1,9 +1,14 @@
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type { SessionDetail, SessionSummary } from '../../admin/http/api-types.ts';
+import { hasCode, write } from '../api.ts';
 import { formatCount, formatDuration, formatTime, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
+import { SearchBox } from '../tree/search.tsx';
+import { Dialog } from '../ui/dialog.tsx';
 import { usePages } from '../ui/paging.tsx';
 import {
+  Button,
   Card,
   Facts,
   Loaded,
@@ -74,17 +79,59 @@ function Detail(session: SessionDetail): VNode {
   );
 }
 
-function SelectedSession({ id }: { id: string }): VNode {
-  const session = useApi<SessionDetail>('session', { id, locate: 'true' }, REFRESH);
+function identityOf({ client }: SessionSummary): string {
+  if (!client) return '–';
+  return printable(
+    client.tenant === null ? client.identity : `${client.tenant}: ${client.identity}`,
+  );
+}
+
+function EndDialog({ id, onClose }: { id: string; onClose: () => void }): VNode {
+  const end = (): Promise<void> =>
+    write('DELETE', 'session', { id }).catch((error: Error) => {
+      throw hasCode(error, 'noAuth')
+        ? new Error('Log in as the super user to end a session.')
+        : error;
+    });
   return (
-    <Card title={`Session ${printable(id)}`}>
+    <Dialog
+      title={`End session ${printable(id)}`}
+      action="End session"
+      onSubmit={end}
+      onClose={onClose}
+    >
+      <p>
+        The session expires, and its ephemeral znodes are deleted. Its locks are free at once,
+        perhaps before its client has noticed.
+      </p>
+    </Dialog>
+  );
+}
+
+function SelectedSession({ id, onEnded }: { id: string; onEnded: () => void }): VNode {
+  const session = useApi<SessionDetail>('session', { id, locate: 'true' }, REFRESH);
+  const [isEnding, setEnding] = useState(false);
+  const close = (): void => {
+    setEnding(false);
+    session.reload();
+    onEnded();
+  };
+  const canEnd = session.value !== null && session.error === null;
+  return (
+    <Card
+      title={`Session ${printable(id)}`}
+      actions={canEnd && <Button onClick={() => setEnding(true)}>End</Button>}
+    >
       <Loaded from={session}>{(detail) => <Detail {...detail} />}</Loaded>
+      {isEnding && <EndDialog id={id} onClose={close} />}
     </Card>
   );
 }
 
 export function SessionsPage({ id }: { id: string | null }): VNode {
-  const { page, pager } = usePages<SessionSummary>('sessions', { locate: 'true' }, REFRESH);
+  const [match, setMatch] = useState('');
+  const query = { locate: 'true', identify: 'true', match };
+  const { page, pager } = usePages<SessionSummary>('sessions', query, REFRESH);
   const row = (session: SessionSummary): VNode => (
     <tr key={session.id} aria-current={session.id === id}>
       <td>
@@ -92,6 +139,7 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
       </td>
       <td>{serverOf(session)}</td>
       <td class="muted">{clientOf(session)}</td>
+      <td>{identityOf(session)}</td>
       <td>{formatCount(session.ephemeralCount)}</td>
       <td>{session.location ? formatCount(session.location.watches) : '–'}</td>
     </tr>
@@ -103,20 +151,23 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
         summary="Select a session to see its ephemeral znodes and watches."
       />
       <div class="columns">
-        <Card title="All sessions" actions={pager}>
+        <Card title={match === '' ? 'All sessions' : 'Matching sessions'} actions={pager}>
+          <SearchBox label="Filter by id, tenant, identity or address" onSearch={setMatch} />
           <Loaded from={page}>
             {({ items }) =>
               items.length === 0 ? (
                 <Note>No sessions.</Note>
               ) : (
-                <Table columns={['Session', 'Server', 'Client', 'Ephemerals', 'Watches']}>
+                <Table
+                  columns={['Session', 'Server', 'Client', 'Identity', 'Ephemerals', 'Watches']}
+                >
                   {items.map(row)}
                 </Table>
               )
             }
           </Loaded>
         </Card>
-        {id !== null && <SelectedSession id={id} />}
+        {id !== null && <SelectedSession key={id} id={id} onEnded={page.reload} />}
       </div>
     </>
   );

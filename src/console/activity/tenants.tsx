@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
-import type { PolicyUsage, Usage } from '../../admin/http/api-types.ts';
-import { formatBytes, formatCount } from '../format.ts';
+import type { PolicyUsage, Restrictions, Usage } from '../../admin/http/api-types.ts';
+import { formatBytes, formatCount, formatDuration, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
 import { Badge, Card, Loaded, Note, PageHeader, PathLink, Table } from '../ui/parts.tsx';
 
@@ -55,10 +55,13 @@ function Paths({ paths }: PolicyUsage): VNode {
   return (
     <Card title="Paths">
       <Table columns={['Path', 'Your access', 'Znodes', 'Size']}>
-        {shown.map(({ path, perms, znodes, bytes, protect, dryRun }) => (
+        {shown.map(({ path, perms, znodes, bytes, slowFrom, protect, dryRun }) => (
           <tr key={path}>
             <td>
               <PathLink path={path} /> {protect && <Badge tone="neutral">protected</Badge>}{' '}
+              {slowFrom !== null &&
+                Math.max(shareOf(znodes), shareOf(bytes)) > slowFrom &&
+                !dryRun && <Badge tone="warning">growth slowed</Badge>}{' '}
               {dryRun && <Badge tone="neutral">dry run</Badge>}
             </td>
             <td class="mono">{perms}</td>
@@ -69,6 +72,47 @@ function Paths({ paths }: PolicyUsage): VNode {
       </Table>
       {paths.length === 0 && <Note>The policy has no path that you may read.</Note>}
       {paths.length > ROWS_MAX && <Note>These are the {ROWS_MAX} fullest paths.</Note>}
+    </Card>
+  );
+}
+
+function restrictionTable({ items, missing, reachMs, hasDropped }: Restrictions): VNode {
+  return (
+    <>
+      {items.length > 0 && (
+        <Table
+          columns={['Entry', 'Rule', 'Effect', 'Tenant', 'Identity', 'Address', 'Times', 'Last']}
+        >
+          {items.map((one, i) => (
+            <tr key={i}>
+              <td class="mono">{printable(one.entry)}</td>
+              <td class="mono">{one.reason}</td>
+              <td>
+                {one.effect} {one.dryRun && <Badge tone="neutral">dry run</Badge>}
+              </td>
+              <td>{one.tenant}</td>
+              <td class="mono">{printable(one.identity)}</td>
+              <td class="mono">{one.address}</td>
+              <td>{formatCount(one.count)}</td>
+              <td>{one.agoMs === 0 ? 'now' : `${formatDuration(one.agoMs)} ago`}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      <Note>
+        {items.length === 0 ? 'None that you may see' : 'The latest'} in the last{' '}
+        {formatDuration(reachMs)}.{hasDropped && ' The record was full, and has dropped entries.'}
+        {missing.length > 0 && ` These servers did not answer: ${missing.slice(0, 10).join(', ')}.`}
+      </Note>
+    </>
+  );
+}
+
+function RestrictionsCard(): VNode {
+  const restrictions = useApi<Restrictions>('restrictions', {}, { everyMs: 3000 });
+  return (
+    <Card title="Refusals and delays in the ensemble">
+      <Loaded from={restrictions}>{restrictionTable}</Loaded>
     </Card>
   );
 }
@@ -93,6 +137,7 @@ export function TenantsPage(): VNode {
             <>
               <Paths {...value} />
               <Tenants {...value} />
+              <RestrictionsCard />
             </>
           )
         }

@@ -35,10 +35,9 @@ const CHARTS: ChartSpec[] = [
   },
 ];
 
-function Totals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): VNode {
+/** Znodes and sessions are replicated. Each server counts the other figures for itself. */
+function ServerTotals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): VNode {
   const totals = {
-    Znodes: formatCount(stats.znodes),
-    Sessions: formatCount(stats.sessions),
     Connections: formatCount(stats.connections),
     Watches: formatCount(stats.watches),
     'On disk': formatBytes(stats.diskBytes),
@@ -46,6 +45,21 @@ function Totals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): VNode 
     Uptime: formatDuration(uptimeMs),
   };
   return <Facts kind="tiles" of={totals} />;
+}
+
+function ServerHeading({ members }: { members: readonly Member[] }): VNode {
+  const self = members.find(({ isSelf }) => isSelf);
+  return (
+    <header>
+      <h2>{self === undefined ? 'This server' : `${nameOf(self)} (this server)`}</h2>
+      {members.length > 1 && (
+        <p class="muted">
+          The figures below cover only this server and its clients.{' '}
+          <a href="#clients">Top clients</a> shows the load of the whole ensemble.
+        </p>
+      )}
+    </header>
+  );
 }
 
 function MemberRow({ member }: { member: Member }): VNode {
@@ -73,7 +87,16 @@ export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Moni
       </PageHeader>
       {ensemble !== null && (
         <div class={isStale ? 'stack stale' : 'stack'}>
-          {stats !== null && <Totals stats={stats} uptimeMs={ensemble.uptimeMs} />}
+          {stats !== null && (
+            <Facts
+              kind="tiles"
+              of={{
+                Znodes: formatCount(stats.znodes),
+                Sessions: formatCount(stats.sessions),
+                Members: formatCount(ensemble.members.length),
+              }}
+            />
+          )}
           <div class="columns overview">
             <Card
               title="Replication"
@@ -94,6 +117,10 @@ export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Moni
                 </Note>
               )}
             </Card>
+          </div>
+          <ServerHeading members={ensemble.members} />
+          {stats !== null && <ServerTotals stats={stats} uptimeMs={ensemble.uptimeMs} />}
+          <div class="columns overview">
             {CHARTS.map((spec) => (
               <Chart key={spec.title} spec={spec} samples={samples} />
             ))}

@@ -105,7 +105,7 @@ function Changes(props: Props): VNode {
   const refresh = { revision, isCostly: true };
   const history = useApi<NodeHistory>('history', { path, limit: CHANGES_MAX }, refresh);
   if (hasCode(history.error, 'noHistory')) {
-    return <Note>This server keeps no history, because quoll.historyBytes is 0.</Note>;
+    return <Note>This server keeps no recent changes, because quoll.historyBytes is 0.</Note>;
   }
   return (
     <Loaded from={history}>
@@ -116,7 +116,7 @@ function Changes(props: Props): VNode {
             {items.length === 0 && 'No recent changes that you may read. '}
             {truncated
               ? 'Older changes are not shown.'
-              : `This server's history starts after zxid ${oldestZxid}.`}
+              : `This server's change buffer starts after zxid ${oldestZxid}.`}
           </Note>
         </>
       )}

@@ -1,13 +1,10 @@
 import * as z from 'zod';
-import type { Activity } from '../../activity/activity.ts';
-import { identityOf } from '../../activity/local.ts';
 import { type SubtreeLoad, summarize, type Top } from '../../activity/report.ts';
 import type { Window } from '../../activity/sampler.ts';
 import type { Busiest } from '../api-types.ts';
-import { HttpError } from '../errors.ts';
-import type { HttpHost } from '../host.ts';
 import { TreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
+import { activityOf, identityFilter } from './session-clients.ts';
 
 const SHOWN = 20;
 
@@ -66,31 +63,24 @@ export const TOP_ROUTE: Route = route(
   async (call): Promise<Top> => {
     const load = await activityOf(call.port).load();
     const view = new TreeView(call);
-    const { connection } = call.session;
-    const { tenant, identities } = connection;
+    const { tenant } = call.session.connection;
     const seesAll = tenant === null || tenant.readsEverything;
     const isSeen = (row: { tenant: string | null }): boolean =>
       seesAll || row.tenant === tenant.name;
-    // Any client may call this, as `default` or without a policy, and user names are not public.
-    const seesNames = tenant?.isDefault === false || identities.isSuper || identities.isLocal;
-    const own = identityOf(connection);
+    const visible = identityFilter(call);
     const clients = load.clients
       .filter(isSeen)
-      .map((row) => (seesNames || row.identity === own ? row : { ...row, identity: '(hidden)' }));
+      .map((row) => ({ ...row, identity: visible(row.identity) }));
     const subtrees: SubtreeLoad[] = [];
     for (const row of load.subtrees) {
       if (view.shouldPause()) await view.pause();
       if (isSeen(row) && view.mayListPath(row.path)) subtrees.push(row);
     }
-    return summarize({ ...load, clients, subtrees }, SHOWN);
+    // `/restrictions` serves those, with its own rules for what the caller may see.
+    const { restrictions: _, ...top } = summarize({ ...load, clients, subtrees }, SHOWN);
+    return top;
   },
 );
-
-function activityOf({ status }: HttpHost): Activity {
-  const activity = status.clients?.activity;
-  if (activity === undefined) throw new HttpError(503, 'notServing', 'the server is not serving');
-  return activity;
-}
 
 function ratesOf({ samples }: Window): Rate[] {
   const rates = new Map<string, Rate>();

@@ -5,6 +5,7 @@ import { LARGEST_ROUTE } from './largest.ts';
 import { LISTING_ROUTES } from './listing.ts';
 import { LOCKS_ROUTE } from './locks.ts';
 import { NODE_ROUTES } from './nodes.ts';
+import { RESTRICTIONS_ROUTE } from './restrictions.ts';
 import type { Route } from './route.ts';
 import { SESSION_ROUTES } from './sessions.ts';
 import { SUBTREE_ROUTES } from './subtrees.ts';
@@ -27,4 +28,5 @@ export const ROUTES: readonly Route[] = [
   TOP_ROUTE,
   LARGEST_ROUTE,
   ...TENANT_ROUTES,
+  RESTRICTIONS_ROUTE,
 ];

@@ -13,10 +13,12 @@ import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
 import { TreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { limitSchema } from './schemas.ts';
+import { clientsOf, endSession } from './session-clients.ts';
 import { connectionOf, parseSessionId, withLocations } from './session-locations.ts';
 import { grantsAnything } from './tenants.ts';
 
 const PATHS_MAX = 1_000;
+const MATCH_CHARS_MAX = 256;
 
 const sessionId = z
   .string()
@@ -26,6 +28,10 @@ const locate = z
   .stringbool()
   .default(false)
   .describe('Also ask the other servers for connections.');
+const identify = z
+  .stringbool()
+  .default(false)
+  .describe("Also return each client's tenant and identity.");
 const connectionSchema = z.object({
   address: z.string(),
   establishedMs: z.number(),
@@ -41,6 +47,7 @@ const summary = z.object({
     .extend({ member: z.string(), serverId: z.int().nullable() })
     .nullable()
     .optional(),
+  client: z.object({ tenant: z.string().nullable(), identity: z.string() }).nullable().optional(),
 });
 const detail = summary.extend({
   ephemerals: z.array(z.string()),
@@ -76,12 +83,28 @@ export const SESSION_ROUTES: readonly Route[] = [
       method: 'GET',
       path: '/sessions',
       summary: 'List a page of sessions',
-      query: z.strictObject({ cursor: sessionId.optional(), limit: limitSchema, locate }),
+      query: z.strictObject({
+        cursor: sessionId.optional(),
+        limit: limitSchema,
+        locate,
+        identify,
+        match: z
+          .string()
+          .max(MATCH_CHARS_MAX)
+          .default('')
+          .describe('Only sessions whose id, tenant, identity or address contains this text.'),
+      }),
       response: z.object({ items: z.array(summary), next: z.string().nullable() }),
     },
     async (call, query) => {
-      const page = await listSessions(new TreeView(call), query.cursor, query.limit);
-      return query.locate ? { ...page, items: await withLocations(call.port, page.items) } : page;
+      const { match } = query;
+      const clients = query.identify || match !== '' ? await clientsOf(call, match) : null;
+      const matches = (id: string): boolean => id.includes(match) || clients?.has(id) === true;
+      const page = await listSessions(new TreeView(call), query.cursor, query.limit, matches);
+      const items = query.identify
+        ? page.items.map((one) => ({ ...one, client: clients?.get(one.id) ?? null }))
+        : page.items;
+      return { ...page, items: query.locate ? await withLocations(call.port, items) : items };
     },
   ),
   route(
@@ -97,19 +120,31 @@ export const SESSION_ROUTES: readonly Route[] = [
       return query.locate ? (await withLocations(call.port, [session]))[0]! : session;
     },
   ),
+  route(
+    {
+      method: 'DELETE',
+      path: '/session',
+      summary: 'End a session, which deletes its ephemeral znodes',
+      query: z.strictObject({ id: sessionId }),
+      status: 204,
+    },
+    (call, { id }) => endSession(call, id),
+  ),
 ];
 
 async function listSessions(
   view: TreeView,
   after: SessionId | undefined,
   limit: number,
+  matches: (id: string) => boolean,
 ): Promise<Page<SessionSummary>> {
   const { sessions } = view.context.state;
   const connections = await connectionsBySession(view);
   let first: Session[] = [];
   for (const session of sessions.values()) {
     const isLater = after === undefined || compare(session, after) > 0;
-    if (isLater && view.maySeeSession(connections.get(session))) first.push(session);
+    const isWanted = isLater && matches(sessionHex(session.high, session.low));
+    if (isWanted && view.maySeeSession(connections.get(session))) first.push(session);
     if (first.length > 2 * limit) first = first.sort(compare).slice(0, limit + 1);
     if (view.shouldPause()) await view.pause();
   }

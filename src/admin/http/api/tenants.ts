@@ -38,6 +38,7 @@ export const TENANT_ROUTES: readonly Route[] = [
             perms: z.string(),
             znodes: usage,
             bytes: usage,
+            slowFrom: z.number().nullable(),
             protect: z.boolean(),
             dryRun: z.boolean(),
           }),
@@ -102,6 +103,7 @@ async function usageOf(view: TreeView, caller: Tenant | null): Promise<PolicyUsa
       perms: lettersOfPerms(perms),
       znodes: { used: znodes, limit: limitOf(entry.znodes) },
       bytes: { used: bytes, limit: limitOf(entry.bytes) },
+      slowFrom: entry.slowFrom ?? null,
       protect: entry.protect === true,
       dryRun: entry.dryRun === true,
     });
