@@ -39,7 +39,7 @@ export class RaceError extends SubtreeError {
 
 const EXPLANATIONS: Partial<Record<SubtreeErrorCode, string>> = {
   noNode: 'the znode or its parent does not exist',
-  noAuth: 'the ACL denies it',
+  noAuth: 'the ACL or the tenant policy denies it',
   nodeExists: 'the znode already exists',
   badVersion: 'the znode has another version',
   notEmpty: 'the znode has children',

@@ -10,7 +10,7 @@ import { moveSubtree } from './move.ts';
 import { sortByPath } from './pace.ts';
 import { readSubtree } from './read.ts';
 import { build, exactly, intercepted, plain, raise, treeOf } from './subtree.test-helper.ts';
-import { applyUndo, planUndo } from './undo.ts';
+import { applyUndo, checkUndo, planUndo } from './undo.ts';
 import { copySubtree, writeSubtree } from './write.ts';
 
 const server = await startServer({ config: { extendedTypesEnabled: true, enforceQuota: true } });
@@ -166,7 +166,7 @@ it('undoes without the admin permission: guards what it recreates, and says so i
   const plan = await planUndo(earlier, via);
   expect(plan.write.notes).toEqual([expect.stringContaining('existing znodes of /humble')]);
   const notes: string[] = [];
-  await applyUndo(via, plan, { onNote: (note) => notes.push(note) });
+  await applyUndo(via, await checkUndo(via, plan), { onNote: (note) => notes.push(note) });
   expect([[...outcomes], notes]).toEqual([[-7], []]);
   expect(await zk.getAllChildrenNumber('/humble')).toBe(znodes.length - 1);
 });

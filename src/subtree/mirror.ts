@@ -42,6 +42,8 @@ interface Round {
 export class Mirror {
   /** The paths to read again. The caller adds those that change in the source. */
   readonly stale: Set<string> = new Set();
+  /** The source's ephemeral znodes, which are not copied. */
+  readonly ephemerals: Set<string> = new Set();
   private readonly from: Place;
   private readonly to: Place;
   private readonly options: MirrorOptions;
@@ -67,9 +69,13 @@ export class Mirror {
     return this.readAll(this.from);
   }
 
-  /** Reads the whole destination, and fails if it is not as expected. Pass null to accept any. */
+  /**
+   * Reads the whole destination, and fails if it is not as expected. After `wasInUse`, the first
+   * copy has the source's paths, but some znodes keep their old times and versions.
+   */
   async loadDestination(
-    expected: readonly LiveZnode[] | 'written' | null,
+    expected: readonly LiveZnode[] | 'written',
+    wasInUse = false,
   ): Promise<readonly LiveZnode[]> {
     if (expected === 'written') await this.settle();
     const read = await this.readAll(this.to);
@@ -80,7 +86,7 @@ export class Mirror {
     if (expected === 'written') await this.checkWritten(znodes);
     else {
       const found = await byPath(znodes);
-      if (expected !== null) await this.checkFirstCopy(expected, found);
+      await this.checkFirstCopy(expected, found, wasInUse);
       this.copies = found;
       this.children.clear();
       await eachPaced(znodes, ({ path }) => this.link(path));
@@ -124,6 +130,7 @@ export class Mirror {
   /** Makes the destination equal to a whole source. Returns the number of znodes written. */
   async updateAll(source: readonly LiveZnode[]): Promise<number> {
     await this.settle();
+    this.ephemerals.clear();
     let copied = 0;
     const wanted = await mapPaced(source, (znode): Wanted => {
       if (this.copies.has(znode.path)) copied++;
@@ -192,12 +199,16 @@ export class Mirror {
   private async checkFirstCopy(
     source: readonly LiveZnode[],
     found: ReadonlyMap<string, LiveZnode>,
+    wasInUse: boolean,
   ): Promise<void> {
     const copied = await byPath(await mapPaced(source, (one) => (one.isEphemeral ? null : one)));
     await eachPaced(found.values(), (copy) => {
       const { path } = copy;
       const znode = copied.get(path);
-      if (path !== this.from.path && (znode === undefined || !isSameZnode(copy, znode)))
+      if (
+        path !== this.from.path &&
+        (znode === undefined || !(wasInUse || isSameZnode(copy, znode)))
+      )
         throw this.foreignWrite(path);
     });
     await eachPaced(copied.values(), ({ path, lifetime }) => {
@@ -261,6 +272,8 @@ export class Mirror {
   private plan({ path, znode }: Wanted, round: Round): void {
     const isRoot = path === this.from.path;
     let copy = this.copies.get(path);
+    if (znode?.isEphemeral) this.ephemerals.add(path);
+    else this.ephemerals.delete(path);
     if (znode === null || znode.isEphemeral) {
       if (copy !== undefined) this.planRemoval(path, round);
       return;

@@ -4,16 +4,13 @@
  * deletes the znode deletes the marker first. Replacing the znode removes the marker.
  */
 import { randomUUID } from 'node:crypto';
-import { Perm } from '../protocol/constants.ts';
 import { OPEN_ACL } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { childPath, nameOf } from './paths.ts';
 import { findZnode } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
 import type { Change, LiveZnode, Tree } from './tree.ts';
 
 const PREFIX = '.quoll-move-';
-const MARKER_PERMS = Perm.create | Perm.delete;
 
 export function isMarker({ path, isEphemeral }: LiveZnode): boolean {
   return isEphemeral && nameOf(path).startsWith(PREFIX);
@@ -38,21 +35,6 @@ export async function isStaying(tree: Tree, copy: string): Promise<boolean> {
 export function unmarkedError(path: string, outcome: string): SubtreeError {
   const message = `cannot move ${path}: its ACL or a quota allows no temporary child, which protects other clients' writes; ${outcome}. Allow that, or copy the subtree and then delete it`;
   return new SubtreeError('noAuth', message);
-}
-
-/** Throws if an ACL, or a quota on the root, allows no marker. Changes nothing. */
-export async function checkMarkable(
-  tree: Tree,
-  znodes: readonly LiveZnode[],
-  { signal }: StepOptions,
-): Promise<void> {
-  const isOpen = ({ acl }: LiveZnode): boolean | undefined =>
-    acl?.some(({ scheme, perms }) => scheme === 'world' && (perms & MARKER_PERMS) === MARKER_PERMS);
-  const doubtful = znodes.filter((znode, index) => index === 0 || !isOpen(znode));
-  const markers = new Markers(tree);
-  await new Steps({ signal }, 'compare', null).each(doubtful, async ({ path }) => {
-    if (await markers.isDenied(path)) throw unmarkedError(path, 'nothing was moved');
-  });
 }
 
 /** The markers of one move. */
@@ -124,7 +106,7 @@ export class Markers {
     await Promise.allSettled(marked.map((parent) => this.tree.commit([this.deletion(parent)])));
   }
 
-  private creation(parent: string): Change {
+  creation(parent: string): Change {
     const path = childPath(parent, this.name);
     return { kind: 'create', path, data: null, acl: OPEN_ACL, isEphemeral: true };
   }

@@ -93,10 +93,18 @@ describe.each([
     expect([await contents(zk, from), await contents(zk, to)]).toEqual([DATA, {}]);
   });
 
-  it('deletes no znode that a quota leaves without a guard', async () => {
+  it('moves nothing if a quota further down has no room for a guard', async () => {
     const { from, to } = await prepare();
     await zk.setQuota(`${from}/b`, { hardCount: 1 });
-    await expect(move(from, to)).rejects.toThrow('stays in the source');
+    await expect(move(from, to)).rejects.toThrow('nothing was moved');
+    expect([await contents(zk, from), await contents(zk, to)]).toEqual([DATA, {}]);
+  });
+
+  it.skipIf(isAtomic)('deletes no znode that a later quota leaves without a guard', async () => {
+    const { from, to } = await prepare();
+    let limited: unknown;
+    const limit = () => (limited ??= zk.setQuota(`${from}/b`, { hardCount: 1 }));
+    await expect(move(from, to, limit)).rejects.toThrow('stays in the source');
     expect([(await contents(zk, from))['/b'], await contents(zk, to)]).toEqual(['3', DATA]);
   });
 

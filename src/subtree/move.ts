@@ -1,17 +1,18 @@
 import { ATOMIC_CHANGES_MAX, fitsOneRequest } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
+import { type CheckedPlan, checkPlan, checkRemoval, type Removal } from './check.ts';
 import { stepChanges } from './counters.ts';
 import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
-import { checkMarkable, isMarker, isStaying, Markers, unmarkedError } from './move-markers.ts';
+import { isMarker, isStaying, Markers, unmarkedError } from './move-markers.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
-import { deepestFirst, mapPaced } from './pace.ts';
+import { byPath, deepestFirst, mapPaced } from './pace.ts';
 import { checkWritable, parentOf, rebase, somePaths } from './paths.ts';
 import { type Plan, planWrite } from './plan.ts';
-import { checkAllDeletable, refuseEntries } from './policy.ts';
+import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { type ReadOptions, readSubtree } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
-import type { LiveZnode, Place, Tree } from './tree.ts';
+import type { Change, LiveZnode, Place, Tree } from './tree.ts';
 import {
   type ApplyOptions,
   announce,
@@ -22,13 +23,16 @@ import {
   type WriteReport,
 } from './write.ts';
 
+const UNMOVED =
+  'nothing was moved (a move first writes the copy, and gives each source znode a temporary child)';
+
 export interface MoveOptions extends ReadOptions, ApplyOptions {
   /** As for a copy. There is no `skip`, which would delete znodes that have no copy. */
   readonly existing?: 'refuse' | 'merge' | 'overwrite' | undefined;
   /** The default is `refuse`. `leave` keeps them in the source, with their ancestors. */
   readonly ephemerals?: 'refuse' | 'leave' | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Moves even if a sequence counter stays too low, or a quota or policy entry cannot follow. */
+  /** Moves even if a counter stays too low, or a quota or policy entry cannot follow or is full. */
   readonly force?: boolean | undefined;
 }
 
@@ -52,35 +56,45 @@ export async function moveSubtree(
   const read = await readSubtree(from.tree, from.path, options);
   const znodes = await mapPaced(read.znodes, (znode) => (isMarker(znode) ? null : znode));
   const doomed = await deletable(znodes, options);
-  await checkAllDeletable(from.tree, from.path, doomed, options);
   if (!options.force) await refuseEntries(from.tree, from.path);
   const planOptions = { ...options, ephemerals: 'skip', exact: true, label: 'mv' } as const;
-  const plan = await planWrite({ ...read, znodes }, to.tree, to.path, planOptions);
-  announce(plan, options);
-  if (!options.force) refuseLowCounters(plan.counters, 'nothing was moved');
-  const quotas = new QuotaTransfer(from, to);
-  await quotas.plan(options);
-  const whole = { deleted: doomed.length, kept: [] };
-  if (options.dryRun) return { ...(await reportOf(plan)), ...whole };
+  const unchecked = await planWrite({ ...read, znodes }, to.tree, to.path, planOptions);
   const creations = new Map<string, number>();
-  if (from.tree !== to.tree) {
-    const existing = await mapPaced(plan.targets, ({ current }) => current);
-    const source = { tree: from.tree, znodes, creations };
-    await checkSeparateZnodes(source, { tree: to.tree, znodes: existing });
-  }
-  // A killed move leaves its markers until its session expires. Without them it deletes nothing.
-  await new Steps({}, 'delete', null).each(read.znodes.filter(isMarker), ({ path }) =>
-    unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
-  );
-  await checkMarkable(from.tree, doomed, options);
   const source = {
     tree: from.tree,
     markers: new Markers(from.tree, creations),
     doomed,
     copyOf: (path: string): string => rebase(path, from.path, to.path),
   };
-  const isAtomic = from.tree === to.tree && (await moveAtomically(source, plan, options));
-  const report = await (isAtomic ? reportOf(plan) : applyPlan(to.tree, plan, options));
+  const multi = from.tree === to.tree ? oneMulti(source, unchecked) : null;
+  const removal = await removalOf(source, from.path, znodes);
+  const later = from.tree === to.tree ? removal : undefined;
+  const check = (isOneMulti: boolean): Promise<CheckedPlan> =>
+    checkPlan(to.tree, unchecked, options, { later, isOneMulti, outcome: UNMOVED });
+  if (later === undefined) await checkRemoval(from.tree, removal, UNMOVED, options);
+  const plan = await check(multi !== null);
+  announce(plan, options);
+  if (!options.force) refuseLowCounters(plan.counters, 'nothing was moved');
+  const quotas = new QuotaTransfer(from, to);
+  await quotas.plan(options);
+  const whole = { deleted: doomed.length, kept: [] };
+  if (options.dryRun) return { ...(await reportOf(plan)), ...whole };
+  if (from.tree !== to.tree) {
+    const existing = await mapPaced(plan.targets, ({ current }) => current);
+    const own = { tree: from.tree, znodes, creations };
+    await checkSeparateZnodes(own, { tree: to.tree, znodes: existing });
+  }
+  // A killed move leaves its markers until its session expires. Without them it deletes nothing.
+  await new Steps({}, 'delete', null).each(read.znodes.filter(isMarker), ({ path }) =>
+    unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
+  );
+  // Not every server reports its limits.
+  if (doomed[0] !== undefined && (await source.markers.isDenied(doomed[0].path)))
+    throw unmarkedError(doomed[0].path, 'nothing was moved');
+  const isAtomic = multi !== null && (await moveAtomically(source, plan, multi, options));
+  const report = isAtomic
+    ? await reportOf(plan)
+    : await applyPlan(to.tree, multi === null ? plan : await check(false), options);
   if (!options.force)
     refuseLowCounters(report.counters, 'the subtree is copied, and stays in the source');
   await quotas.copy();
@@ -112,19 +126,38 @@ function addWithAncestors(paths: Set<string>, path: string): void {
   for (let at = path; !paths.has(at); at = parentOf(at)) paths.add(at);
 }
 
-/** Returns false, with nothing changed, if one request is too small or a marker is denied. */
-async function moveAtomically(
-  { tree, markers, doomed, copyOf }: Source,
-  plan: Plan,
-  options: StepOptions,
-): Promise<boolean> {
-  if (plan.inherited.length > 0 || doomed.length > ATOMIC_CHANGES_MAX) return false;
-  const existing = new Set(plan.targets.flatMap(({ current }) => current?.path ?? []));
+/** How the source is deleted at the least cost to its limits: with one marker at a time. */
+async function removalOf(
+  { markers, doomed }: Source,
+  root: string,
+  znodes: readonly LiveZnode[],
+): Promise<Removal> {
+  const levels = await deepestFirst(doomed);
+  function* changes(): Generator<Change, void> {
+    for (const level of levels)
+      for (const znode of level) yield* [markers.creation(znode.path), ...markers.deletions(znode)];
+  }
+  return { root, doomed, current: await byPath(znodes), changes: { [Symbol.iterator]: changes } };
+}
+
+/** The whole move as one transaction; null if it does not fit one. */
+function oneMulti({ tree, markers, doomed }: Source, plan: Plan): Change[] | null {
+  if (plan.inherited.length > 0 || doomed.length > ATOMIC_CHANGES_MAX) return null;
   const changes = plan.changes.concat(
     plan.counters.flatMap(({ path, steps }) => stepChanges(path, steps)),
     doomed.toReversed().flatMap((znode) => markers.deletions(znode)),
   );
-  if (plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes)) return false;
+  return plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes) ? null : changes;
+}
+
+/** Returns false, with nothing changed, if an ACL or a limit does not allow it in one multi. */
+async function moveAtomically(
+  { tree, markers, doomed, copyOf }: Source,
+  plan: Plan,
+  changes: readonly Change[],
+  options: StepOptions,
+): Promise<boolean> {
+  const existing = new Set(plan.targets.flatMap(({ current }) => current?.path ?? []));
   let isMarked = true;
   try {
     await new Steps(options, 'compare', doomed.length).each(doomed, async (znode) => {
@@ -136,7 +169,8 @@ async function moveAtomically(
       if (existing.has(copy) && !(await isStaying(tree, copy)))
         throw new RaceError(`another client is removing ${copy}`);
     });
-    return isMarked && (await unless(markers.commit(changes, doomed), 'noAuth')) !== null;
+    if (!isMarked) return false;
+    return (await unless(markers.commit(changes, doomed), 'noAuth', 'quotaExceeded')) !== null;
   } catch (error) {
     const failure = asConflict(error);
     if (!hasCode(failure, 'conflict')) throw failure;

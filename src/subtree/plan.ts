@@ -48,6 +48,8 @@ export interface Plan extends Writes {
   readonly label: string;
   /** Parents before children, starting with the missing ancestors of the destination. */
   readonly targets: readonly Target[];
+  /** The znodes of the destination that were read. */
+  readonly current: ReadonlyMap<string, LiveZnode>;
   /** The paths of the source's ephemeral znodes that are left out. */
   readonly skippedEphemerals: readonly string[];
   readonly announcement: ExactAnnouncement | null;
@@ -103,6 +105,7 @@ export async function planWrite(
     root: to,
     label,
     targets,
+    current,
     skippedEphemerals,
     announcement,
     inherited,

@@ -7,7 +7,7 @@ import { type StepOptions, Steps } from './steps.ts';
 import type { Tree } from './tree.ts';
 
 /** Null on ZooKeeper, without a policy, and for a path that the caller may not see. */
-async function rulesOf(tree: Tree, path: string): Promise<SubtreeRules | null> {
+export async function rulesOf(tree: Tree, path: string): Promise<SubtreeRules | null> {
   const absolute = tree.chroot === '' ? path : rebase(path, '/', tree.chroot);
   const request = tree.unrooted().getData(RULES_PATH + absolute);
   const reply = await unless(request, 'noNode', 'noAuth', 'badArguments');

@@ -1,9 +1,10 @@
 /** Quotas are znodes below `/zookeeper/quota`, so a copy of a subtree does not include them. */
+import type { SubtreeLimit } from '../protocol/policy.ts';
 import { OPEN_ACL } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { childPath, nameOf, parentOf, rebase } from './paths.ts';
 import { findZnode, readSubtree } from './read.ts';
-import type { StepOptions } from './steps.ts';
+import { type StepOptions, Steps } from './steps.ts';
 import type { Change, LiveZnode, Place, Tree } from './tree.ts';
 
 const QUOTAS = '/zookeeper/quota';
@@ -31,16 +32,43 @@ export async function readQuotas(place: Place): Promise<Quota[]> {
     .map((limits) => ({ path: rebase(parentOf(limits.path), mirror, place.path), limits }));
 }
 
-async function hasQuotaAbove(place: Place): Promise<boolean> {
+/** With absolute paths. */
+async function readQuotasAbove(place: Place): Promise<Quota[]> {
   const tree = place.tree.unrooted();
+  const quotas: Quota[] = [];
   for (let at = parentOf(mirrorOf(place)); at.length > QUOTAS.length; at = parentOf(at)) {
-    if (await unless(findZnode(tree, childPath(at, LIMITS), false), 'noAuth')) return true;
+    const limits = await unless(findZnode(tree, childPath(at, LIMITS), false), 'noAuth');
+    if (limits !== null) quotas.push({ path: rebase(at, QUOTAS, '/'), limits });
   }
-  return false;
+  return quotas;
 }
 
-export async function hasQuota(place: Place): Promise<boolean> {
-  return (await hasQuotaAbove(place)) || (await readQuotas(place)).length > 0;
+/** The quotas above, at and below a path, with their hard limits and absolute paths. */
+export async function readQuotaUsage(place: Place): Promise<SubtreeLimit[]> {
+  const tree = place.tree.unrooted();
+  const quotas = (await readQuotasAbove(place)).concat(await readQuotas(place));
+  const usage: SubtreeLimit[] = [];
+  await new Steps({}, 'read', null).each(quotas, async ({ limits }) => {
+    const mirror = parentOf(limits.path);
+    // Servers ignore a quota on the root, and one without its stats.
+    const stats = await unless(findZnode(tree, childPath(mirror, STATS), false), 'noAuth');
+    if (stats === null || mirror === QUOTAS) return;
+    usage.push({
+      path: rebase(mirror, QUOTAS, '/'),
+      znodes: fieldOf(stats, 'count') ?? 0,
+      bytes: fieldOf(stats, 'bytes') ?? 0,
+      znodesMax: fieldOf(limits, 'countHardLimit'),
+      bytesMax: fieldOf(limits, 'byteHardLimit'),
+    });
+  });
+  return usage;
+}
+
+/** From a text such as `count=5,bytes=-1=;byteHardLimit=-1`. Null if it is absent or negative. */
+function fieldOf({ data }: LiveZnode, name: string): number | null {
+  const field = new RegExp(`(?:^|[,;])${name}=\\+?(\\d+)(?:$|[,;=])`);
+  const [, digits] = field.exec(Buffer.from(data ?? []).toString()) ?? [];
+  return digits === undefined ? null : Number(digits);
 }
 
 /** Gives the quotas of a subtree to its copy. */
@@ -61,7 +89,7 @@ export class QuotaTransfer {
     const own = quotas.length === 0 ? [] : await readQuotas(to);
     const isCopy = ({ path }: Quota): boolean => quotas.some((one) => this.copyOf(one) === path);
     // The nearest quota alone counts a znode, so a nested one would lift the outer limit.
-    if (quotas.length > 0 && ((await hasQuotaAbove(to)) || !own.every(isCopy))) {
+    if (quotas.length > 0 && ((await readQuotasAbove(to)).length > 0 || !own.every(isCopy))) {
       onNote?.(
         `the quota of ${quotas[0]?.path} is not carried over, because the destination has one`,
       );

@@ -26,6 +26,19 @@ export function hasTemporaryEntry(current: Acl, wanted: Acl): boolean {
   );
 }
 
+/** The new znodes that get children, and whose ACL may deny that. */
+export async function closedParents(changes: readonly Change[]): Promise<Set<Create>> {
+  const closed = new Map<string, Create>();
+  const parents = new Set<Create>();
+  await eachPaced(changes, (change) => {
+    if (change.kind !== 'create') return;
+    const parent = closed.size === 0 ? undefined : closed.get(parentOf(change.path));
+    if (parent !== undefined) parents.add(parent);
+    if (!letsAnyoneCreate(change.acl)) closed.set(change.path, change);
+  });
+  return parents;
+}
+
 /** The temporary entries of one write. */
 export class TemporaryAcls {
   /** The parents that have one, with the ACL version that they were created with. */
@@ -38,14 +51,7 @@ export class TemporaryAcls {
 
   /** The same changes, with the entry in each new parent that needs it. */
   async open(changes: readonly Change[]): Promise<Change[]> {
-    const closed = new Map<string, Create>();
-    const parents = new Set<Create>();
-    await eachPaced(changes, (change) => {
-      if (change.kind !== 'create') return;
-      const parent = closed.size === 0 ? undefined : closed.get(parentOf(change.path));
-      if (parent !== undefined) parents.add(parent);
-      if (!letsAnyoneCreate(change.acl)) closed.set(change.path, change);
-    });
+    const parents = await closedParents(changes);
     const first = changes.find(({ kind }) => kind === 'create');
     if (first === undefined || parents.size === 0) return changes.slice();
     const entry = await this.ownEntry(first.path);

@@ -2,20 +2,22 @@
 import { Perm } from '../protocol/constants.ts';
 import { commonRoot, fitsOneRequest } from './batches.ts';
 import type { Target } from './changes.ts';
+import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
 import { type Difference, differingFields } from './diff.ts';
 import { RaceError, unless } from './errors.ts';
 import { UNDO_LABEL, unguardedText } from './guard.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkWritable, isWithin, parentOf } from './paths.ts';
 import { type Plan, planWrite } from './plan.ts';
-import { checkAllDeletable } from './policy.ts';
 import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
-import type { Change, LiveZnode, Stamps, Tree, Znode } from './tree.ts';
+import type { LiveZnode, Stamps, Tree, Znode } from './tree.ts';
 import { applyPlan, type WriteReport } from './write.ts';
 
 /** Leaders' clocks differ, so a znode that seems only a little older proves nothing. */
 const SKEW_MS_MAX = 300_000;
+/** For recreating missing znodes while other clients create and delete their own. */
+const PLANS_MAX = 10;
 /** A live znode shares the plan's memory with its earlier state. */
 const EARLIER_HEAP_BYTES = ZNODE_HEAP_BYTES / 2;
 
@@ -43,10 +45,15 @@ export interface Earlier {
 export interface UndoOptions extends ReadOptions {
   /** Keeps the znodes that were created since. */
   readonly keepsNew?: boolean | undefined;
+  /** Only recreates the missing znodes, so that other clients may go on changing the rest. */
+  readonly onlyMissing?: boolean | undefined;
+  /** A missing znode for which this is false stays missing, with its descendants. */
+  readonly recreates?: ((path: string) => boolean) | undefined;
 }
 
-export interface UndoPlan {
-  readonly write: Plan;
+export interface UndoPlan<P extends Plan = Plan> {
+  readonly write: P;
+  readonly onlyMissing: boolean;
   /** The subtree as it is now. */
   readonly live: readonly LiveZnode[];
   /** Children come first. */
@@ -67,7 +74,8 @@ export async function planUndo(
 ): Promise<UndoPlan> {
   const { root } = earlier;
   checkWritable(tree, root);
-  const { heapBytesMax = Number.POSITIVE_INFINITY, keepsNew } = options;
+  const { heapBytesMax = Number.POSITIVE_INFINITY, onlyMissing = false } = options;
+  const keepsNew = options.keepsNew || onlyMissing;
   const heapLeft = heapBytesMax - earlier.znodes.length * EARLIER_HEAP_BYTES;
   const read = readSubtree(tree, root, { ...options, heapBytesMax: heapLeft, ignoresGuards: true });
   const live = (await unless(read, 'noNode'))?.znodes ?? [];
@@ -78,12 +86,15 @@ export async function planUndo(
   const znodes = await mapPaced(earlier.znodes, (znode) => {
     const { path } = znode;
     if (skipped.size > 0 && skipped.has(parentOf(path))) skipped.add(path);
-    return skipped.has(path) ? null : withVersions(znode, current.get(path));
+    const live = current.get(path);
+    if (live === undefined && options.recreates?.(path) === false) skipped.add(path);
+    if (skipped.has(path)) return null;
+    return onlyMissing && live ? { ...znode, stat: undefined } : withVersions(znode, live);
   });
   const ancestors = earlier.ancestors.map((znode) => withVersions(znode, undefined));
   const planOptions = {
     ...options,
-    existing: 'overwrite',
+    existing: onlyMissing ? 'skip' : 'overwrite',
     exact: true,
     label: UNDO_LABEL,
   } as const;
@@ -92,13 +103,13 @@ export async function planUndo(
   for (const path of ephemerals) for (let at = path; !held.has(at); at = parentOf(at)) held.add(at);
   const isNew = ({ path }: LiveZnode): boolean => !then.has(path) && !held.has(path);
   const doomed = await mapPaced(keepsNew ? [] : live, (znode) => (isNew(znode) ? znode : null));
-  await checkAllDeletable(tree, root, doomed, options);
   const contradictions = await mapPaced(live, (znode) =>
     contradicts(znode, then.get(znode.path), earlier) ? znode.path : null,
   );
-  const unguarded = await unguardedNotes(tree, write, live, doomed);
+  const unguarded = onlyMissing ? [] : await unguardedNotes(tree, write, live, doomed);
   return {
     write: { ...write, notes: [...write.notes, ...unguarded] },
+    onlyMissing,
     live,
     differences: await differencesOf(write, doomed),
     doomed: doomed.reverse(),
@@ -121,10 +132,6 @@ async function unguardedNotes(
   const all = changes.concat(await deletionsOf(doomed));
   const whole = fitsOneRequest(tree, all) ? undefined : await commonRoot(root, all);
   return whole && locked.some((path) => isWithin(path, whole)) ? [unguardedText(whole)] : [];
-}
-
-function deletionsOf(doomed: readonly LiveZnode[]): Promise<Change[]> {
-  return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
 }
 
 /**
@@ -163,7 +170,7 @@ async function differencesOf(
 ): Promise<Difference[]> {
   const differences = await mapPaced(targets, (right: Target): Difference | null => {
     const { path, current: left, action } = right;
-    if (action === 'unchanged') return null;
+    if (action === 'unchanged' || action === 'skip') return null;
     if (left !== null) return { path, left, right, fields: differingFields(left, right) };
     if (!lostTtls.has(path)) return { path, left, right, fields: NO_FIELDS };
     const note = `persistent: its TTL of ${lostTtls.get(path)} ms needs extendedTypesEnabled=true on the server`;
@@ -189,16 +196,24 @@ function contradicts(
   return ctime < timeMs - SKEW_MS_MAX && !isSameTime;
 }
 
+/** Throws if the server would refuse a write of the undo. Changes nothing. */
+export async function checkUndo(
+  tree: Tree,
+  plan: UndoPlan,
+  options: StepOptions = {},
+): Promise<UndoPlan<CheckedPlan>> {
+  return { ...plan, write: await checkPlan(tree, plan.write, options, { doomed: plan.doomed }) };
+}
+
 /** Fails rather than replace a change that the plan has not seen. A new plan continues it. */
 export async function applyUndo(
   tree: Tree,
-  { write, doomed }: UndoPlan,
+  { write, doomed, onlyMissing }: UndoPlan<CheckedPlan>,
   options: StepOptions = {},
 ): Promise<WriteReport> {
   const updated = await mapPaced(write.targets, ({ action, current }) =>
     action === 'update' ? current : null,
   );
-  const deletions = await deletionsOf(doomed);
   const isExact = write.announcement !== null;
   // The operator may have taken minutes to confirm, and a version restarts with a new znode.
   const check = async (): Promise<void> => {
@@ -211,5 +226,47 @@ export async function applyUndo(
     });
   };
   await tree.sync();
-  return applyPlan(tree, write, options, { deletions, check });
+  return applyPlan(tree, write, options, { guardsExisting: !onlyMissing, check });
+}
+
+/**
+ * Applies a plan with `onlyMissing`. If another client creates one of its znodes first, or deletes
+ * a parent, it plans again, but recreates nothing that the first plan did not show.
+ */
+export async function recreateMissing(
+  earlier: Earlier,
+  tree: Tree,
+  first: UndoPlan<CheckedPlan>,
+  options: UndoOptions,
+): Promise<{ readonly created: number; readonly counters: WriteReport['counters'] }> {
+  let created = 0;
+  const counting: Tree = {
+    ...tree,
+    async commit(changes) {
+      await tree.commit(changes);
+      // The steps of a counter create and delete a child.
+      for (const { kind } of changes) created += kind === 'create' ? 1 : kind === 'delete' ? -1 : 0;
+    },
+  };
+  const shown = await byPath(first.differences);
+  const recreates = (path: string): boolean => shown.has(path);
+  for (let plan = first, plans = 1; ; plans++) {
+    // A note of a guard that stays is wrong if the next plan takes that guard over.
+    const notes: string[] = [];
+    try {
+      const steps = { ...options, onNote: (note: string) => notes.push(note) };
+      const { counters } = await applyUndo(counting, plan, steps);
+      return { created: plans === 1 ? first.differences.length : created, counters };
+    } catch (error) {
+      if (!(error instanceof RaceError) || plans === PLANS_MAX) throw error;
+      plan = await checkUndo(
+        tree,
+        await planUndo(earlier, tree, { ...options, recreates }),
+        options,
+      );
+      notes.length = 0;
+    } finally {
+      for (const note of notes) options.onNote?.(note);
+    }
+  }
 }

@@ -7,13 +7,20 @@ import {
   stagesOf,
 } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
+import { type CheckedPlan, checkPlan } from './check.ts';
 import { type Counter, raiseCounter } from './counters.ts';
-import { hasCode, isInDoubt, RaceError, SubtreeError, unless } from './errors.ts';
-import { HeldGuards, UNDO_LABEL, unguardedText } from './guard.ts';
+import {
+  hasCode,
+  isInDoubt,
+  RaceError,
+  SubtreeError,
+  type SubtreeErrorCode,
+  unless,
+} from './errors.ts';
+import { HeldGuards, unguardedText } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
 import { type Plan, type PlanOptions, planWrite } from './plan.ts';
-import { hasQuota } from './quotas.ts';
 import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.ts';
 import { type StepOptions, Steps } from './steps.ts';
 import { TemporaryAcls } from './temporary-acl.ts';
@@ -45,8 +52,8 @@ export interface WriteReport {
 
 /** What an undo adds to a plan. */
 export interface Extras {
-  /** Children come first. */
-  readonly deletions?: readonly Change[];
+  /** Guards all that changes, and not only the subtrees that are created. */
+  readonly guardsExisting?: boolean;
   /** Runs before the first write, and under the guard if there is one. */
   readonly check?: () => Promise<void>;
 }
@@ -68,7 +75,7 @@ export async function writeSubtree(
   { tree, path }: Place,
   options: WriteOptions = {},
 ): Promise<WriteReport> {
-  const plan = await planWrite(source, tree, path, options);
+  const plan = await checkPlan(tree, await planWrite(source, tree, path, options), options);
   announce(plan, options);
   return options.dryRun ? reportOf(plan) : applyPlan(tree, plan, options);
 }
@@ -110,7 +117,7 @@ export async function reportOf(
 /** Writes in one multi if it can, and otherwise in several under a guard. */
 export async function applyPlan(
   tree: Tree,
-  plan: Plan,
+  plan: CheckedPlan,
   options: ApplyOptions,
   extras: Extras = {},
 ): Promise<WriteReport> {
@@ -143,11 +150,11 @@ class Run {
   readonly guards: HeldGuards;
   hasWritten = false;
   private readonly tree: Tree;
-  private readonly plan: Plan;
+  private readonly plan: CheckedPlan;
   private readonly options: StepOptions;
   private readonly temporary: TemporaryAcls;
 
-  constructor(tree: Tree, plan: Plan, options: StepOptions) {
+  constructor(tree: Tree, plan: CheckedPlan, options: StepOptions) {
     this.tree = tree;
     this.plan = plan;
     this.options = options;
@@ -155,24 +162,27 @@ class Run {
     this.temporary = new TemporaryAcls(tree);
   }
 
-  async writeData({ deletions = [], check }: Extras): Promise<void> {
+  async writeData({ guardsExisting = false, check }: Extras): Promise<void> {
     const { tree, plan, options, guards } = this;
-    const changes = plan.changes.concat(deletions);
+    const { changes, hasQuota: isSingly } = plan;
     options.signal?.throwIfAborted();
     await guards.holdOnly([]);
     if (fitsOneRequest(tree, changes)) {
       await check?.();
-      if (changes.length === 0 || (await unless(this.commit(changes), 'noAuth')) !== null) {
+      // Within a multi, a quota does not see the space that the deletions free.
+      const retried: SubtreeErrorCode[] = plan.isReordered
+        ? ['noAuth', 'quotaExceeded']
+        : ['noAuth'];
+      if (changes.length === 0 || (await unless(this.commit(changes), ...retried)) !== null) {
         options.onProgress?.({ phase: 'write', done: changes.length, total: changes.length });
         return;
       }
     }
-    // A hard quota counts only what was there before a multi, so batches would overshoot it.
-    const isSingly = await hasQuota({ tree, path: plan.root });
-    const opened = (await this.temporary.open(plan.changes)).concat(deletions);
+    const opened = await this.temporary.open(changes);
     const batches = await batchesOf(tree, opened, isSingly ? 1 : BATCH_CHANGES);
     const steps = new Steps(options, 'write', changes.length);
-    for (const [index, stage] of (await this.stagesOf(opened, batches)).entries()) {
+    const stages = await this.stagesOf(guardsExisting ? opened : [], batches);
+    for (const [index, stage] of stages.entries()) {
       await guards.holdOnly(stage.guarded);
       if (index === 0) await check?.();
       await steps.each(
@@ -183,11 +193,11 @@ class Run {
     }
   }
 
-  /** An undo guards all that it changes. Without the admin permission, it guards like a copy. */
-  private async stagesOf(changes: readonly Change[], batches: Stage['batches']): Promise<Stage[]> {
-    const { announcement, label, root, notes } = this.plan;
+  /** One guard covers `together`. Without the admin permission, only new subtrees are guarded. */
+  private async stagesOf(together: readonly Change[], batches: Stage['batches']): Promise<Stage[]> {
+    const { announcement, root, notes } = this.plan;
     if (!announcement?.writes) return [{ guarded: [], batches }];
-    const whole = label === UNDO_LABEL ? await commonRoot(root, changes) : undefined;
+    const whole = await commonRoot(root, together);
     if (whole !== undefined) {
       if ((await unless(this.guards.holdOnly([whole]), 'noAuth')) !== null)
         return [{ guarded: [whole], batches }];

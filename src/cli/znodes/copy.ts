@@ -2,7 +2,7 @@ import { printable } from '../../base/printable.ts';
 import { isExactDump } from '../../subtree/dump-file.ts';
 import { RaceError, SubtreeError, type SubtreeErrorCode } from '../../subtree/errors.ts';
 import { releaseGuards } from '../../subtree/guard.ts';
-import { type MoveReport, moveSubtree } from '../../subtree/move.ts';
+import { moveSubtree } from '../../subtree/move.ts';
 import { somePaths } from '../../subtree/paths.ts';
 import type { StepOptions } from '../../subtree/steps.ts';
 import type { Place } from '../../subtree/tree.ts';
@@ -12,7 +12,7 @@ import {
   type WriteReport,
   writeSubtree,
 } from '../../subtree/write.ts';
-import { CommandError } from '../exit-code.ts';
+import { CommandError, InvocationError } from '../exit-code.ts';
 import { printWarning } from '../terminal.ts';
 import { readDump } from './dump.ts';
 import { follow } from './follow.ts';
@@ -20,6 +20,7 @@ import { count } from './format.ts';
 import { type Run, withoutTrailingSlash } from './run.ts';
 import { requireLocation } from './sessions.ts';
 import { withSteps } from './steps.ts';
+import { printReport } from './write-report.ts';
 
 export interface CopyArguments {
   readonly merge?: boolean;
@@ -31,9 +32,14 @@ export interface CopyArguments {
   readonly dryRun?: boolean;
   readonly exact?: boolean;
   readonly follow?: boolean;
+  readonly finishTimeout?: number;
+  readonly yes?: boolean;
   readonly force?: boolean;
   readonly release?: boolean;
 }
+
+/** Longer than the usual session timeouts, after which a killed client's ephemeral znodes go. */
+const FINISH_TIMEOUT_MS = 60_000;
 
 const ADVICE: Partial<Record<SubtreeErrorCode, string>> = {
   nodeExists:
@@ -68,6 +74,8 @@ export async function release({ output, json }: Run, { tree, path }: Place): Pro
 }
 
 export async function copy(run: Run, args: CopyArguments): Promise<void> {
+  if (!args.follow && (args.leaveEphemerals || args.finishTimeout !== undefined))
+    throw new InvocationError('--leave-ephemerals and --finish-timeout need --follow');
   const [source = '', destination = ''] = run.operands;
   const [left, right] = [requireLocation(source), requireLocation(destination)];
   if (args.release) return release(run, await run.sessions.place(right, 'destination'));
@@ -76,12 +84,10 @@ export async function copy(run: Run, args: CopyArguments): Promise<void> {
     'source',
   );
   const to = await run.sessions.place(right, 'destination');
-  if (args.follow)
-    return follow(run, from, to, {
-      acl: args.acl,
-      overwrite: !!args.overwrite,
-      onNote: warner(run),
-    });
+  if (args.follow) {
+    const finishTimeoutMs = args.finishTimeout ?? FINISH_TIMEOUT_MS;
+    return follow(run, from, to, { ...args, finishTimeoutMs, onNote: warner(run) });
+  }
   await transfer(run, args, (steps) => copySubtree(from, to, { ...steps, ...writeOptions(args) }));
 }
 
@@ -104,6 +110,7 @@ export async function move(run: Run, args: CopyArguments): Promise<void> {
   if (kept.length === 0) return;
   throw new CommandError(
     `another client wrote to the source during the move, so ${somePaths(kept)} stayed there; stop that client, and run the command again with --overwrite`,
+    { code: 'conflict' },
   );
 }
 
@@ -135,38 +142,12 @@ async function transfer<R extends WriteReport>(
   ).catch((error: unknown) => {
     const isRefusal = error instanceof SubtreeError && !(error instanceof RaceError);
     const advice = isRefusal && ADVICE[error.code];
-    throw advice ? new CommandError(`${error.message}; ${advice}`) : error;
+    throw advice ? new CommandError(`${error.message}; ${advice}`, { cause: error }) : error;
   });
-  if (run.json) run.output.json({ dryRun, ...report });
-  else printReport(run, report, dryRun);
+  printReport(run, report, dryRun);
   await run.output.flush();
   printNotes(run, report);
   return report;
-}
-
-function printReport(
-  { output }: Run,
-  report: WriteReport & Partial<MoveReport>,
-  dryRun: boolean,
-): void {
-  const { created, updated, skipped, unchanged, deleted } = report;
-  if (dryRun) {
-    for (const [verb, paths] of Object.entries({
-      create: created,
-      update: updated,
-      skip: skipped,
-    })) {
-      if (paths.length > 0) output.line(paths.map((path) => `${verb} ${path}`).join('\n'));
-    }
-  }
-  const others = Object.entries({
-    updated: updated.length,
-    unchanged,
-    'differing and skipped': skipped.length,
-    'deleted from the source': deleted ?? 0,
-  }).flatMap(([label, amount]) => (amount === 0 ? [] : `${amount} ${label}`));
-  const summary = [`${count(created.length, 'znode')} created`, ...others].join(', ');
-  output.line(dryRun ? `dry run: ${summary}` : summary);
 }
 
 function printNotes(run: Run, { skippedEphemerals, counters }: WriteReport): void {

@@ -7,6 +7,7 @@ import { pause } from '../../subtree/pace.ts';
 import { HIDDEN_KINDS } from '../../subtree/plan.ts';
 import { readSubtree, type Subtree } from '../../subtree/read.ts';
 import { CommandError } from '../exit-code.ts';
+import { isBackupHead } from '../file-kind.ts';
 import { printWarning } from '../terminal.ts';
 import { count } from './format.ts';
 import { parseInput } from './input.ts';
@@ -26,7 +27,15 @@ export function readDump(file: string, { stdin }: Run): Promise<Subtree> {
   const bytes = dumpBytesMax(heapBytes);
   const advice = bytes < DUMP_BYTES_MAX ? `; ${RAISE_HEAP}` : '';
   const problem = `a dump is limited to ${Math.floor(bytes / 2 ** 20)} MiB${advice}`;
-  return parseInput(file, stdin, { bytes, problem }, (read) => parseDump(read, heapBytes));
+  const limit = { bytes, problem, checkStart: refuseBackup };
+  return parseInput(file, stdin, limit, (read) => parseDump(read, heapBytes));
+}
+
+function refuseBackup(first: Buffer): void {
+  if (!isBackupHead(first.toString('latin1', 0, 8))) return;
+  throw new Error(
+    'it is a backup of a whole tree, not a dump. "quoll undo PATH --from FILE" writes a subtree of it, and with --dry-run shows the difference; "quoll restore" makes a data directory of it',
+  );
 }
 
 export async function readLocation(
@@ -62,7 +71,7 @@ export async function dump(
     for (const chunk of chunksOf(lines)) {
       output.write(chunk);
       await pause();
-      if (!(await output.flush())) return;
+      await output.require('the dump is incomplete');
     }
   } else {
     await replaceFile(file, chunksOf(lines)).catch((error: unknown) => {

@@ -13,6 +13,7 @@ import { isWithin, rebase } from '../../subtree/paths.ts';
 import { ZNODE_HEAP_BYTES } from '../../subtree/read.ts';
 import type { Lifetime } from '../../subtree/tree.ts';
 import type { Earlier, EarlierZnode } from '../../subtree/undo.ts';
+import { noteEnded, type Owner } from './lost-ephemerals.ts';
 import { inputHeapBytes } from './steps.ts';
 
 /** A subtree of a restored state, as a client with this chroot sees it; null if it is absent. */
@@ -57,6 +58,21 @@ export async function earlierSubtree(
   return { root, znodes: await sortByPath(znodes), ancestors, zxid, timeMs, explained: new Set() };
 }
 
+/** The sessions that have ephemeral znodes in the subtree. */
+export async function ownersIn(state: State, chroot: string, root: string): Promise<Owner[]> {
+  const { tree } = state;
+  const base = chroot || '/';
+  const owners = new Map<string, Owner>();
+  await eachPaced(rowsOf(state, rowOf(state, rebase(root, '/', base))), (row) => {
+    const [high, low] = [tree.ownerHigh(row), tree.ownerLow(row)];
+    if (kindOf(high, low) !== NodeKind.ephemeral) return;
+    const owner = owners.get(`${high} ${low}`) ?? { high, low, paths: [], hasEnded: false };
+    owners.set(`${high} ${low}`, owner);
+    owner.paths.push(rebase(tree.pathString(row), base, '/'));
+  });
+  return [...owners.values()];
+}
+
 function rowOf(state: State, path: string): Row {
   const bytes = utf8Encode(path);
   return state.find(bytes, 0, bytes.length);
@@ -72,8 +88,15 @@ function lifetimeOf(ownerHigh: number, ownerLow: number): Lifetime | undefined {
   return kind === NodeKind.ttl ? { ttlMs: ttlMsOf(ownerHigh, ownerLow) } : undefined;
 }
 
-/** Notes in `earlier` the highest counters and versions that its paths reached afterwards. */
-export async function laterObserver(earlier: Earlier, chroot: string): Promise<LaterObserver> {
+/**
+ * Notes in `earlier` the highest counters and versions that its paths reached afterwards, and in
+ * `owners` which sessions have ended.
+ */
+export async function laterObserver(
+  earlier: Earlier,
+  owners: readonly Owner[],
+  chroot: string,
+): Promise<LaterObserver> {
   const base = chroot || '/';
   const top = rebase(earlier.root, '/', base);
   const znodes = await byPath(earlier.ancestors.concat(earlier.znodes));
@@ -105,6 +128,7 @@ export async function laterObserver(earlier: Earlier, chroot: string): Promise<L
   return {
     effectsOf: (state) => deletionEffects((row, path) => look(state, row, path)),
     async onState(state) {
+      noteEnded(owners, state);
       const visit = (row: Row): void => look(state, row, state.tree.pathString(row))?.();
       for (const { path } of earlier.ancestors) {
         const row = rowOf(state, rebase(path, '/', base));

@@ -1,4 +1,5 @@
 /** `quoll cp --follow`: an exact copy that is kept current until a signal ends it. */
+import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorOf } from '../../base/error-of.ts';
 import type { Client } from '../../client/client.ts';
@@ -6,26 +7,31 @@ import { ConnectionLossError, ZooKeeperError } from '../../client/errors.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { Err, Perm } from '../../protocol/constants.ts';
 import { Level } from '../../state/ensemble.ts';
+import { fullLimitNotes } from '../../subtree/check.ts';
 import { isInDoubt, unless } from '../../subtree/errors.ts';
+import { type FirstCopy, planFirstCopy } from '../../subtree/first-copy.ts';
 import { Mirror } from '../../subtree/mirror.ts';
 import { checkSeparatePaths } from '../../subtree/overlap.ts';
 import { somePaths } from '../../subtree/paths.ts';
 import { refusedTtls } from '../../subtree/plan.ts';
-import { hasQuota, QuotaTransfer } from '../../subtree/quotas.ts';
-import { type ReadOptions, readSubtree } from '../../subtree/read.ts';
+import { QuotaTransfer } from '../../subtree/quotas.ts';
+import { type ReadOptions, readSubtree, type Subtree } from '../../subtree/read.ts';
 import type { LiveZnode, Place } from '../../subtree/tree.ts';
-import { writeSubtree } from '../../subtree/write.ts';
-import { CommandError } from '../exit-code.ts';
+import { announce, applyPlan, reportOf } from '../../subtree/write.ts';
+import { CommandError, type FailureCode } from '../exit-code.ts';
 import { needsFeatureLevel } from '../feature-level.ts';
 import { STOP_SIGNALS, withSignals } from '../signals.ts';
 import { ChangedPaths } from './changed-paths.ts';
+import { checkDestination, confirmDeletion, isInUse, subtreeTexts } from './follow-start.ts';
 import { count } from './format.ts';
 import type { Run } from './run.ts';
 import { inputHeapBytes } from './steps.ts';
+import { printReport } from './write-report.ts';
 
 /** Between rounds, so that one round copies many changes. */
 const ROUND_MS = 20;
 const RETRY_MS = 500;
+const HELD_MS = 100;
 const REPORT_MS = 1_000;
 const IDLE_REPORT_MS = 30_000;
 const FINAL_PASSES = 3;
@@ -42,8 +48,18 @@ export interface Side extends Place {
 
 export interface FollowOptions {
   readonly acl: boolean;
-  readonly overwrite: boolean;
+  readonly overwrite?: boolean;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly leaveEphemerals?: boolean;
+  /** How long a finish waits for the source's ephemeral znodes to go, or for a connection. */
+  readonly finishTimeoutMs: number;
   readonly onNote: (note: string) => void;
+}
+
+interface Start extends FirstCopy {
+  readonly source: Subtree<LiveZnode>;
+  readonly wasInUse: boolean;
 }
 
 export async function follow(
@@ -60,13 +76,38 @@ export async function follow(
     throw new CommandError(needsFeatureLevel('--follow', Level.exactWrites));
   const abort = new AbortController();
   const follower = new Follower(run, from, to, options, abort.signal);
-  const onSignal = (): void => {
-    if (follower.isEnding) abort.abort(new CommandError('interrupted; the copy is not current'));
+  let isAsking = false;
+  const stop = (why: string): void =>
+    abort.abort(new CommandError(`${why}; the copy is not current`, { code: 'interrupted' }));
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // The application may still be writing when an SSH connection drops.
+    if (signal === 'SIGHUP') stop('the terminal hung up');
+    else if (follower.isEnding || isAsking || options.dryRun) stop('interrupted');
     else run.terminal.err('catching up and comparing; another signal stops at once\n');
     follower.isEnding = true;
   };
+  // In a function of its own, so that the plan is freed while the command follows.
+  const copy = async (): Promise<Mirror | null> => {
+    const start = await follower.plan();
+    abort.signal.throwIfAborted();
+    announce(start.plan, options);
+    if (options.dryRun) {
+      const surplus = start.surplus.map(({ path }) => path);
+      printReport(run, { ...(await reportOf(start.plan)), surplus }, true);
+      return null;
+    }
+    isAsking = true;
+    if (!options.yes)
+      await Promise.race([confirmDeletion(run, start), once(abort.signal, 'abort')]);
+    isAsking = false;
+    abort.signal.throwIfAborted();
+    return follower.copy(start);
+  };
   try {
-    await withSignals(STOP_SIGNALS, onSignal, () => follower.run());
+    await withSignals(STOP_SIGNALS, onSignal, async () => {
+      const mirror = await copy();
+      if (mirror !== null) await follower.follow(mirror);
+    });
   } finally {
     await follower.close();
   }
@@ -100,22 +141,19 @@ class Follower {
     this.destination = new ChangedPaths(to.zk, to.path);
   }
 
-  async run(): Promise<void> {
-    const mirror = await this.start();
+  async follow(mirror: Mirror): Promise<void> {
     this.say(
       { state: 'copied', znodes: mirror.size },
       `copied ${count(mirror.size, 'znode')}; following until Ctrl-C or SIGTERM`,
     );
     this.timer = setInterval(() => this.report(), REPORT_MS);
-    while (!this.isEnding) {
-      const isDone = await this.attempt(() => this.catchUp(mirror));
-      await delay(isDone ? ROUND_MS : RETRY_MS);
-    }
+    while (!this.isEnding) await this.round(mirror);
     clearInterval(this.timer);
     await this.finish(mirror);
     const quotas = new QuotaTransfer(this.from, this.to);
     await quotas.plan({ onNote: this.options.onNote, force: true });
     await quotas.copy();
+    for (const note of await fullLimitNotes(this.to)) this.options.onNote(note);
     this.compareZxids();
     this.say(
       { state: 'equal', znodes: mirror.size },
@@ -128,9 +166,10 @@ class Follower {
     await Promise.all([this.source.close(), this.destination.close()]);
   }
 
-  private async start(): Promise<Mirror> {
+  /** Changes nothing. */
+  async plan(): Promise<Start> {
     const { from, to, reading } = this;
-    const { onNote, overwrite } = this.options;
+    const { overwrite = false } = this.options;
     await this.source.open().catch((error: unknown) => {
       // An older server closes the connection on the request.
       const isOld =
@@ -143,35 +182,34 @@ class Follower {
         : error;
     });
     const existing = (await unless(readSubtree(to.tree, to.path, reading), 'noNode'))?.znodes ?? [];
-    const isInUse = existing.length > 1 || (existing[0]?.stat.dataLength ?? 0) > 0;
-    if (isInUse && !overwrite)
-      throw new CommandError(
-        `${to.path} is not empty; --overwrite makes it equal to the source, and deletes what the source lacks`,
-      );
-    const held = ephemeralsOf(existing);
-    if (held.length > 0)
-      throw new CommandError(
-        `the destination is in use: it has the ephemeral znodes ${somePaths(held)}`,
-      );
+    checkDestination(existing, overwrite);
     const source = await readSubtree(from.tree, from.path, reading);
     this.compareZxids();
-    const writing = {
-      ...reading,
-      exact: true,
-      label: 'cp --follow',
-      existing: 'overwrite',
-      onNote,
-    } as const;
-    await writeSubtree(source, to, writing);
+    const first = await planFirstCopy(source, to, existing, reading);
+    return { ...first, source, wasInUse: isInUse(existing) };
+  }
+
+  async copy({ source, plan, surplus, wasInUse }: Start): Promise<Mirror> {
+    const { from, to, reading } = this;
+    const { onNote } = this.options;
+    const subtrees = subtreeTexts(surplus);
+    // Also beforehand, because the deletion may fail halfway.
+    if (surplus.length > 0) onNote(`deleting what the source lacks: ${somePaths(subtrees)}`);
+    await applyPlan(to.tree, plan, { ...reading, onNote });
+    if (surplus.length > 0)
+      this.say(
+        { state: 'deleted', paths: surplus.map(({ path }) => path) },
+        subtrees.map((text) => `deleted ${text}`).join('\n'),
+      );
     const timed = { path: '/', data: null, acl: null, isEphemeral: false, lifetime: { ttlMs: 1 } };
     const mirror = new Mirror(from, to, {
       ...reading,
       isSourceExact: !source.hidesKinds,
       keepsTtls: source.hidesKinds || (await refusedTtls(to.tree, [timed], new Map())).size === 0,
-      writesSingly: await hasQuota(to),
+      writesSingly: plan.hasQuota,
     });
     await this.destination.open();
-    const copies = await mirror.loadDestination(isInUse ? null : source.znodes);
+    const copies = await mirror.loadDestination(source.znodes, wasInUse);
     const locked = copies.find(({ perms }) => perms !== Perm.all);
     if (locked !== undefined)
       onNote(
@@ -181,8 +219,14 @@ class Follower {
     return mirror;
   }
 
+  private async round(mirror: Mirror): Promise<void> {
+    const isDone = await this.attempt(() => this.catchUp(mirror));
+    await delay(isDone ? ROUND_MS : RETRY_MS);
+  }
+
   /** False if a connection was lost. */
   private async attempt(work: () => Promise<unknown>): Promise<boolean> {
+    this.reading.signal?.throwIfAborted();
     try {
       await work();
       this.problem = null;
@@ -224,36 +268,56 @@ class Follower {
     }
   }
 
-  /** Succeeds after a comparison that finds no difference, with no change while it ran. */
+  /**
+   * Succeeds after a comparison that finds no difference, with no change while it ran. An ephemeral
+   * znode shows a client that may still write, so until those are gone it keeps following.
+   */
   private async finish(mirror: Mirror): Promise<void> {
+    const { leaveEphemerals, finishTimeoutMs, onNote } = this.options;
+    const deadlineMs = performance.now() + finishTimeoutMs;
+    const isHeld = (): boolean => mirror.ephemerals.size > 0 && !leaveEphemerals;
+    const held = (): string => somePaths([...mirror.ephemerals]);
     const drain = async (): Promise<number> => {
       await Promise.all([this.source.sync(), this.destination.sync()]);
       return this.catchUp(mirror);
     };
-    let held: string[] = [];
-    let differences = -1;
-    for (let pass = 0; pass < FINAL_PASSES && differences !== 0; pass++) {
-      await this.attempt(async () => {
-        await drain();
-        const [source] = await Promise.all([
-          mirror.readSource(),
-          mirror.loadDestination('written'),
-        ]);
-        held = ephemeralsOf(source);
-        // ZooKeeper has no event for a new ACL, so this is where one is copied.
-        differences = (await mirror.updateAll(source)) + (await drain()) + mirror.stale.size;
-      });
+    let isWaiting = false;
+    let isEqual = false;
+    let passes = 0;
+    const pass = async (): Promise<void> => {
+      await drain();
+      if (isHeld()) return;
+      const [source] = await Promise.all([mirror.readSource(), mirror.loadDestination('written')]);
+      // ZooKeeper has no event for a new ACL, so this is where one is copied.
+      const differences = (await mirror.updateAll(source)) + (await drain()) + mirror.stale.size;
+      isEqual = differences === 0 && !isHeld();
+      passes++;
+    };
+    for (
+      let isConnected = await this.attempt(pass);
+      !isEqual;
+      isConnected = await this.attempt(pass)
+    ) {
+      const isOverdue = performance.now() >= deadlineMs;
+      if (!isConnected) {
+        if (isOverdue)
+          throw notCurrent(`${this.problem}; restore the connection`, 'connectionLoss');
+      } else if (isHeld()) {
+        if (isOverdue)
+          throw notCurrent(
+            `clients of the source still have the ephemeral znodes ${held()}, and may write more; stop them or use --leave-ephemerals`,
+            'hasEphemerals',
+          );
+        if (!isWaiting)
+          onNote(`still following until the source's ephemeral znodes are gone: ${held()}`);
+        isWaiting = true;
+      } else if (passes >= FINAL_PASSES) {
+        throw notCurrent('the source keeps changing; stop its clients', 'conflict');
+      } else continue;
+      await delay(isConnected ? HELD_MS : RETRY_MS);
     }
-    if (differences !== 0) {
-      const why = this.problem ?? 'the source keeps changing; stop its clients';
-      throw new CommandError(
-        `the destination is not current: ${why}, and run the command again with --overwrite`,
-      );
-    }
-    if (held.length > 0)
-      this.options.onNote(
-        `clients of the source still have ephemeral znodes, which are not copied: ${somePaths(held)}`,
-      );
+    if (mirror.ephemerals.size > 0)
+      onNote(`clients of the source still have ephemeral znodes, which are not copied: ${held()}`);
   }
 
   private compareZxids(): void {
@@ -290,6 +354,7 @@ class Follower {
   }
 }
 
-function ephemeralsOf(znodes: readonly LiveZnode[]): string[] {
-  return znodes.filter(({ isEphemeral }) => isEphemeral).map(({ path }) => path);
+function notCurrent(why: string, code: FailureCode): CommandError {
+  const message = `the destination is not current: ${why}, and run the command again with --overwrite`;
+  return new CommandError(message, { code });
 }

@@ -8,6 +8,8 @@ import type { Stdio } from '../stdio.ts';
 export interface InputLimit {
   readonly bytes: number;
   readonly problem: string;
+  /** Throws for a file of the wrong kind, which would otherwise be refused for its size. */
+  checkStart?(first: Buffer): void;
 }
 
 export function requestLimit(bytes: number): InputLimit {
@@ -28,8 +30,10 @@ export async function readInput(
   const chunks: Buffer[] = [];
   let length = 0;
   try {
-    if (file !== '-' && statSync(file).size > limit.bytes) throw new Error(limit.problem);
+    const size = file === '-' ? 0 : statSync(file).size;
     for await (const chunk of file === '-' ? stdin : createReadStream(file)) {
+      if (length === 0) limit.checkStart?.(chunk);
+      if (size > limit.bytes) throw new Error(limit.problem);
       chunks.push(chunk);
       length += chunk.length;
       if (length > limit.bytes) throw new Error(limit.problem);

@@ -6,7 +6,7 @@ import type { Grant } from '../../recipes/grant.ts';
 import { Mutex } from '../../recipes/mutex.ts';
 import { checkPath } from '../../subtree/paths.ts';
 import { ProcessGroup } from '../process-group.ts';
-import { interruptible, STOP_SIGNALS, withSignals } from '../signals.ts';
+import { interruptible, withSignals } from '../signals.ts';
 import { printFailure, printWarning } from '../terminal.ts';
 import type { Run, ZnodeRun } from './run.ts';
 
@@ -94,7 +94,8 @@ async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<
     stopped = group?.stop(graceMs);
   };
   grant.signal.addEventListener('abort', stop);
-  const stopSignals: NodeJS.Signals[] = [...STOP_SIGNALS, 'SIGQUIT'];
+  // SIGHUP also without a terminal: a supervisor may send it to make the command reload.
+  const stopSignals: NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
   let isInterrupted = false;
   // Ctrl-Z would suspend only this process, and the command would outlive the lock.
   const forward = (signal: NodeJS.Signals): void => {

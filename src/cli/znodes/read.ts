@@ -1,10 +1,14 @@
 import { printable } from '../../base/printable.ts';
+import { NoNodeError } from '../../client/errors.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { CommandError } from '../exit-code.ts';
 import { columns } from '../terminal.ts';
 import { dataJson, hex, hexDump, statJson, statText } from './format.ts';
 import type { ZnodeRun } from './run.ts';
 import { statOf, traverse, type Visit } from './traverse.ts';
+
+/** Not 1, which every failure has. `status` and `safe-to-stop` use 4 for their answer too. */
+const ABSENT = 4;
 
 export async function list(run: ZnodeRun, args: { long?: boolean }): Promise<void> {
   if (args.long) return listLong(run);
@@ -35,14 +39,23 @@ function statCells(stat: Stat | null): string[] {
 
 export async function get(
   { zk, path, json, output }: ZnodeRun,
-  args: { hex?: boolean },
+  args: { hex?: boolean; default?: string },
 ): Promise<void> {
-  const { data, stat } = await zk.getData(path, { as: 'nullable' });
-  if (json) return output.json({ path, ...dataJson(data), stat: statJson(stat) });
+  const { data, stat } = await zk.getData(path, { as: 'nullable' }).catch((error: unknown) => {
+    if (args.default === undefined || !(error instanceof NoNodeError)) throw error;
+    return { data: Buffer.from(args.default), stat: null };
+  });
+  if (json) return output.json({ path, ...dataJson(data), stat: stat && statJson(stat) });
   if (data === null || data.length === 0) return;
   if (args.hex) return output.line(hexDump(Buffer.from(data)));
   output.write(data);
   if (output.isTerminal && data.at(-1) !== 0x0a) output.write('\n');
+}
+
+export async function exists({ zk, path, json, output, setExitCode }: ZnodeRun): Promise<void> {
+  const stat = await zk.exists(path);
+  if (json) output.json({ path, exists: stat !== null });
+  if (stat === null) setExitCode(ABSENT);
 }
 
 export async function showStat({ zk, path, json, output }: ZnodeRun): Promise<void> {
@@ -66,7 +79,9 @@ export async function watch(
   for await (const event of events) {
     if (json) output.json({ ...event, zxid: event.zxid === null ? null : hex(event.zxid) });
     else output.line(`${event.type} ${event.path}`);
-    if (!(await output.flush()) || ++seen === count) return;
+    if (++seen === count) return;
+    if (count !== undefined) await output.require(`${seen} of ${count} events were seen`);
+    else if (!(await output.flush())) return;
   }
   throw zk.closeReason ?? new CommandError('the session expired; start the watch again');
 }

@@ -10,7 +10,7 @@ import type { CommandContext } from '../command.ts';
 import { ConnectError } from '../connect-once.ts';
 import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
-import { CommandError, ExitCode } from '../exit-code.ts';
+import { CommandError, ExitCode, explain } from '../exit-code.ts';
 import { Output, type Stdio } from '../stdio.ts';
 import { printFailure, type Terminal } from '../terminal.ts';
 import { type SessionArguments, Sessions } from './sessions.ts';
@@ -47,7 +47,7 @@ const EXPLANATIONS = new Map<number, string>([
   [Err.nodeExists, 'use quoll set to change its data'],
   [Err.notEmpty, 'the znode has children; use --recursive to delete them too'],
   [Err.badVersion, 'its data version differs from --if-version'],
-  [Err.noAuth, 'the ACL denies it; see the connection options in --help'],
+  [Err.noAuth, 'the ACL or the tenant policy denies it; see the connection options in --help'],
 ]);
 
 function describe(error: Error): string {
@@ -66,7 +66,7 @@ export function sessionsAction<A>(
   failureCode: number = ExitCode.unexpected,
 ): void {
   const fail = (error: Error): void => {
-    printFailure(terminal, describe(error));
+    printFailure(terminal, describe(error), error);
     setExitCode(failureCode);
   };
   ZNODE_COMMANDS.add(command);
@@ -79,14 +79,18 @@ export function sessionsAction<A>(
     const sessions = new Sessions(args, session);
     const streams = { stdin: stdio.stdin, output, terminal };
     try {
-      await action({ sessions, operands: command.args, json, ...streams, fail, setExitCode }, args);
+      await action(
+        { sessions, operands: command.args, json, ...streams, fail, setExitCode },
+        args,
+      ).finally(() => sessions.close());
+      await output.flush();
     } catch (error) {
-      if (!FAILURES.some((kind) => error instanceof kind)) throw error;
-      fail(error as Error);
-    } finally {
-      await sessions.close();
+      if (FAILURES.some((kind) => error instanceof kind)) return fail(error as Error);
+      if (failureCode === ExitCode.unexpected) throw error;
+      // For this command, the usual exit code of an unexpected error is a result.
+      printFailure(terminal, explain(error).message, error);
+      setExitCode(failureCode);
     }
-    await output.flush();
   });
 }
 

@@ -1,3 +1,4 @@
+import type { SessionList } from '../../admin/activity/report.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import type { Client } from '../../client/client.ts';
@@ -8,6 +9,7 @@ import { loadConnection } from '../connection/load.ts';
 import { type ConnectionArguments, destinationConnection } from '../connection/options.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { InvocationError } from '../exit-code.ts';
+import { knownSessions } from '../known-sessions.ts';
 import { clientTree } from './client-tree.ts';
 
 export interface SessionArguments extends ConnectionArguments {
@@ -57,6 +59,11 @@ export class Sessions {
     this.borrowed = borrowed;
   }
 
+  /** Whether the command runs in the shell. */
+  get isBorrowed(): boolean {
+    return this.borrowed !== undefined;
+  }
+
   async client(): Promise<Client> {
     return (await this.open(undefined, 'source')).zk;
   }
@@ -70,6 +77,15 @@ export class Sessions {
     side: 'source' | 'destination',
   ): Promise<Place & Session> {
     return { ...(await this.open(servers, side)), path };
+  }
+
+  /** The ensemble's sessions. Null if this user may not list them, or there is no answer. */
+  async list(): Promise<SessionList | null> {
+    return knownSessions(await this.client(), {
+      ...this.args,
+      server: undefined,
+      dataDir: undefined,
+    });
   }
 
   /** A later call opens a new session. */

@@ -43,6 +43,6 @@ export async function withSteps<T>(
     return await interruptible((signal) => withProgress((show) => run(signal, show)));
   } catch (error) {
     if (ifPartial === '' || !(hasWritten || isInDoubt(error))) throw error;
-    throw new CommandError(`${errorOf(error).message}; ${ifPartial}`);
+    throw new CommandError(`${errorOf(error).message}; ${ifPartial}`, { cause: error });
   }
 }

@@ -52,7 +52,9 @@ async function printChanges(
   for await (const change of changes) {
     if (json) output.json(changeJson(change));
     else output.line(changeText(change));
-    if (!(await output.flush()) || ++seen === count) return;
+    if (++seen === count) return;
+    if (count !== undefined) await output.require(`${seen} of ${count} events were seen`);
+    else if (!(await output.flush())) return;
   }
   throw (
     zk.closeReason ??

@@ -1,0 +1,59 @@
+/** What `cp --follow` checks and shows before it writes to its destination. */
+import { printable } from '../../base/printable.ts';
+import type { FirstCopy } from '../../subtree/first-copy.ts';
+import { isWithin, somePaths } from '../../subtree/paths.ts';
+import type { LiveZnode } from '../../subtree/tree.ts';
+import { CommandError } from '../exit-code.ts';
+import { confirm } from '../operator.ts';
+import { count } from './format.ts';
+import type { Run } from './run.ts';
+
+/** The question must stay on the screen. */
+const ASKED_SUBTREES_MAX = 20;
+
+export function isInUse(existing: readonly LiveZnode[]): boolean {
+  return existing.length > 1 || (existing[0]?.stat.dataLength ?? 0) > 0;
+}
+
+export function checkDestination(existing: readonly LiveZnode[], overwrites: boolean): void {
+  if (isInUse(existing) && !overwrites)
+    throw new CommandError(
+      `${existing[0]?.path} is not empty; the destination is the new path of the root. If that is right, --overwrite makes it equal to the source and deletes what the source lacks; add --dry-run to see that first`,
+      { code: 'nodeExists' },
+    );
+  const held = existing.filter(({ isEphemeral }) => isEphemeral).map(({ path }) => path);
+  if (held.length > 0)
+    throw new CommandError(
+      `the destination is in use: it has the ephemeral znodes ${somePaths(held)}`,
+      { code: 'hasEphemerals' },
+    );
+}
+
+/** Each subtree with its size. `znodes` has each path right before its descendants. */
+export function subtreeTexts(znodes: readonly LiveZnode[]): string[] {
+  const tops: { path: string; size: number }[] = [];
+  for (const { path } of znodes) {
+    const last = tops.at(-1);
+    if (last !== undefined && isWithin(path, last.path)) last.size++;
+    else tops.push({ path, size: 1 });
+  }
+  return tops.map(({ path, size }) => `${path} (${count(size, 'znode')})`);
+}
+
+/** On a terminal, throws unless the user agrees. */
+export async function confirmDeletion(
+  { terminal, stdin, output, sessions }: Run,
+  { plan, surplus }: FirstCopy,
+): Promise<void> {
+  const isInShell = sessions.isBorrowed && output.isTerminal;
+  if (surplus.length === 0 || !(stdin.isTTY || isInShell)) return;
+  const texts = subtreeTexts(surplus);
+  const shown = texts.slice(0, ASKED_SUBTREES_MAX).map(printable);
+  if (texts.length > shown.length)
+    shown.push(`and ${texts.length - shown.length} more, which --dry-run lists`);
+  terminal.err(`The source lacks these subtrees of ${printable(plan.root)}:\n`);
+  for (const text of shown) terminal.err(`  ${text}\n`);
+  // The shell keeps standard input for itself.
+  if (isInShell) throw new CommandError('nothing was written; add --yes to delete them');
+  await confirm(`Delete ${count(surplus.length, 'znode')}?`, terminal, stdin);
+}

@@ -1,0 +1,176 @@
+/**
+ * Finds a write that an ACL or the tenant policy would deny. What is plainly allowed costs no
+ * request. The server judges the rest, in a request that cannot succeed.
+ */
+import { Perm } from '../protocol/constants.ts';
+import { type Acl, entryText, OPEN_ACL } from './acl.ts';
+import { hasCode, SubtreeError, unless } from './errors.ts';
+import { eachPaced } from './pace.ts';
+import { isWithin, parentOf } from './paths.ts';
+import { rulesOf } from './policy.ts';
+import { type StepOptions, Steps } from './steps.ts';
+import type { Change, LiveZnode, Tree } from './tree.ts';
+
+const FAR_VERSION = 2 ** 30;
+const PROBE_ENDS = [
+  'nodeExists',
+  'noNode',
+  'badVersion',
+  'notEmpty',
+  'noChildrenForEphemerals',
+  'quotaExceeded',
+  'guarded',
+] as const;
+
+const ACTIONS = {
+  create: { perm: Perm.create, verb: 'create' },
+  delete: { perm: Perm.delete, verb: 'delete' },
+  set: { perm: Perm.write, verb: 'set' },
+  acl: { perm: Perm.admin, verb: 'set the ACL of' },
+} as const;
+
+interface Need {
+  readonly kind: keyof typeof ACTIONS;
+  readonly path: string;
+}
+
+/** Planned writes in one subtree. */
+export interface Work {
+  readonly root: string;
+  /** In the order in which they are sent. It is iterated more than once. */
+  readonly changes: Iterable<Change>;
+  /** The znodes whose ACL is set afterwards. */
+  readonly acls?: readonly string[];
+  /** The existing znodes that the changes touch, and their parents within the subtree. */
+  readonly current: ReadonlyMap<string, LiveZnode>;
+}
+
+/** Throws `noAuth`, with `outcome` at the end of the message. */
+export async function checkAccess(
+  tree: Tree,
+  work: Work,
+  outcome: string,
+  { signal }: StepOptions,
+): Promise<void> {
+  const rules = await rulesOf(tree, work.root);
+  const access = new Access(tree, work, rules?.writes?.permsThroughout);
+  const doubtful: Need[] = [];
+  const add = (need: Need): unknown => access.isPlainlyAllowed(need) || doubtful.push(need);
+  await eachPaced(work.changes, ({ kind, path }) => {
+    if (kind === 'create' || kind === 'delete' || kind === 'set') add({ kind, path });
+  });
+  await eachPaced(work.acls ?? [], (path) => add({ kind: 'acl', path }));
+  await new Steps({ signal }, 'compare', null).each(doubtful, async (need) => {
+    const denier = await access.denierOf(need);
+    if (denier === null) return;
+    const message = `cannot ${ACTIONS[need.kind].verb} ${need.path}: ${denier} denies it; ${outcome}`;
+    throw new SubtreeError('noAuth', message);
+  });
+}
+
+class Access {
+  private readonly tree: Tree;
+  private readonly work: Work;
+  /** The policy's permissions throughout the root's subtree. Undefined without a policy. */
+  private readonly granted: number | undefined;
+  private readonly grantedBelow = new Map<string, Promise<number>>();
+  private readonly acls = new Map<string, Promise<Acl | 'missing' | 'hidden'>>();
+  /** An ACL gives the same answer wherever it is. */
+  private readonly denials = new Map<string, Promise<boolean>>();
+
+  constructor(tree: Tree, work: Work, granted: number | undefined) {
+    this.tree = tree;
+    this.work = work;
+    this.granted = granted;
+  }
+
+  isPlainlyAllowed(need: Need): boolean {
+    const { perm } = ACTIONS[need.kind];
+    const isGranted =
+      this.granted === undefined || (this.granted & perm && isWithin(need.path, this.work.root));
+    return Boolean(isGranted) && this.isAllowedByKnownAcl(need);
+  }
+
+  /** Null if the write is allowed. */
+  async denierOf(need: Need): Promise<string | null> {
+    const { perm } = ACTIONS[need.kind];
+    const acl = this.isAllowedByKnownAcl(need) ? 'missing' : await this.aclAt(subjectOf(need));
+    const isOpen = acl === 'missing' || (acl !== 'hidden' && isOpenFor(acl, perm));
+    if (!(await this.isGranted(need))) {
+      if (!(await this.isDenied(need))) return null;
+      return isOpen ? 'the tenant policy' : 'the tenant policy or the ACL';
+    }
+    if (isOpen) return null;
+    const key = `${perm} ${acl === 'hidden' ? subjectOf(need) : acl.map(entryText).join()}`;
+    return (await cached(this.denials, key, () => this.isDenied(need))) ? 'the ACL' : null;
+  }
+
+  /** A znode that the plan creates gets a temporary ACL entry if it needs one. */
+  private isAllowedByKnownAcl(need: Need): boolean {
+    const { perm } = ACTIONS[need.kind];
+    const subject = subjectOf(need);
+    const znode = this.work.current.get(subject);
+    if (znode === undefined) return subject !== '/' && isWithin(subject, this.work.root);
+    return ((znode.perms ?? 0) & perm) !== 0 || isOpenFor(znode.acl ?? [], perm);
+  }
+
+  private async aclAt(path: string): Promise<Acl | 'missing' | 'hidden'> {
+    const read = async (): Promise<Acl | 'missing' | 'hidden'> => {
+      const reply = unless(this.tree.getAcl(path), 'noAuth', 'guarded');
+      const acl = reply.then((one) => one?.acl ?? ('hidden' as const));
+      return (await unless(acl, 'noNode')) ?? 'missing';
+    };
+    return this.work.current.get(path)?.acl ?? cached(this.acls, path, read);
+  }
+
+  /** Whether the policy grants the permission throughout some subtree that has the path. */
+  private async isGranted({ kind, path }: Need): Promise<boolean> {
+    if (this.granted === undefined) return true;
+    const { tree, work } = this;
+    const tops = [path];
+    for (let at = path; at !== work.root && isWithin(at, work.root); at = parentOf(at))
+      tops.unshift(parentOf(at));
+    for (const top of tops) {
+      const ask = async (): Promise<number> =>
+        (await rulesOf(tree, top))?.writes?.permsThroughout ?? 0;
+      if ((await cached(this.grantedBelow, top, ask)) & ACTIONS[kind].perm) return true;
+    }
+    return false;
+  }
+
+  /** Servers check permissions first. A change that is repeated in one multi always fails. */
+  private async isDenied({ kind, path }: Need): Promise<boolean> {
+    const { tree } = this;
+    const stat = this.work.current.get(path)?.stat;
+    const wrongAversion = (stat?.aversion ?? 0) < 0 ? FAR_VERSION : -FAR_VERSION;
+    const create: Change = { kind: 'create', path, data: null, acl: OPEN_ACL };
+    const probe = (): Promise<void> => {
+      if (kind === 'acl') return tree.setAcl(path, OPEN_ACL, wrongAversion);
+      const change: Change = kind === 'create' ? create : { kind, path, data: null, version: 0 };
+      const first = kind === 'delete' && stat === undefined ? [create] : [];
+      return tree.commit([...first, change, change]);
+    };
+    try {
+      await unless(probe(), ...PROBE_ENDS);
+      return false;
+    } catch (error) {
+      if (hasCode(error, 'noAuth')) return true;
+      throw error;
+    }
+  }
+}
+
+/** The znode whose ACL decides. */
+function subjectOf({ kind, path }: Need): string {
+  return kind === 'create' || kind === 'delete' ? parentOf(path) : path;
+}
+
+function isOpenFor(acl: Acl, perm: number): boolean {
+  return acl.some(({ scheme, perms }) => scheme === 'world' && perms & perm);
+}
+
+function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
+  const value = cache.get(key) ?? compute();
+  cache.set(key, value);
+  return value;
+}

@@ -1,0 +1,50 @@
+/** Plans how `cp --follow` makes its destination equal to the source, before it follows. */
+
+import { OPEN_ACL } from './acl.ts';
+import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
+import { byPath, mapPaced } from './pace.ts';
+import { rebase } from './paths.ts';
+import { type PlanOptions, planWrite } from './plan.ts';
+import { rulesOf } from './policy.ts';
+import type { Subtree } from './read.ts';
+import type { Change, LiveZnode, Place } from './tree.ts';
+
+export interface FirstCopy {
+  readonly plan: CheckedPlan;
+  /** The znodes of the destination that the source lacks. Parents come first. */
+  readonly surplus: readonly LiveZnode[];
+}
+
+/** `existing` has all znodes of the destination. Changes nothing. */
+export async function planFirstCopy(
+  source: Subtree<LiveZnode>,
+  { tree, path: root }: Place,
+  existing: readonly LiveZnode[],
+  options: PlanOptions,
+): Promise<FirstCopy> {
+  const current = await byPath(existing);
+  const writing = { ...options, exact: true, label: 'cp --follow', existing: 'overwrite' } as const;
+  const write = await planWrite(source, tree, root, writing, { current });
+  const originals = await byPath(existing.length === 0 ? [] : source.znodes);
+  const surplus: LiveZnode[] = [];
+  // A creation time cannot be changed, so the mirror deletes these and creates them again.
+  const replaced = await mapPaced(existing.slice(1), (znode) => {
+    const original = originals.get(rebase(znode.path, root, source.root));
+    if (original !== undefined && !original.isEphemeral)
+      return original.stat.ctime === znode.stat.ctime ? null : znode;
+    surplus.push(znode);
+    return null;
+  });
+  const creations = await mapPaced(
+    replaced,
+    ({ path, data }): Change => ({ kind: 'create', path, data, acl: OPEN_ACL }),
+  );
+  const changes = (await deletionsOf(replaced)).concat(creations);
+  const plan = await checkPlan(tree, write, options, {
+    doomed: surplus.toReversed(),
+    later: replaced.length === 0 ? undefined : { root, current, doomed: replaced, changes },
+  });
+  if (!(await rulesOf(tree, root))?.writes?.protects) return { plan, surplus };
+  const note = `the tenant policy protects znodes in ${root}, so the command stops when the source deletes one of them; set protect after the move`;
+  return { plan: { ...plan, notes: [...plan.notes, note] }, surplus };
+}
